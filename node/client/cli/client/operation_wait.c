@@ -105,8 +105,8 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        /* The caller does not want the status line. Still print what blocks the operation, if
-         * the caller wants its result or if it has an error. */
+        /* The caller does not want the status line. The details, which say what blocks the
+         * operation, are still printed with SHOWS_RESULT, or if the operation reports an error. */
         if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL)
             show_details(f, record, stderr);
         return;

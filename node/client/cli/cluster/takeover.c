@@ -10,8 +10,8 @@
  * Each step is chosen from the current state, so a second run finishes an interrupted one.
  *
  * If the lost machine returns, it does not write to its own copy of a mirrored volume, so the
- * copies do not diverge. If it was a worker or one of two managers, it lacks the quorum to write
- * alone. If it was the only manager, it waits: see node/manager/control/plan/two_machines.h. */
+ * copies do not diverge. A worker, or one of two managers, lacks the quorum to write alone. A sole
+ * manager waits to hear from its worker: see node/manager/control/plan/two_machines.h. */
 #include "node/client/cli/cluster/takeover.h"
 
 #include <stdio.h>

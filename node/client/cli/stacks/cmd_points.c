@@ -141,9 +141,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* Points are set aside when they fall outside a shortened retention period. If the manager
-     * reports none, do not send the request. An older manager never reports any, and it would
-     * misread the request. */
+    /* When the retention period is shortened, the points outside it are set aside instead of
+     * deleted. Send "FreePoints" only if the manager reports such points. This keeps the request
+     * away from older managers, which never report any and would misread it. */
     if (!has_any) {
         printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
         return EXIT_OK;

@@ -373,8 +373,8 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     return exit_after(last, &api, &s);
 }
 
-/* Returns whether a rollback has failed since revision number `earlier`. Only the stack's last
- * revision is examined. */
+/* Returns whether the last revision of the stack is a failed rollback and is newer than revision
+ * `earlier`. */
 static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_t earlier)
 {
     struct stack_status status;

@@ -62,8 +62,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* This flag makes the client tell the user that older points are being fetched from the
-         * mirror. That can be true only while the mirror is connected. */
+        /* Clear `holder_lacks_past` if the mirror is disconnected. Otherwise the client would
+         * wrongly tell the user that older points are being fetched from the mirror. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -263,11 +263,11 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* Checks that each volume still has the point that the managers requested at `time`, for example
- * before a deploy. Such a request is called a mark.
+/* Checks that each volume still has the point for the mark at `time`. A mark is the managers'
+ * request to save a point, for example before a deploy.
  *
- * An earlier point cannot replace a missing one. The managers and the volume's node have
- * different clocks, and only the exact time of a mark can be converted between them. */
+ * If that point is missing, the rewind cannot fall back to an earlier one. The clock of the
+ * volume's node differs from the managers' clock, and only marks have a timestamp from each. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {

@@ -107,8 +107,8 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
 /* Uploads the project's bind-mounted paths, and makes the services in `wanted` mount the uploaded
  * files. This applies only to a project that is read with Compose semantics.
  *
- * Pass `out_writers` for --as-compose, and NULL otherwise. It receives the running services that
- * write to those paths. Those services are stopped unless `is_dry` is set. */
+ * With --as-compose, this function lists in *out_writers the running services that write to those
+ * paths, and stops them unless `is_dry` is set. Without that option, `out_writers` must be NULL. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
                           bool is_dry, json_t **out_writers)
 {

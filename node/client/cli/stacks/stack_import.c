@@ -515,8 +515,8 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* The import has collected the VOLUME paths of the images itself. Discard them, so that this
-     * deploy gets them from the cluster, as later deploys will. */
+    /* "ImageVolumes" lists the paths that the images declare with VOLUME. Remove the list, so that
+     * this deploy asks the cluster for those paths, as later deploys will. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);

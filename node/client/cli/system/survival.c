@@ -9,7 +9,9 @@
 #include "node/client/cli/output/printable.h"
 #include "node/shared/object/points_wish.h"
 
-#define NAMED_NODES_MAX 5 /* that cost nothing; more get one row together */
+/* If a stack is unaffected by the loss of a node, that node still gets a row in the table. If there
+ * are more than this many such nodes, they share a single row. */
+#define NAMED_NODES_MAX 5
 
 static bool survives(const json_t *stack)
 {
@@ -149,7 +151,8 @@ static void print_table(const json_t *stacks, const char *list, const char *cons
     listing_deinit(&table);
 }
 
-/* Also prints each way out, but only once, although several machines may share it. */
+/* Prints whether the stack would survive the loss of a machine, followed by remedies and caveats.
+ * Each remedy is printed once, even if it applies to several machines. */
 static void print_verdict(const json_t *stack)
 {
     const char *name = text_at(stack, "Name");

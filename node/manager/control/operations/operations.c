@@ -447,9 +447,9 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* Records one reason, `text`, why the operation has not finished. The first reason sets the
- * operation's state and message, but the first failure overrides them. Further failures are
- * appended to op->details. */
+/* Records `text` as a reason why the operation has not finished. The operation takes its state and
+ * message from the first failure, or from the first reason if nothing has failed. Further failures
+ * are appended to op->details. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))

@@ -9,7 +9,8 @@
 #include "base/time/time_text.h"
 #include "node/manager/control/stacks/backups/backups.h"
 
-/* The state of either the backups or the trial restores of a stack. */
+/* A stack has two numbered series of runs: backups and trial restores. This struct describes one
+ * series. */
 struct series {
     uint64_t number;
     bool is_running, is_asked;

@@ -9,8 +9,9 @@
 
 #include "node/shared/store/store.h"
 
-/* Selects the optimistic or the pessimistic answer to two open questions. Does a link work if no
- * node has reported on it? Can a manager vote if it is away, but perhaps only briefly? */
+/* Says what to assume when the facts are uncertain. REACH_AT_BEST assumes that a link works even if
+ * no node has reported on it. It also counts the vote of a manager that is unhealthy or demoted,
+ * unless that manager is marked down. REACH_AT_WORST does neither. */
 enum reach_view { REACH_AT_BEST, REACH_AT_WORST };
 
 enum quorum {

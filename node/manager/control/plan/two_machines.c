@@ -99,7 +99,7 @@ static const struct node *replaced_manager(const struct store *s, const struct n
     return NULL;
 }
 
-/* Stops the task without a grace period, during which it could acknowledge more writes. */
+/* Stops the task at once. A grace period would let the task acknowledge more writes. */
 static void kill_task(struct plan *p, const struct id *id)
 {
     const struct task *seen = plan_get_task(p, id);
@@ -126,7 +126,8 @@ void two_machines_fence(struct plan *p, const struct id *node)
         return;
     if (!worker->status.has_taken_over && (n = plan_edit_node(p, node)) != NULL)
         n->status.has_taken_over = true;
-    /* A drain would not do: a drained node keeps the tasks whose volumes cannot move. */
+    /* Pause the manager's node and kill its tasks. Draining the node would not be enough, because a
+     * drain leaves a task running if the task's volumes cannot move. */
     if (manager->spec.availability != AVAILABILITY_PAUSE &&
         (n = plan_edit_node(p, &manager->id)) != NULL)
         n->spec.availability = AVAILABILITY_PAUSE;

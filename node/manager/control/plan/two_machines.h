@@ -30,13 +30,14 @@ bool two_machines_await_worker(const struct plan *p, const struct volume *v);
  * worker's copies as in doubt. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Call this for a node that was already down when the manager started. If the node is a worker that
- * could take over, it is marked as absent until it returns. The copies for which it
- * is the holder are also marked as in doubt. */
+/* Call this for a node that was already down when the manager started. Does nothing unless the node
+ * is a worker that could have taken over. Sets that worker's `is_absent` flag, which stays set
+ * until the worker returns. For each volume that the worker holds, marks the worker's copy as in
+ * doubt. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
-/* Marks the volume's mirror as in doubt if the mirror is on an absent worker. Call this when the
- * holder is blocked until the manager changes its record of which copies are in sync. */
+/* Call this when the holder of `v` asks the manager to change the record of which copies are in
+ * sync. If the mirror is on a worker that has `is_absent` set, marks the mirror as in doubt. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
 /* Call this for each node. If the node has proved that it has taken over, this function

@@ -40,9 +40,9 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-/* A reconcile pass over a large service may take one planning step for every TASKS_PER_STEP tasks;
- * see steps_for(). Each pass has to scan all the service's tasks anyway, and scanning this many
- * takes about as long as one step. */
+/* A reconcile pass may take only a limited number of planning steps. For a large service,
+ * steps_for() allows one step per TASKS_PER_STEP tasks. The pass then spends about as long on its
+ * steps as on scanning the service's tasks, which it must do anyway. */
 #define TASKS_PER_STEP 32
 
 struct queued_report {

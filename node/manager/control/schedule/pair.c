@@ -71,9 +71,8 @@ const char *volume_stack(struct plan *p, const struct volume *v)
     }
     if (v->services.count > 0)
         return "";
-    /* No service is recorded in the volume yet, so search the services' specs. A service is
-     * recorded only once its first task has a node, which happens after the mirror has been
-     * placed. */
+    /* `v->services` is still empty, so search the specs of all services. A service joins that list
+     * when its first task gets a node, which happens after the mirror has been placed. */
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         const struct wanted_volumes wanted =
             stack_of(&s->spec)[0] == '\0' ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, 1);

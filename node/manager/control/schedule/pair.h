@@ -48,7 +48,8 @@ struct pair_rating {
      * the mirror's node. */
     size_t apart_from_holder, apart_from_mirror;
 
-    /* The load of the two nodes. Callers use it to choose among equally rated pairs. */
+    /* The two fields below measure load. Callers use them to choose among equally rated pairs. */
+
     /* How many mirrored volumes the proposed holder already holds, including those moving to it. */
     size_t held;
     /* The number of volume copies, in either role, on the proposed mirror's node. */

@@ -80,8 +80,9 @@ struct question {
 
 enum bond { PREFERS, NEEDS };
 
-/* Ties the task to `node`, because that node has data of a volume that the store has no record of.
- * The entries of `tying` are volume records, so this creates a temporary record without an ID. */
+/* Ties the task to `node`, which has data of one of the task's volumes. `tying` is a list of volume
+ * records, but the store has no record of this data. So this function creates a temporary record
+ * without an ID. */
 static void add_copy(const struct question *q, struct tying_volumes *tying, const struct id *node,
                      enum bond how)
 {

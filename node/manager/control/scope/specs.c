@@ -136,10 +136,11 @@ static bool has_label(const struct service_spec *s, const char *key, const char 
     return strcmp(str_or_empty(str_map_get(&s->labels, key)), value) == 0;
 }
 
-/* Fails unless the spec keeps the backup repository and keys that an admin has deployed for the
- * stack. Backups contain secrets, such as the private keys of certificates, so a client with a
- * limited grant must not redirect them to a repository of its own. A spec that keeps the settings
- * is accepted even if the grant does not cover the secrets that hold the backup keys. */
+/* Checks that the spec names the same backup repository and keys as the stack's current settings,
+ * which an admin has deployed. Backups contain secrets, such as the private keys of certificates. A
+ * client with a limited grant must therefore not send backups to a repository of its own.
+ *
+ * The grant need not cover the secrets that hold the backup keys. */
 static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
 {
     const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));

@@ -69,12 +69,12 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Deletes the oldest point if a rewind with --no-undo has made it unusable. Returns whether it
- * was deleted.
+/* Deletes the oldest point if a rewind with --no-undo has made it unusable. Returns whether it was
+ * deleted.
  *
- * Points that are older than the rewind's target normally stay usable. The exception is a target
- * that was fetched from the other replica: the `next` links of older local points do not lead
- * through it. The other replica still has those points, so they can be fetched again. */
+ * Such a rewind keeps an older point only if that point's chain of files leads through the target.
+ * If the target was fetched from the other replica, the chains of older local points bypass it, so
+ * those points are discarded. They can be fetched again from the other replica. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

@@ -23,7 +23,7 @@ struct files_syncs {
     /* The newest point's number and file length, as of the start of the last sync. */
     uint64_t newest, newest_len;
     uint64_t newest_synced; /* the value of `newest` for the last completed sync */
-    /* Identifies the newest point that was confirmed when the last sync began. A point is confirmed
+    /* Identifies the newest confirmed point, as of the start of the last sync. A point is confirmed
      * once all writes before it are on disk. */
     uint64_t confirmed;
     uint64_t confirmed_on_disk; /* the value of `confirmed` for the last completed sync */
@@ -60,8 +60,8 @@ struct seen_sectors {
 };
 
 struct forgoing {
-    /* Identifies the file at which a pending JOB_FORGO will start to scan: the file of the point to
-     * which the volume is rewound. 0 if no such job is pending. */
+    /* While a JOB_FORGO waits to start, this identifies the target point of the rewind. The job
+     * will read that point's file first. 0 if no such job is waiting. */
     uint64_t to_learn;
     struct seen_sectors covered;
 };
@@ -87,9 +87,9 @@ struct fetching {
     /* The points being fetched belong just before the local point with this number. 0 if no points
      * are missing. */
     uint64_t lacking;
-    /* To fetch a point, this copy must name another point that both copies have (`shared` in struct
-     * point_request). It tries the points from this number upward, and raises the number whenever
-     * the other copy rejects one. */
+    /* A fetch request must name a reference point that both copies have (`shared` in struct
+     * point_request). This is the lowest point number to try as that reference. It is raised when
+     * the other copy rejects a reference. */
     uint64_t least_shared;
     /* Set if the other copy has sent a point that this copy already has. The next request then asks
      * for the point before that one. All zeros otherwise. */
@@ -132,8 +132,8 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* These identify the point that was newest when a sync of the image began. The first is set
-     * when the sync starts, the second when it completes. */
+    /* When a sync of the image starts, `newest_in_image_sync` is set to the newest point's number.
+     * When the sync completes, that value is copied to `newest_on_image`. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */
@@ -155,7 +155,7 @@ struct point_log {
     struct fetching fetching;
     struct shortage shortage;
     struct sending sending;
-    /* The check for damage has yet to read the files numbered below this. 0 if no check is
+    /* Files with a lower number than this still have to be checked for damage. 0 if no check is
      * running. */
     uint64_t check_below;
     uint32_t damage_count;

@@ -293,9 +293,9 @@ static void remove_padding(struct point_log *l)
         l->writer.padded_len = 0;
 }
 
-/* Returns whether the wall clock can be trusted between `previous` and a new point at `since`. It
- * cannot if it has gained more than two intervals on the monotonic clock, or if this process has
- * not taken a point yet. */
+/* Returns whether the wall-clock time from `previous` to a new point at `since` is reliable.
+ * Returns false if that time exceeds the elapsed monotonic time by more than 2 * `cfg.interval`.
+ * Also returns false if this process has not taken a point yet. */
 static bool is_measured(const struct point_log *l, const struct point *previous, wall_ns since)
 {
     return l->has_taken &&

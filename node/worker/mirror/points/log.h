@@ -34,7 +34,7 @@ struct point_log_config {
 struct point_policy {
     int64_t keep;    /* how long points are kept, in nanoseconds; 0 disables points */
     uint64_t budget; /* the bytes that the points may use */
-    /* No point from this time onward is dropped or merged away. 0 turns this protection off. */
+    /* If `pin` is not 0, the points at or after that time are neither dropped nor merged. */
     wall_ns pin;
     /* Set while a rewind has partly rewritten the image. The rewind needs the points in order to
      * finish or to roll back. Some errors normally make the log drop its points; while this flag is

@@ -62,8 +62,8 @@ struct point {
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    /* The point must not be removed by a merge, because it was taken for a rewind or a recent
-     * deploy, or because it may be the oldest point. */
+    /* Protects the point from being merged away. Set if the point was taken for a rewind or a
+     * recent deploy, or if it may be the oldest point. */
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */

@@ -22,8 +22,8 @@
 #define PREDICTION_SPAN_MIN 10
 /* The retention rules are applied this many times in each interval. */
 #define REVIEWS_PER_INTERVAL 60
-/* After a file is closed, it is not merged for `cfg.interval` / READERS_PER_INTERVAL. That gives a
- * reader in another process time to finish reading it. */
+/* A merge waits until the file has been closed for `cfg.interval` / READERS_PER_INTERVAL. The delay
+ * lets other processes finish reading the file. */
 #define READERS_PER_INTERVAL 16
 
 /* How old points are thinned out. Of the points older than `age` intervals, one is kept every
@@ -34,8 +34,9 @@ static const struct tier {
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* All points of the last hour (LAST_HOUR intervals) are kept if they fit into half of the budget.
- * To achieve that, merit_of_merging() gives them a weight so high that they are merged last. */
+/* The points of the last hour (LAST_HOUR intervals) should all be kept if they fit into half of the
+ * budget. merit_of_merging() multiplies their weight by WORTH_OF_LAST_HOUR, so that they are merged
+ * last. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -99,9 +100,9 @@ static void assess(struct point_log *l)
     }
 }
 
-/* Protects from merging every point that could be the oldest. The first in the list need not be the
- * oldest: if a clock was wrong, a newer point fetched from the other copy may have been put
- * first. */
+/* Sets `is_precious` on every point that could be the oldest, so that no merge removes it. The
+ * oldest point is normally first in the list. But if a clock was wrong, a newer point from the
+ * other copy may have been inserted ahead of it. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
@@ -408,10 +409,9 @@ static const struct point *find_lacking_victim(struct point_log *l)
 /* Frees space, preferably by merging one point. Drops the oldest point instead if merging cannot
  * free enough.
  *
- * It also drops the oldest point if is_oldest_costly() is true and the fully merged points would
- * still fill over three quarters of the limit. That happens under a steady write load. Merging
- * would then leave a single large point, and dropping that one later would lose the whole history
- * at once. */
+ * Under a steady write load, merging frees little and ends in a single large point. Dropping that
+ * point later would lose the whole history at once. So the oldest point is also dropped if
+ * is_oldest_costly() is true and merging everything would still fill over 3/4 of the limit. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);
@@ -470,9 +470,9 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* Do not merge shortly after a job has failed. Do not merge while a point is pinned either,
-     * because an operation may be reading the files. If the log is over its limit, drop the oldest
-     * point instead. While a point is pinned, do that only if disk space is low. */
+    /* Merging is suspended for a while after a job has failed. It is also suspended while `pin` is
+     * set, because an operation may be reading the files. A log that is over its limit then drops
+     * its oldest point instead. If `pin` is set, the log does so only when disk space is low. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

@@ -88,7 +88,7 @@ struct restore {
     const struct catalog_request *request;
     /* admit_restore_begin() adapts the manifest in place for the deploy. */
     struct stack_manifest *manifest;
-    struct catalog_answer *answer; /* its revision is set once the deploy has begun */
+    struct catalog_answer *answer; /* answer->revision is set once the deploy has begun */
     /* A random key, used if the restore has to create the HTTPS proxy. */
     char proxy_key[2 * HTTPS_KEY_LEN + 1];
     /* The names of the temporary secrets that hold the repository's password and credentials; set

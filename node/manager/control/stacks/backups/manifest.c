@@ -296,8 +296,8 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
 }
 
 /* Overwrites a service's backup labels in the manifest with `s`, the settings that this backup
- * actually uses. The user may have changed the labels to a password or credentials that do not
- * open the repository. A restored stack must not inherit those. */
+ * actually uses. The user may have edited the labels, and they may now name a wrong password or
+ * wrong credentials. A restored stack must not inherit that mistake. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

@@ -1,4 +1,4 @@
-/* Copies the project files that a deploy has sent into a volume, and updates them on later deploys.
+/* Fills a volume with the files of a Compose project, and updates them on later deploys.
  *
  * An extended attribute on the volume's root directory records which version of the files the
  * volume has, or that the initial copy (the "first fill") is in progress. Each file that may be
@@ -7,9 +7,8 @@
  *
  * Invariants:
  *   - After the first fill, only pristine files are replaced.
- *   - A file that the project no longer has is removed only if the whole volume is pristine. If the
- *     application writes to the volume, the files may be its data, which may simply be missing from
- *     the checkout that was deployed.
+ *   - A file that the project no longer has is removed only if the whole volume is pristine.
+ *     Otherwise the file could be application data that is merely missing from the user's checkout.
  *   - Symlinks in the volume are never followed, because other containers may change the volume at
  *     the same time. */
 #include "runtime/volume/sent_files.h"
@@ -370,11 +369,12 @@ static int record_version(int volume, const char *version)
                : 0;
 }
 
-/* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode of
- * the image's folder at the mount point, so that the application can write to it.
+/* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode
+ * of the image's folder at the mount point, so that the application can write to it.
  *
- * Does nothing if the volume's owner or group is not root, or if its mode lets others write. Such a
- * volume has already taken its permissions from an empty folder that was copied into it. */
+ * An earlier fill from an empty folder may already have set the volume's permissions. To keep
+ * them, this function changes only a volume that belongs to root:root and that only its owner
+ * can write to. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

@@ -1,5 +1,5 @@
-/* runtime/volume/sent_files.h - Copies the project files that a deploy has sent into a volume,
- * and never overwrites what the application has written there. The functions here block.
+/* runtime/volume/sent_files.h - Fills a volume with the project files that a deploy has sent.
+ * Never overwrites what the application has written there. These functions block.
  *
  * The record of what was copied is kept in extended attributes of the volume's files. It
  * therefore follows the data when the volume is moved or rewound, and the application sees no

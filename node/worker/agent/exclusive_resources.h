@@ -1,19 +1,21 @@
-/* node/worker/agent/exclusive_resources.h - Finds a task's exclusive resources (its slot, its host ports and the volumes that it
- * writes) and decides whether it must wait for another task on its node. Pure.
+/* node/worker/agent/exclusive_resources.h - Decides whether a task must wait for another task on
+ * the same node, because both need the same slot, host port or writable volume. Pure.
  *
- * The leader keeps the order of a replacement, but it takes the tasks of a node that is down for stopped,
- * and knows no order between services. So the node checks again before each start. */
+ * The leader already delays a new task until the task that it replaces has stopped. But the
+ * leader assumes that the tasks of an unreachable node have stopped, and it does not coordinate
+ * tasks of different services. So the node checks again before it starts a task. */
 #ifndef NODE_WORKER_AGENT_EXCLUSIVE_RESOURCES_H
 #define NODE_WORKER_AGENT_EXCLUSIVE_RESOURCES_H
 
 #include "node/shared/object/task.h"
 
-/* It outlives the task's row: a container may still be stopping then. Zeros: not known. */
+/* The resources that a task occupies. This record is kept after the managers remove the task,
+ * because a container may still be stopping. It is all zeros if the resources are unknown. */
 struct exclusive_resources {
     bool is_known;
     struct id service_id;
     uint64_t slot;
-    struct str_list volumes;     /* named ones that it or a sidecar writes; owned */
+    struct str_list volumes;     /* named volumes that the task or its sidecars write to; owned */
     struct port_list host_ports; /* only the protocol and the published port of each; owned */
 };
 
@@ -30,8 +32,9 @@ bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_
                                    const struct exclusive_resources *other,
                                    enum other_task_state state);
 
-/* A task keeps its host ports until its sandbox is destroyed. The leader gives them away earlier, as soon
- * as the task has reported a final state. */
+/* Returns whether two tasks use the same host port. This can happen because the leader reassigns
+ * a port as soon as the old task reports a final state. The port stays in use until that task's
+ * sandbox is destroyed. */
 bool exclusive_resources_share_a_port(const struct exclusive_resources *a,
                                       const struct exclusive_resources *b);
 

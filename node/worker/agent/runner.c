@@ -101,7 +101,9 @@ static int next_towards_running(struct runner *tr, wall_ns wall)
             return await_blocker(tr);
         status_advance(tr, TASK_STARTING, "starting", wall);
     }
-    if (tr->sandbox != RUNNER_SANDBOX_READY) /* adopted: the overlay must know it again */
+    /* If the task was taken over after a daemon restart, register its sandbox with the overlay
+     * network again. */
+    if (tr->sandbox != RUNNER_SANDBOX_READY)
         return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
     for (unsigned position = 0; position <= tr->sidecars.count; position++) {
         unsigned number = sidecars_start_order(&tr->sidecars, position);

@@ -39,8 +39,8 @@ struct runner_container {
 
 enum runner_sandbox {
     RUNNER_SANDBOX_NONE,
-    /* Its creation is in progress or has failed. A creation can fail after the namespace was made, so
-     * such a sandbox has to be destroyed too. */
+    /* The sandbox is being created, or creating it has failed. Its namespace may already exist,
+     * so the sandbox must be destroyed even after a failure. */
     RUNNER_SANDBOX_PARTIAL,
     RUNNER_SANDBOX_READY,
 };
@@ -123,8 +123,9 @@ enum { RUNNER_NOTHING = -1 };
 /* What to do now: an agent_operation_kind, or RUNNER_NOTHING. */
 int runner_next(struct runner *tr, mono_ns now, wall_ns wall);
 
-/* Two steps can have to wait for another task: the creation of the sandbox, which opens the host ports,
- * and the start. If this returns true, set `blocker` before runner_next(). */
+/* Returns whether another task could block this task's next step. If so, set `blocker` before
+ * calling runner_next(). Two steps can be blocked: creating the sandbox, which opens the host
+ * ports, and starting the containers. */
 bool runner_may_be_blocked(const struct runner *tr);
 bool runner_waits_for(const struct runner *tr, const struct runner *other);
 

@@ -29,8 +29,8 @@
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
 #define OPTIONS    "errors=remount-ro,noinit_itable"
-/* The limit on how much of a volume's data is dirty in the page cache at any one moment. The
- * total that a single syncfs() sends to the mirror can be twice as large. */
+/* The most dirty data that a volume may have in the page cache. Programs keep writing while
+ * syncfs() runs, so one syncfs() can send twice this amount to the mirror. */
 #define DIRTY_BYTES "16777216"
 /* The journal's commit interval is the volume's write delay plus this margin. The write delay is
  * how long unsynced writes may stay in memory. A delay of 1 s gives ext4's default interval of 5
@@ -232,10 +232,11 @@ bool ext4_limit_dirty_data(const char *target)
            file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 }
 
-/* Remounts with or without synchronous writes. This also ends any throttling, because
- * MS_RELATIME clears nodiratime, the flag that identifies a throttled mount. That flag must be
- * cleared last (see ext4_throttle()). One call is enough, because the kernel changes
- * MS_SYNCHRONOUS first. */
+/* Remounts with or without synchronous writes, and ends any throttling.
+ *
+ * ext4_throttle() marks a throttled mount with the flag nodiratime. Passing MS_RELATIME clears
+ * that flag. The flag must stay set until the sync mode has changed, and the kernel applies the
+ * two changes in the required order. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),

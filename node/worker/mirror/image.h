@@ -22,13 +22,13 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                                 \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                           \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                          \
-    /* True if no write to the image has bypassed the undo log, which stores the volume's past */  \
-    /* states (points). Old releases do bypass the log. They also drop this field before their */  \
-    /* first write, because they do not know it. After a downgrade and an upgrade, the field is */ \
-    /* therefore false, and the points are not trusted. */                                         \
+#define MIRROR_HEADER_FIELDS(X, S)                                                               \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                         \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                        \
+    /* True if every write to the image was recorded in the undo log. If false, the volume's */  \
+    /* saved past states (points) cannot be trusted. An old release without that log does not */ \
+    /* know this field, and drops it before the first write. So the field becomes false if */    \
+    /* such a release writes to the image after a downgrade. */                                  \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 

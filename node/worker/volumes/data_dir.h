@@ -32,14 +32,13 @@ NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 
-/* Use these functions when the files in `from` will replace the contents of a mirrored volume,
- * which is mounted on `data_dir`.
- *
- * data_dir_check_image() returns 0 if the files may fit. If they certainly do not, it calls
- * data_dir_refuse_as_too_small(). That function always returns -ENOSPC. It puts the required size
- * into the error message, and into `needed_size` of the job's struct copy. */
+/* Checks whether the files in `from` could replace the contents of the mirrored volume mounted
+ * on `data_dir`. Returns 0 if they may fit. If they certainly do not fit, returns the result of
+ * data_dir_refuse_as_too_small(). */
 NODISCARD int data_dir_check_image(struct background_job *bg, const char *from,
                                    const char *data_dir);
+/* Reports that the mirrored volume is too small for the files in `from`, and returns -ENOSPC.
+ * Puts the required size into the error message and into `copy_of(bg)->needed_size`. */
 NODISCARD int data_dir_refuse_as_too_small(struct background_job *bg, const char *from,
                                            const char *data_dir);
 

@@ -66,8 +66,8 @@ NODISCARD int mirror_unmount_after_backup(struct copy *c, struct point_view *vie
 /* mirror.c */
 int run_mirror(struct background_job *bg);
 
-/* Returns how many bytes the volume's points may use. In points_space.c; call it on the copy's
- * thread. */
+/* Returns how many bytes the volume's points (saved past states) may use. Call this function on
+ * the thread that runs `c->job`. It is defined in points_space.c. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points);
 /* Asks this node's volumes to delete points (saved past states) until `bytes` of disk space are
  * free. Returns true while waiting is worthwhile: space is still short, but there are enough points

@@ -167,9 +167,9 @@ static int retire(void *job)
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
     int rc;
 
-    /* Refuse if the volume used to be mirrored and its disk image is still mounted here. The image
-     * is about to be unmounted, which would interrupt setting its files aside. The files are not
-     * lost: after the unmount, they are saved as a volume with another name. */
+    /* Refuse if the volume used to be mirrored and its disk image is still mounted here. The
+     * image could be unmounted while we are moving files out of it. Refusing loses no data:
+     * after the unmount, the image's files are saved as a volume with another name. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
         return errmsg_set(
             &bg->errmsg, ERR_IN_USE,

@@ -15,8 +15,8 @@
 #define RESTIC_PROBE_NS (90 * NS_PER_S)
 /* The shorter limit that applies to that command once restic reports that it is retrying. */
 #define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
-/* How long an error stays in the status after restic has retried because of it. This is twice the
- * longest pause that restic makes between two attempts. */
+/* When restic retries a failed request, the status shows the error for this long. This is twice
+ * the longest pause that restic makes between two attempts. */
 #define RESTIC_COMPLAINT_NS (180 * NS_PER_S)
 
 enum restic_cause {

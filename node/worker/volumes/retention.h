@@ -1,4 +1,5 @@
-/* node/worker/volumes/retention.h - Finds and removes the old snapshots of a repository. Blocks. */
+/* node/worker/volumes/retention.h - Finds and removes the old snapshots of a backup repository.
+ * These functions block. */
 #ifndef NODE_WORKER_VOLUMES_RETENTION_H
 #define NODE_WORKER_VOLUMES_RETENTION_H
 

@@ -54,8 +54,8 @@ NODISCARD int staging_install(const char *dir, const char *data_dir, struct back
 /* The reverse. 1: it was installed. */
 NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct background_job *bg);
 
-/* Moves the files of the complete copy in `dir` back to the volume that they came from.
- * `data_dir` is that volume's data directory. Afterwards, `dir` holds no copy. */
+/* Moves the files that are staged in `dir` back to the volume that they came from. `data_dir` is
+ * that volume's data directory. Afterwards, nothing is staged in `dir`. */
 NODISCARD int staging_give_back(const char *dir, const char *data_dir, struct background_job *bg);
 
 /* Whether staging_install() has begun, even if it then failed. */

@@ -1,4 +1,5 @@
-/* node/worker/volumes/tree_diff.h - Lists the files that differ between two states of one file system. Blocks. */
+/* node/worker/volumes/tree_diff.h - Lists the files that differ between two states of one file
+ * system. The comparison blocks the calling thread. */
 #ifndef NODE_WORKER_VOLUMES_TREE_DIFF_H
 #define NODE_WORKER_VOLUMES_TREE_DIFF_H
 

@@ -154,12 +154,11 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* Gives the volume the same owner as `image_fd`, the image's empty folder at the mount point.
- * This is done only if the volume is empty and owned by root, so an owner set by another
- * container is kept.
+/* If the volume is empty and owned by root, gives it the owner of `image_fd`, the image's empty
+ * folder at the mount point.
  *
- * The result matches Docker Compose. Compose sets up the volumes of all containers before it
- * starts any, so it never overwrites an owner that a running container has set. */
+ * Any other owner is kept, because a running container may have set it. Docker Compose never
+ * overwrites such an owner either, since it sets up all volumes before it starts any container. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

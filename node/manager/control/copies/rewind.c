@@ -30,9 +30,8 @@
 /* A user may rewind several times in search of the right moment. The field `present` records the
  * volume's state before the search began, so that the user can return to it.
  *
- * A new search begins when a rewind's target is more than this long after the end of the
- * previous rewind. The user has then evidently worked with the rewound data, so `present` is
- * replaced. */
+ * If the user works with the rewound data for longer than KEPT_AFTER_NS, that search is over. A
+ * rewind to a moment after that period starts a new search, and replaces `present`. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)

@@ -80,7 +80,8 @@ static int check_volume(const struct plan *p, const struct stack *st, const stru
     return check_version(plan_get_node(p, &v->node_id), why);
 }
 
-/* Returns the index of the first volume of `all` that has to share a node with `v`. */
+/* Volumes that tasks mount together form a group, and must share a node. Returns a number that
+ * identifies the group of `v`: the lowest index that any member has in `all`. */
 static uint32_t group_number(struct plan *p, const struct group *all, const struct volume *v)
 {
     const struct group mounted = group_by_tasks(p, v);

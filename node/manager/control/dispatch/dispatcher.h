@@ -65,9 +65,9 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
-/* Each node is sent numbered versions of its assignment (everything that the node should run and
- * know). Returns the sum, over all connected nodes, of the last version number sent. The nodes may
- * not have received those versions yet. */
+/* The dispatcher sends each node an assignment, which says what the node should run and know.
+ * Each assignment has a version number. This function adds up the latest version numbers of all
+ * connected nodes. A version counts once it is sent, even if it has not arrived yet. */
 uint64_t dispatcher_versions_sent(const struct dispatcher *d);
 
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */

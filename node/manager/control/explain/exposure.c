@@ -308,9 +308,9 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                 : "Each replica keeps using its present directory until you merge the directories");
 }
 
-/* Warns if a new spec would remove a volume's mirror, or make the volume keep fewer rewind points.
- * `now` is the current spec, and `next` is the new one. `was` describes the volume as `now` mounts
- * it, and `w` as `next` does. */
+/* Warns if changing the spec from `now` to `next` would remove a volume's mirror, or make the
+ * volume keep fewer rewind points. `was` has the volume's old settings, and `w` has its new
+ * settings. */
 static void warn_of_lowering(struct plan *p, const struct service_spec *now,
                              const struct service_spec *next, const struct wanted_volume *was,
                              const struct wanted_volume *w, struct str_list *out)

@@ -322,7 +322,8 @@ static void check_refused_link(struct checkup *c, const struct node_report *r,
     struct errmsg message, remedy;
     char time[TIME_TEXT_MAX];
 
-    /* The advice below would make the machine that has taken over leave its new cluster. */
+    /* Skip a peer that has formed a new cluster with `shoal recover --take-over`. The advice
+     * below would wrongly tell the user to remove the peer from that cluster. */
     if (finding_find(c->out, FINDING_TAKEN_OVER, &link->node) != NULL)
         return;
     time_format(seconds(r->time) * (wall_ns)NS_PER_S, time);

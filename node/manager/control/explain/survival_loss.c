@@ -196,8 +196,9 @@ static void record_for_users(struct rehearsal *r, const struct volume *v, struct
         record(r, survival_user_of(&r->p, v, i), verdict);
 }
 
-/* Judges each volume whose holder is lost or cut off, provided that its long_delay_s() equals
- * `delay_s`. Returns the next shorter delay among the affected volumes, or -1 if there is none. */
+/* Judges the volumes whose holder is lost or cut off. One call handles only the volumes with the
+ * write delay `delay_s` (see long_delay_s()). Returns the next shorter delay, to be passed to
+ * the next call, or -1 if no volumes remain. */
 static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
 {
     struct store_iter it;
@@ -373,8 +374,8 @@ static bool is_tried_again(const struct service *s)
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
-    /* `lasting` is the lowest cost that a retry cannot remove. If the task is retried on another
-     * node, an outage may end, but lost data stays lost. */
+    /* A cost of `lasting` or more is permanent. Data loss is always permanent. An outage is
+     * permanent only if the task is not retried, since a retry may succeed on another node. */
     const enum loss_cost lasting = is_tried_again(s) ? COST_DATA : COST_OUTAGE;
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */

@@ -22,9 +22,9 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* Returns `v`, with `may_repeat` set if `v` is an outage. Use this for failures after which the
- * scheduler may pick the same node again. Only a missing image or bind-mounted path makes it avoid
- * a node after the first failure. */
+/* Returns `v`, with `may_repeat` set if `v` is an outage. When a task fails because a node lacks
+ * an image or a bind-mounted path, the scheduler avoids that node at once. After any other
+ * failure it may pick the same node again; use this function for those failures. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;

@@ -19,7 +19,8 @@ struct followed_tag {
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;
-    /* When the check that a webhook last requested became due. */
+    /* A webhook can request an extra check. This is the time at which the latest request was
+     * due. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */

@@ -29,9 +29,8 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* If the clock would go backwards, advance it by 2 ns instead. The start time of a point is
-     * the time of the preceding write plus 1 ns. Steps of 2 ns are therefore enough to keep the
-     * start times distinct. */
+    /* If the clock would go backwards, advance it by 2 ns instead. A point starts 1 ns after the
+     * preceding write, so this leaves room for a point to start between any two writes. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

@@ -130,8 +130,8 @@ static bool may_start(const struct catalog *c, const struct store *s, struct cat
     return c->job_count < LEADER_JOBS_MAX;
 }
 
-/* Starts a job of the kind `work` (a test of the backup credentials, a backup, or a trial restore)
- * if the stack needs one. If the job cannot start, the next tick tries again. */
+/* Starts a job if the stack needs one. `work` selects the kind of job: a test of the backup
+ * credentials, a backup, or a trial restore. If the job cannot start, the next tick tries again. */
 static void follow_order(struct catalog *c, const struct store *s, const struct stack *st,
                          enum catalog_work work)
 {

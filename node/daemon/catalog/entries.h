@@ -25,8 +25,8 @@ NODISCARD int entries_choose(const struct catalog_row_list *all, const struct ca
                              wall_ns now, const struct catalog_row **out, struct errmsg *why);
 
 /* Detects whether another cluster also backs up this stack, as can happen after a practice restore.
- * Searches the week before the backup `chosen`, and returns the time of the other cluster's latest
- * backup, or 0 if there is none. */
+ * Only the week before `chosen` was made is searched. Returns the time of the other cluster's
+ * latest backup in that week, or 0 if there is none. */
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
 

@@ -1,6 +1,9 @@
-/* Saves and restores a stack's images if they cannot be pulled from a registry. The images form one
- * archive in a snapshot of its own. Backups with the same images share that snapshot. The archive
- * contains no image names, so loading it never changes an existing tag. */
+/* A stack's backup includes the images that cannot be pulled from a registry. This file saves and
+ * restores them.
+ *
+ * The images are packed into one archive, which gets its own restic snapshot. Backups with the same
+ * images share that snapshot. The archive contains no image names, so loading it never changes an
+ * existing tag. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>

@@ -28,8 +28,9 @@ static int read_rows(struct catalog_job *j, const char *stack, struct backup_his
                    j->request.repository);
     else if (rc == 0)
         rc = entries_list(h, stack, &j->answer.backups);
-    return rc < 0 ? ERR_INVALID
-                  : 0; /* not ERR_FORBIDDEN: clients take that to mean their API role is too low */
+    /* Report every failure as ERR_INVALID. If a wrong password gave ERR_FORBIDDEN, the client would
+     * conclude that its API role is too low. */
+    return rc < 0 ? ERR_INVALID : 0;
 }
 
 int catalog_list(struct catalog_job *j)

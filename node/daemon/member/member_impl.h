@@ -85,9 +85,10 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    /* Whether the disk may hold volume copies that the current managers have not asked for, such as
-     * leftovers of a former cluster; see copier_list_pending(). No such copies appear while the
-     * node is in the cluster, so once the flag is false, it stays false. */
+    /* Whether the disk may hold pending copies of volumes; see copier_list_pending(). A copy is
+     * pending if the managers have sent no command for it, for example because it is left from a
+     * former cluster. No new ones appear while the node is in the cluster, so once this flag is
+     * false, it stays false. */
     bool may_have_pending;
     bool is_open, is_outdated;
 };

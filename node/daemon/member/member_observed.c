@@ -189,7 +189,8 @@ static bool needs_relay(const struct member *m)
 
 /* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
 
-/* The pause after a refused dial, each of which is logged. `shoal doctor` shows a refusal for 30 s. */
+/* How long to wait before dialing again after a refused connection. Every refusal is logged, so the
+ * pause keeps the log short. `shoal doctor` shows a refusal for 30 s, which covers the pause. */
 #define REFUSED_PAUSE_NS (20 * NS_PER_S)
 
 static bool was_just_refused(const struct member *m, const struct id *node)

@@ -23,8 +23,8 @@
 #define RESOLVED_MAX 256
 #define RETRY_NS     NS_PER_S
 #define RETRY_NS_MAX (300 * NS_PER_S)
-/* Report only after this many consecutive failures; one failure may be just a brief loss of a
- * link. */
+/* The node tells the managers that it cannot fetch an image only after this many failures in a row.
+ * A single failure may be just a brief network outage. */
 #define FAILURES_TO_REPORT 3
 
 struct image_call {

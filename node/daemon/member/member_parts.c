@@ -468,9 +468,9 @@ int member_activate(struct member *m)
     int rc = member_describe(m, &m->description);
 
     memcpy(m->description.issuer, m->identity.cert.issuer, CLUSTER_KEY_LEN);
-    /* List the copies of volumes on this disk that the managers have not asked for, such as those
-     * left from a former cluster. Do so now, because a deploy right after `init` may come before
-     * the first periodic listing of volumes. */
+    /* This disk may hold copies of volumes from a former cluster, or other copies for which the
+     * managers have sent no command. List them now, because a deploy right after `init` may come
+     * before the first periodic listing of volumes. */
     if (rc == 0)
         rc = copier_list_pending(NULL, m->cfg.options->state_dir, &m->description.volumes.pending);
     if (rc == 0)

@@ -1,6 +1,6 @@
-/* node/daemon/member/member_saver.c - Saves the file "member", and this node's certificate and root
- * CA keys, on a background thread. They can change at any time in a running cluster, and the event
- * loop must keep answering other nodes even if the disk stalls.
+/* node/daemon/member/member_saver.c - Saves the file "member", this node's certificate and the root
+ * CA keys. All three can change at any time in a running cluster. A background thread writes them,
+ * because the event loop must keep answering other nodes even if the disk stalls.
  *
  * One save runs at a time, from a copy of the state. Requests that arrive meanwhile are combined
  * into the next save.

@@ -119,9 +119,9 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* If the holder has just been upgraded to a version that confirms points, cancel any overdue
-     * request. The deploy or restore that asked for the point did not wait for the old version,
-     * and may already have changed the data. */
+    /* Old versions of Shoal do not confirm points, so a deploy or restore does not wait for a
+     * holder that runs one. If such a holder has just been upgraded, cancel any overdue request for
+     * a point: the data may have changed since the request. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

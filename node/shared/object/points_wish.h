@@ -12,7 +12,8 @@
 struct points_wish {
     bool is_to_survive, has_rewind_label;
     int64_t rewind; /* the value of that label, in nanoseconds */
-    /* The space limit for points, in bytes; 0: use a share of the free disk space. */
+    /* The space limit for points, in bytes. If 0, the volume's size is a soft limit, beyond which
+     * points may use a share of the free disk space. */
     uint64_t space;
 };
 

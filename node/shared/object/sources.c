@@ -33,9 +33,9 @@ static const char *find_word(const char *words, const char *prefix)
 
 /* Sets *out to the file server of a network share, named in the form "PORT HOST".
  *
- * `device` supplies the host. It is "SERVER:/export" or "//SERVER/share", with an IPv6 address in
- * brackets. `port` is the default port. The comma-separated mount options in `words` can override
- * both. */
+ * `words` holds the comma-separated mount options. If they name no port, `port` is used. If they
+ * name no host, the host comes from `device`, which has the form "SERVER:/export" or
+ * "//SERVER/share". An IPv6 address is in brackets there. */
 static void name_server(const char *words, const char *device, const char *port, struct source *out)
 {
     const char *given = str_or(find_word(words, "addr="), find_word(words, "ip="));

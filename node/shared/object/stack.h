@@ -40,16 +40,16 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                           \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                        \
-    /* The desired spec. If absent, the service is left unchanged. */                        \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                       \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                   \
-    /* The services in `after` that only have to be running, not healthy. */                 \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)        \
-    /* These identify the service revision that has this spec, by its revision number and */ \
-    /* creation time. They are 0 if unknown. */                                              \
-    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                             \
+#define STACK_SERVICE_FIELDS(X, S)                                                          \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                       \
+    /* The desired spec. If absent, the service is left unchanged. */                       \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                      \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                  \
+    /* The services in `after` that only have to be running, not healthy. */                \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)       \
+    /* The next two fields say which revision of the service has this spec. They are its */ \
+    /* revision number and its creation time, or 0 if unknown. */                           \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                            \
     X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
@@ -126,20 +126,20 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
 
 /* The state of a deploy's work on volume data. A rollback rewinds the volumes to `points`, a clone
  * copies the volumes as of `points`, and a restore downloads the volumes in `fetch`. */
-#define STACK_DATA_FIELDS(X, S)                                                                   \
-    /* Identifies this rollback, clone or restore. The volumes refer to it in point_pin.owner */  \
-    /* and volume_rewind.id. */                                                                   \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
-    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                           \
-    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)             \
-    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                        \
-    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                              \
-    /* This rollback can be undone if its rewind of the volumes fails. Set only if the stack's */ \
-    /* last successful revision was fully deployed when the rollback began. */                    \
-    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                  \
-    /* The volumes were rewound before every service had been rolled back to its older spec. */   \
-    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                 \
-    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                        \
+#define STACK_DATA_FIELDS(X, S)                                                                  \
+    /* Identifies this rollback, clone or restore. The volumes refer to it in point_pin.owner */ \
+    /* and volume_rewind.id. */                                                                  \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                          \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)            \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                       \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                             \
+    /* Whether the rollback can be undone if the volumes fail to rewind. It can only if the */   \
+    /* stack's last successful revision was fully deployed when the rollback began. */           \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                 \
+    /* The volumes were rewound before every service had been rolled back to its older spec. */  \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                \
+    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                       \
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* if set, a clone may reach outside hosts */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 

@@ -70,7 +70,7 @@ FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 #define STACK_TRIAL_FIELDS(X, S)                                                              \
     /* The sequence number of the running trial, or else of the last one. */                  \
     X(S, 1, U64, ANY, number, "Number", OPTIONAL)                                             \
-    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested another run */       \
+    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new trial */       \
     /* The name of the temporary stack. Empty if no trial is in progress. */                  \
     X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                          \
     /* The leader's job that restores the backup. Cleared once the temporary stack exists. */ \
@@ -91,7 +91,7 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                                  \
     /* The sequence number of the running backup, or else of the last one. */                   \
     X(S, 4, U64, ANY, number, "Number", OPTIONAL)                                               \
-    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested another run */         \
+    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new backup */        \
     X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                                   \
     X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                              \
     /* When the last backup ended; `error` is set if it failed. */                              \

@@ -280,8 +280,8 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
 }
 
 /* Whether the clone omits this service. A scheduled job is omitted unless `keeps_schedules` is set.
- * Any other job is always omitted: it would run again in the clone, and might be a database
- * migration that has already damaged the original's data. */
+ * Other jobs are always omitted, because they would run again in the clone. For example, a faulty
+ * database migration would damage the clone's data as it damaged the original's. */
 static bool is_left_out(const struct stack_clone *c, const struct service_spec *spec)
 {
     return str_is_empty(str_map_get(&spec->labels, LABEL_SCHEDULE)) ? service_is_job(spec)

@@ -13,7 +13,7 @@ struct last_rewind {
      * together have the same value. */
     wall_ns ended_at;
     bool has_failed;
-    bool can_be_undone; /* this rewind or an earlier one has succeeded */
+    bool can_be_undone; /* the last successful rewind saved the data that it replaced */
     /* Set by undo_choose_volumes() if another volume was successfully rewound more recently. */
     bool is_earlier;
 };

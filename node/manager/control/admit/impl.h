@@ -11,8 +11,9 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
-/* These two functions let a request handler call code that writes its changes into a plan instead
- * of a transaction.
+/* Request handlers write their changes into a transaction. The leader's reconcilers write theirs
+ * into a plan, an editable view of the store. These two functions let a handler call code that
+ * needs a plan.
  *
  * admit_plan_begin() starts an empty plan. admit_plan_end() appends the plan's changes to the
  * request's transaction, unless `rc` is an error. It then frees the plan, and returns `rc` or

@@ -124,8 +124,9 @@ bool mirror_receive(struct replica *r, const struct message *m)
     return record_being_behind(r);
 }
 
-/* Reads the extent that a COMPARE message names. While the mirror catches up, the read is skipped
- * if the checksums show only zeros. A full comparison always reads the extent. */
+/* Reads an extent from the disk so that it can be compared with the holder's. A mirror that is
+ * catching up skips the read if the checksums say that the extent is all zeros. A mirror that has
+ * caught up always reads the extent. */
 static enum readiness prepare_compare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at * extent_len(r);

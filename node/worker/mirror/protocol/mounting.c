@@ -4,8 +4,8 @@
 /* The number of failures after which the status reports that the volume cannot be mounted. One
  * failure is not enough: the process serving the image may simply have died at that moment. */
 #define FAILURES_MAX 2
-/* How long the status keeps showing a peak of the write-back lag, which is the time that writes
- * stay unflushed. The status should change rarely, because each change costs a Raft log entry. */
+/* The status reports the lag: how long writes stay unflushed. When the lag drops, the status keeps
+ * the higher value for this long, because each change of the status costs a Raft log entry. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
 /* A request for a point (a saved state of the volume) lowers the write delay to one second, so that
  * recent writes are flushed in time. The delay stays low for this long after the requested time. */
@@ -49,9 +49,9 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 {
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
-    /* After the cluster was restored from a backup, for example, this node may have a newer in-sync
-     * list (the record of the copies' roles) than the managers. Do nothing until the managers have
-     * learnt that list from the node's report. */
+    /* `set` says which copy is the holder and which is the mirror. This node may have a newer
+     * version of it than the managers, for example after the cluster was restored from a backup. Do
+     * nothing until the managers have learnt that version from the node's report. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)

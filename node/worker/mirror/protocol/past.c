@@ -15,8 +15,8 @@
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
-/* A point is sent to the peer in portions of PORTION_WRITES * `write_len_max` bytes. While the
- * application uses the volume, a portion has only `write_len_max` bytes. */
+/* A point is sent to the peer in portions. A portion has `write_len_max` bytes while the
+ * application uses the volume, and is this many times larger while the volume is idle. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)

@@ -28,8 +28,8 @@
  * managers ask only a few seconds ahead, but that time can seem much further away if the holder's
  * clock is behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* Points are timestamped by their own clock, which ignores brief jumps of the wall clock. A jump is
- * adopted once it has lasted for this many intervals between regular points. */
+/* The timestamps of points come from a separate clock, which ignores brief jumps of the wall clock.
+ * It follows a jump only after this many point intervals (normally minutes). */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -84,9 +84,10 @@ static bool is_named_by(const struct point *p, const struct message *m)
 /* When a mirror connects, it tells the holder which point matches the mirror's image. This function
  * records that point, and returns false if the message is malformed.
  *
- * A point is valid until the next write. A mirror that was disconnected has missed that write, so
- * points_connected() later sends it the point's end time. Otherwise the mirror would treat the
- * point as valid for a single instant, even if the volume stayed unchanged for days. */
+ * A point covers the time from when it was taken until the next write. If the mirror was
+ * disconnected during that write, it does not know when the point ended, so points_connected()
+ * sends it the end time. Without that, the mirror's point would cover a single instant, even if the
+ * volume stayed unchanged for days. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);

@@ -31,8 +31,8 @@
  * parts, so that the application's requests need not wait for the entire read. */
 #define YIELDING_PARTS 8
 
-/* The limit on queued write bytes (`window`) is halved after a request that has taken this long. It
- * grows after writes that have taken less than half as long. */
+/* A request is slow if it takes at least this long. A slow request halves the window, which limits
+ * the bytes queued for writing. A write that takes less than half this time can widen it. */
 #define SLOW_REQUEST_NS (400 * NS_PER_MS)
 
 #define BUFFER_AT(it) CONTAINER_OF(it, struct buffer, link)
@@ -346,11 +346,12 @@ static bool has_overdue_request(const struct replica *r)
            r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
 }
 
-/* Returns whether the disk is hung. The disk counts as hung if any request has run for REQUEST_NS.
+/* Returns whether the disk is hung. It is hung in either of two cases. In the first, some request
+ * has run for REQUEST_NS. In the second, a read or a bitmap save has run for `patience`, and no
+ * other request has completed in that time.
  *
- * Reads and saves of a bitmap have a further limit, `patience`, which applies if no request at all
- * has completed in that time. Writes and syncs need no such limit: holder.c notices when they
- * stall, by comparing the progress of the two copies. */
+ * The second case leaves out writes and syncs. holder.c notices when those stall, by comparing the
+ * progress of the two copies. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;

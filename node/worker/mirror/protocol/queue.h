@@ -59,7 +59,7 @@ struct buffer {
 struct pool {
     size_t sectors;
     uint8_t *is_used; /* a byte for each sector */
-    /* Each buffer is stored at the index of its first sector in `data`. */
+    /* One slot per sector. If a buffer's memory starts at sector i of the pool, it uses slot i. */
     struct buffer *buffers;
     uint8_t *data;
 };

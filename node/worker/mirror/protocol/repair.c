@@ -115,7 +115,8 @@ static int continue_read(struct replica *r, struct replica_read *read)
         read->len > r->cfg.write_len_max)
         return -EIO;
     r->used_at = r->now;
-    /* A disk may take seconds to fail a read, so a sector that is known to be damaged is not tried again. */
+    /* Do not read a sector again if it is known to be damaged. The disk may take seconds to report
+     * the error. */
     if ((sectors_in(r, p->failed_block, read->offset, read->len) & p->failed_sectors) != 0)
         return -EIO;
     if (p->is_running && sectors_in(r, p->block, read->offset, read->len) != 0)

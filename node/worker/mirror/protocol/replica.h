@@ -93,9 +93,9 @@ struct replica_config {
     /* The maximum length of one read or write, and of the data of a message. */
     size_t write_len_max;
     size_t queue_depth; /* how many writes or messages can wait for the disk */
-    /* The size in bytes of each buffer pool. There are three pools: one for queued writes, one for
-     * the old data that those writes replace, and one for reads. The size must be at least an
-     * extent, and at least 4 * `write_len_max`. */
+    /* Three buffer pools have this many bytes each: the pool for queued writes, the pool for the
+     * old data that they replace, and the pool for reads. The value must be at least the length of
+     * an extent, and at least 4 * `write_len_max`. */
     size_t queue_len;
     /* If a sync would cover only one write, submit the two as a single synchronous write. */
     bool joins_syncs;
@@ -132,8 +132,9 @@ struct mirror_status replica_status(const struct replica *r);
  * POINT_FOR_JOB. A later call replaces the request. */
 void replica_mark_point(struct replica *r, wall_ns at);
 
-/* Helpers for programs that read the image directly. A sector's checksum is its replica_hash() XOR
- * the hash of a sector of zeros. A tombstone is the pattern that stands for a lost sector. */
+/* These two functions are for programs that read the image directly. A sector's checksum is
+ * replica_hash(sector) ^ replica_hash(a sector of zeros). A tombstone is a byte pattern that takes
+ * the place of a sector whose data was lost. */
 uint32_t replica_hash(struct slice sector);
 bool replica_is_tombstone(uint64_t offset, struct slice sector);
 
@@ -152,14 +153,14 @@ bool replica_is_closed(const struct replica *r);
 /* --- I/O on the volume, allowed while the status has `is_serving`. Ranges must be whole sectors.
  * All errors are -EIO. */
 
-/* Returns whether there is room to queue a write. Writes are numbered from 1, and later calls of
- * replica_step() apply them in that order. */
+/* Returns whether there is room to queue a write. */
 bool replica_can_write(const struct replica *r);
-/* Copies `data` and queues the write. Returns the write's sequence number, or 0 on error. */
+/* Copies `data` and queues the write. Returns the write's sequence number, which counts from 1, or
+ * 0 on error. Later calls of replica_step() apply the queued writes in order. */
 NODISCARD uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data);
 void replica_flush(struct replica *r); /* flushes all writes so far */
-/* These three return the sequence number of the latest write that was successfully queued, that
- * is visible to reads, and that was successfully flushed, respectively. */
+/* A write passes three stages: it is accepted into the queue, applied (visible to reads), and
+ * flushed. Each function returns the sequence number of the last write to complete that stage. */
 uint64_t replica_accepted(const struct replica *r);
 uint64_t replica_applied(const struct replica *r);
 uint64_t replica_flushed(const struct replica *r);

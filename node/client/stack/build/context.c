@@ -29,8 +29,9 @@
 #define OWN_RULES  RULES_FILE "\n" CONTEXT_DOCKERFILE "\n"
 
 #define TAR_BLOCK_LEN 512
-#define WRAPPING_LEN \
-    (3L * TAR_BLOCK_LEN) /* room for a short Dockerfile with its tar header, and the next header */
+/* The space that wrap_archive() needs in front of an archive. It writes three blocks there: the
+ * Dockerfile's tar header, the Dockerfile, and the tar header of files.tar. */
+#define WRAPPING_LEN (3L * TAR_BLOCK_LEN)
 
 /* --- The Dockerfile and the rules */
 

@@ -16,8 +16,8 @@
 enum compose_reading {
     COMPOSE_AS_SWARM,   /* as `docker stack deploy` does */
     COMPOSE_AS_COMPOSE, /* as `docker compose up` does */
-    /* A first pass that reads only the name and the keys, enough to choose one of the modes above.
-     * No `env_file` is read. */
+    /* A first pass that finds the project's name and whether it sets `survive`. The caller then
+     * chooses one of the modes above. This pass reads no `env_file`. */
     COMPOSE_OUTLINE,
 };
 

@@ -18,7 +18,8 @@ static struct compose_value *service_named(const struct stack_reader *r, struct 
     return NULL;
 }
 
-/* Returns the service named by `v`, whose text is "SERVICE" or "SERVICE:SUFFIX", or NULL. */
+/* Looks up the service that `v` names as "SERVICE" or "SERVICE:SUFFIX". Returns NULL if the project
+ * has no such service. */
 static struct compose_value *service_in(const struct stack_reader *r, const struct compose_value *v)
 {
     return service_named(r, slice_of(v->text, strcspn(v->text, ":")));

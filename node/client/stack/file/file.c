@@ -89,8 +89,8 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     check_name(r, v, spec);
 }
 
-/* Returns whether the volume has a label that does not begin with LABEL_PREFIX. Such labels are
- * lost when the volume is mirrored. Shoal's own labels still take effect, because the managers read
+/* Returns whether the volume has a label other than Shoal's own (LABEL_PREFIX). Mirroring the
+ * volume would lose such a label. Shoal's own labels are not at risk, because the managers read
  * them from the services' specs. */
 static bool has_foreign_label(const struct compose_value *volume)
 {

@@ -1,5 +1,6 @@
-/* Groups a project's bind mounts into roots (paths stored as one unit), and decides the use of each
- * root: read-only, data or settings (see paths.h). paths_apply.c rewrites the specs.
+/* Groups a project's bind mounts into roots (paths stored as one unit). Classifies each root as
+ * read-only, data or settings; this class is called the root's "use" (see paths.h). paths_apply.c
+ * then rewrites the specs.
  *
  * Invariants:
  *   - Once a root has a volume, its volume and its use stay the same, unless the user changes the
@@ -198,8 +199,10 @@ static void read_binds(struct planner *p)
 }
 
 /* Converts a path recorded by an earlier deploy to an absolute path in this checkout. The caller
- * owns the result. A path that no bind mount uses any more must begin with "." or "/"; otherwise
- * the result is NULL. */
+ * owns the result.
+ *
+ * If a bind mount still uses the path, the result is the source of that mount. Otherwise only paths
+ * that begin with "." or "/" can be converted, and any other path gives NULL. */
 static json_t *source_of(const struct planner *p, const char *path)
 {
     size_t len = strlen(p->dir);

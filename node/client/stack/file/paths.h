@@ -48,8 +48,8 @@ struct path_planner {
     /* Returns the facts about a local path. The keys of `skipped`, which may be NULL, are absolute
      * paths to leave out. */
     struct path_facts (*examine)(const char *path, const json_t *skipped);
-    /* The size limit of a root. A deploy passes PATH_BYTES_MAX. A caller that copies the data
-     * itself, without sending an image, may pass another limit. */
+    /* The size limit of one bind-mounted file or folder. A deploy passes PATH_BYTES_MAX.
+     * `stack import` sets no limit, because it copies large paths directly into volumes. */
     uint64_t bytes_max;
     /* Resolves the symbolic links in `path`, and returns the result (owned). Returns NULL if there
      * are no links or the result is outside `dir`. This callback is optional. */

@@ -238,9 +238,11 @@ static bool mentions_survival(const struct compose_value *v)
     return does;
 }
 
-/* Returns whether the key looks like a misspelling of `x-shoal` or `survive`. Keys such as x-shell
- * and x-shoal-defaults may just hold YAML anchors. So a key that differs from `x-shoal` in two or
- * three letters counts only if its value has a word like "survive". */
+/* Returns whether the key looks like a misspelling of `x-shoal` or `survive`.
+ *
+ * Users may choose similar names on purpose, such as x-shell or x-shoal-defaults for YAML anchors.
+ * To avoid false alarms, a key that is two or three letters away from `x-shoal` counts as a typo
+ * only if its value also contains a word like "survive". */
 static bool is_near_miss(const struct compose_value *v)
 {
     const size_t own_len = strlen(OWN_KEY);

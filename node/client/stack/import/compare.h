@@ -16,7 +16,7 @@
 struct import_pair {
     const json_t *container; /* Docker's description of the container; see docker.h */
     const json_t *service;   /* the spec of the Shoal service that replaces the container */
-    const json_t *spec;      /* the container spec within `service` to compare it with */
+    const json_t *spec;      /* the part of `service` that describes this container */
 };
 
 /* Checks that the container and the spec agree on what the program depends on: environment,

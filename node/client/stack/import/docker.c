@@ -98,8 +98,8 @@ static json_t *find_typed_path(const char *typed, const char *first, const char 
                                                 : json_sprintf("%s/%s", dir, typed);
 }
 
-/* Splits the comma-separated paths in the Compose label `key` of the container `listed`. Returns an
- * owned array of absolute paths. */
+/* Reads the container's Compose label `key`, which is a comma-separated list of paths. Returns them
+ * as an array of absolute paths, which the caller owns. */
 static json_t *paths_of(const json_t *listed, const char *key)
 {
     const char *list = label_of(listed, key), *files = label_of(listed, "project.config_files");

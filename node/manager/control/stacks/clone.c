@@ -69,10 +69,10 @@ static int choose_networks(struct cloning *k)
 
 /* --- Secrets and configs */
 
-/* Recreates a deleted secret or config for the clone, under the name `name`. `kept` is the
- * record that the store still has of the deleted object. The new object belongs to the clone,
- * and is removed with it. If an earlier attempt at this clone has already created the object, it
- * is reused. */
+/* Recreates a deleted secret or config for the clone, and calls it `name`. The contents come from
+ * `kept`, which the store saved when the original was deleted. The new object belongs to the clone,
+ * and is removed with it. Creates nothing if an earlier attempt at this clone has already created
+ * the object. */
 static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
     const struct object *left = store_find_name(k->a->store, kind, name);

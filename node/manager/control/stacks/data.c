@@ -173,8 +173,8 @@ bool data_has_turn(const struct stack_deploy *d)
 {
     if (d->data.phase == DATA_PINNED)
         return d->data.is_cancelled;
-    /* If a clone or restore replaces a failed attempt, the services of that attempt must be removed
-     * before the work on volumes begins. */
+    /* A clone or restore does not copy or fetch volumes until `removals` is empty. That list names
+     * the services left over from a failed attempt, which must be removed first. */
     return d->data.phase != DATA_NONE &&
            ((d->data.phase != DATA_COPYING && d->data.phase != DATA_FETCHING) ||
             d->removals.count == 0);

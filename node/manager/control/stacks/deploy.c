@@ -156,10 +156,9 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Handles a failed automatic update of the service `failed` to the latest image of its tag. If
- * the cause was that a node could not fetch the image, the image itself may be fine. In that
- * case, schedules a retry for each of the stack's services that has tried this image, unless one
- * is already scheduled. */
+/* Schedules a retry after an automatic image update has failed, but only if a node could not fetch
+ * the image. The image itself may then be fine. The retry covers each service of the stack that has
+ * tried the same image as `failed` and has no retry scheduled yet. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

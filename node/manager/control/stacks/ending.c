@@ -185,8 +185,9 @@ int deploy_fail(struct run *r, struct stack_step *s, const char *text)
     int rc = note_failure(r, text);
 
     s->state = STEP_FAILED;
-    /* Continue with the other services if this deploy is itself an undo, a rollback or a restore
-     * from a backup, because it has no state to fall back to. A trial restore does not continue. */
+    /* An undo, a rollback or a restore from a backup has no state to fall back to, so it continues
+     * with the other services. A trial restore only tests a backup, so it stops at the first
+     * failure. */
     if (rc < 0 || restores(r) || (stack_is_being_restored(&r->st) && !stack_is_trial(&r->st)))
         return rc;
     return may_undo(d, s) ? undo(r) : end_failed(r, d->failure);

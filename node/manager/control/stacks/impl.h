@@ -88,7 +88,7 @@ const struct stack_service *content_find(const struct stack_content *c, const ch
 
 bool stack_has_services(const struct store *s, const char *stack);
 
-/* Whether one of the services listed in `c` has used the volume. */
+/* Returns whether any service in `c` is recorded as a user of the volume, in `v->services`. */
 bool content_has_used(const struct stack_content *c, const struct volume *v);
 
 /* Copies `spec`, referring to other objects by name instead of ID, and omitting the values that the

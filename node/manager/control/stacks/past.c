@@ -79,8 +79,8 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
-/* Returns whether the spec of the service `listed` is also stored in `all`, the past versions of
- * the stack. Two specs count as the same if their `revision` and `since` are equal. */
+/* Returns whether a past version of the stack, in `all`, stores the same spec for this service.
+ * Specs are compared only by their `revision` and `since` fields. */
 static bool has_spec_of(const struct states *all, const struct stack_service *listed)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -384,9 +384,9 @@ int past_sweep(struct admit *a)
         if (str_is_empty(record->removed_stack))
             continue;
         add_record(a->store, record, &all);
-        /* Keep the record as long as some volume has a saved state (a point) with the removed
-         * stack's data. If a new stack has taken the name, only points from before the removal
-         * count. Otherwise any point counts. */
+        /* Delete the record once no volume has a point (a saved state) with the removed stack's
+         * data. If a new stack has the same name, ignore the points taken after the removal: they
+         * may hold the new stack's data. */
         if (!has_points_until(a->store, &all,
                               stack_named(a->store, record->removed_stack) == NULL
                                   ? INT64_MAX

@@ -27,10 +27,11 @@ void stacks_changed(struct stacks *all, const struct store_change *change)
     before = object_stack(change->before);
     after = object_stack(change->after);
     all->due = 0;
-    /* A deploy may leave behind rewind points and volume copies, which data_release() frees.
-     * Schedule it if the deploy was copying or rewinding volumes. Also schedule it after the
-     * stack's first successful deploy, because only then can it clear the `clone` field of a cloned
-     * volume. */
+    /* Schedule data_release() in two cases:
+     *   - The deploy was copying or rewinding volumes. It may have left pinned points or volume
+     *     copies that are no longer needed.
+     *   - The stack has just had its first successful deploy. If the stack is a clone, the `clone`
+     *     field of its volumes could not be cleared until now. */
     if (before != NULL && (before->deploy.data.phase != DATA_NONE ||
                            (before->good == 0 && after != NULL && after->good != 0)))
         all->may_release = true;

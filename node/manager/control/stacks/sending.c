@@ -258,9 +258,9 @@ size_t deploy_specs_per_entry(const struct stack *st)
     return 1 + st->deploy.steps.count / STEPS_PER_SPEC;
 }
 
-/* Returns whether another spec may follow `last` in the same Raft log entry. Admission does not see
- * earlier changes in the transaction, so it could give the next service a port or other resource
- * that `last` has just taken. */
+/* Returns whether another spec may follow `last` in the same Raft log entry. None may follow if
+ * `last` could take a port or other shared resource. The next spec would be validated without
+ * seeing `last`, so both services could get the same resource. */
 static bool has_room_after(const struct run *r, const struct service_spec *last)
 {
     const struct change_list *changes = &r->a->out->changes;

@@ -72,13 +72,14 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Keeps the settings that a service would lose because an older client ignores `x-shoal` in the
- * Compose file. If `spec` lacks the stack's `survive` label or backup labels, they are added back
- * with a warning. If the service's file was interpreted as Docker Compose does, and not as Swarm
- * does, the service keeps Compose's defaults.
+/* Repairs a `spec` from an older client that ignores `x-shoal` in the Compose file. If the stack's
+ * `survive` label or backup labels are missing, adds them back with a warning.
  *
- * Fails with ERR_INVALID if the spec replaces a volume with a host directory, or drops a setting
- * that came from Compose's interpretation. */
+ * Such a client also reads the file by Swarm's rules. If the service was deployed by Docker
+ * Compose's rules, this restores its default host name and restart policy.
+ *
+ * Fails with ERR_INVALID if the service would lose any other setting that needs Compose's rules, or
+ * if `spec` replaces a volume with a host directory. */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
 /* Whether the stack's last successful revision gave this service any of the settings that
@@ -94,8 +95,9 @@ const struct stack *stack_named(const struct store *s, const char *name);
 bool stack_is_busy(const struct stack *st);
 /* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
-/* Returns the configured update delay of the step's service, which extends the step's timeout.
- * Returns 0 if no update has been running since the step last made progress. */
+/* Returns the service's configured update delay, which the caller adds to the step's timeout.
+ * Returns 0 if the service has no update, or if the update was already complete when the step last
+ * made progress. */
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
 /* Estimates how long the deploy may need, at a slow rate, to copy, fetch or rewind its volumes. The
@@ -150,7 +152,8 @@ NODISCARD int stack_lacks_protection(const struct store *s, const struct stack *
 struct stacks {
     mono_ns due, sweep_at;
     mono_ns led_since;
-    /* Some stack has backups, so a change of a volume, service or secret also triggers a pass. */
+    /* True if any stack has backups. In that case, stacks_pass() must also run whenever a volume,
+     * service or secret changes. */
     bool has_backups;
     bool may_release; /* the next pass must call data_release() */
     /* The stack that was advanced last; for fairness, the next pass tries the others first. */

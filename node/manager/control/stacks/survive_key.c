@@ -53,7 +53,8 @@ static const struct mount *find_replaced_volume(const struct task_container *now
 
 /* --- Compose's meaning */
 
-/* Returns the item of `list` with the same NAME as `variable`, which is "NAME=VALUE", or NULL. */
+/* `variable` and the items of `list` have the form "NAME=VALUE". Returns the item with the same
+ * NAME as `variable`, or NULL if there is none. */
 static const char *find_variable(const struct str_list *list, const char *variable)
 {
     const size_t len = strcspn(variable, "=");
@@ -184,8 +185,9 @@ static int keep_key(const struct store *s, const struct service *live, struct se
     if (stack[0] == '\0' || str_map_get(&spec->labels, LABEL_SURVIVE) != NULL ||
         !(live != NULL ? service_is_to_survive(&live->spec) : seems_to_have_key(s, stack)))
         return 0;
-    /* Refuse to replace a volume with a host directory. `stack import` writes `survive` and the
-     * volumes into an override file, which an older client does not read. */
+    /* `stack import` may have replaced bind mounts with volumes, in an override file that also sets
+     * `survive`. An older client does not read that file, so its spec has the bind mounts again.
+     * Refuse such a spec. */
     replaced =
         live == NULL ? NULL : find_replaced_volume(live->spec.task.container, spec->task.container);
     if (replaced != NULL)

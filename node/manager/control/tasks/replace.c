@@ -290,9 +290,9 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
-/* Returns whether `t` replaces a task of a lost node, and the node assigned to `t` has only just
- * come back up. That node must have come up after the replacement began, and less than
- * NODES_RETURN_WAIT_NS ago. */
+/* Returns whether the node of the replacement task `t` was itself away and has just returned. It
+ * must have returned after the replacement began, and within the last NODES_RETURN_WAIT_NS. The
+ * result is always false unless the old task was lost with its node. */
 static bool has_just_got_node_back(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);

@@ -1,7 +1,8 @@
 /* Implements two jobs that read all point files, from the newest to the oldest.
  *
- * A survey computes the least space that each point needs. That is the point's size if all later
- * points without `is_precious` were merged into it. A survey reads only the heads of the records.
+ * A survey measures how small the files could become through merging. For each point, it sets
+ * `least_len` to the total size that this file and all later ones would have after every possible
+ * merge. Points with `is_precious` cannot be merged away. A survey reads only record headers.
  *
  * A check reads all bytes, to find damage. */
 #include "node/worker/mirror/points/impl.h"

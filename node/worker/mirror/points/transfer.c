@@ -145,9 +145,9 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* The fetch is needed if it extends the history beyond the oldest point, or fills a gap of
-     * points that this copy has missed. Any other fetch only restores a point that a merge has
-     * removed. Such a fetch is not worth further requests or the last free space. */
+    /* `is_needed` is true if the requested point is one that this copy has missed, or is older than
+     * all local points. Otherwise the fetch only brings back a point that a merge has removed. That
+     * is optional, so it does not justify further requests or filling the disk. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* This copy may already have the point that was sent, because the two copies can order points
@@ -211,16 +211,17 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 /* Finds the newest point between `request->after` and `request->before`, and prepares to send the
  * records from that point up to `shared`.
  *
- * The two bounds are points of the requester. If a bound is also in the local list, points are
- * compared with it by their position in the list. Otherwise they are compared by time. */
+ * Each of the two bounds names a point that the requester has. If this copy has that point too, the
+ * order of the local list shows which points are earlier. If not, epochs and times are compared. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
-    /* Reject `shared` as the point common to both copies if it is earlier than `before`. Also
-     * reject it if a crash has left it unconfirmed, because it may then lack some writes. */
+    /* The requester has proposed `shared` as a point that both copies have. Reject that point if it
+     * is older than the request's upper bound (`before`). Also reject it if a crash has left it
+     * unconfirmed, because it may then lack some writes. */
     if ((before != NULL && before > shared) ||
         (!shared->is_confirmed &&
          (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))

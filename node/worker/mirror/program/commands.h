@@ -46,12 +46,13 @@ NODISCARD int shut_down_copy(const char *dir, const char *target, const char *na
                              struct errmsg *why);
 
 /* Finds out which of the volume's files contain lost sectors. A sector is lost if it is damaged in
- * both copies. `sectors` lists the sector numbers, each followed by a comma. Sectors that appear to
- * be unused are left out only if `is_final` is set.
+ * both copies. `sectors` lists the sector numbers, each followed by a comma.
  *
- * The result goes to the file MIRROR_LOST_FILES in `dir`. Its first line repeats `sectors`. The
- * second has a status character, followed by the file names. The character is '!' if `is_final` is
- * set or all files were identified, and '?' otherwise. */
+ * If the first search cannot find a file for every sector, the daemon later searches once more with
+ * `is_final` set. Only that final search omits sectors that appear to be unused.
+ *
+ * Writes two lines to MIRROR_LOST_FILES in `dir`. The first repeats `sectors`. The second begins
+ * with '?' if a final search is still needed, or else with '!', and then lists the file names. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
 /* Exposes the volume's image, as it was at `time`, through a FUSE file (point_view.h). Runs until

@@ -242,8 +242,8 @@ bool device_step(void)
     answer_writes();
     if (!device.is_ending)
         return replica_needs_step(device.replica);
-    /* Fail the reads that are still pending. The device may have been detached since the first call
-     * above. */
+    /* The device is detached now, so this call fails all pending reads. The answer_reads() above
+     * may have left some pending, if the device was still attached then. */
     answer_reads();
     fuse_session_destroy(device.session); /* closing /dev/fuse aborts the connection */
     device.session = NULL;

@@ -291,8 +291,8 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* Skip the space check when returning to the state before the rewind (the newest point),
-     * because that must work even if space is short. */
+    /* Skip the space check in plan_switch() if this run only undoes a rewind, by returning to the
+     * newest point. An undo must work even if space is short. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);

@@ -319,7 +319,8 @@ static int read_answer(struct network *n, enum network_way way)
         take_connection(n, &h, way);
     else if (noise_split(&h.noise, &send, &unused) == 0 &&
              seal(&send, refusal, slice_of(NULL, 0), record) == 0)
-        (void)send_whole(h.fd, record, sizeof(record)); /* if this fails, a copy dials again */
+        /* Ignore a failure to send the refusal: the holder or the mirror will dial again. */
+        (void)send_whole(h.fd, record, sizeof(record));
     end_handshake(&h);
     return 0;
 }

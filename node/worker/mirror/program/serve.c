@@ -33,12 +33,13 @@
 #include "node/worker/mirror/program/disk.h"
 #include "node/worker/mirror/program/network.h"
 
-#define EXTENT_BLOCKS  64
-#define BLOCK_SECTORS  (MIRROR_EXTENT_LEN / EXTENT_BLOCKS / MIRROR_SECTOR_LEN)
-#define SYNC_EVERY     (16 * MIB)
-#define CLOSE_NS       (1500 * NS_PER_MS)
-#define CLIENTS_MAX    8
-#define QUEUE_LEN      (20 * MIB) /* exceeds the limit on a volume's dirty data (ext4.c) */
+#define EXTENT_BLOCKS 64
+#define BLOCK_SECTORS (MIRROR_EXTENT_LEN / EXTENT_BLOCKS / MIRROR_SECTOR_LEN)
+#define SYNC_EVERY    (16 * MIB)
+#define CLOSE_NS      (1500 * NS_PER_MS)
+#define CLIENTS_MAX   8
+/* The write queue is large enough for all of a volume's dirty pages; see DIRTY_BYTES in ext4.c. */
+#define QUEUE_LEN      (20 * MIB)
 #define QUEUE_DEPTH    512
 #define STEP_LEN       MIB
 #define DRAFT_SYNC_LEN (4 * MIB)

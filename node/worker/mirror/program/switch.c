@@ -37,8 +37,9 @@ int switch_to_point(const char *dir, int file, const struct switch_order *order,
         rc = write_first_sector(file, marker, why);
     if (rc == 0)
         rc = past_copy(&past, file, why);
-    /* The marker has overwritten sector 0, which holds the ext4 superblock. So the undo log must
-     * contain the old superblock, unless that sector was damaged. */
+    /* past_copy() should have found sector 0, the ext4 superblock, in the undo log: writing the
+     * marker above saves that sector's old content there. If the log lacks the sector, the
+     * superblock was damaged. */
     if (rc == 0 && !past_has(&past, 0))
         rc = errmsg_set(why, ERR_CORRUPT,
                         "the volume's file system has a damaged superblock at the chosen point; "

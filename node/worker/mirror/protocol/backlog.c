@@ -94,8 +94,8 @@ enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t
 }
 
 /* Starts the disk I/O that must precede a write: saving the bitmaps, reading the checksums, and
- * reading the old content for the undo log. Writes ahead in the queue may be reading old content
- * too. `earlier` is the buffer of the nearest such write, or NULL. */
+ * reading the old content for the undo log. If a preceding write in the queue is also reading old
+ * content, `earlier` is the read buffer of the nearest one. Otherwise it is NULL. */
 static enum readiness prepare_write(struct replica *r, struct entry *e,
                                     const struct buffer *earlier)
 {
@@ -185,10 +185,11 @@ static enum readiness apply_first(struct replica *r)
 
     if (r->disk_error < 0)
         return AWAITS_DISK;
-    /* The later entries must be prepared again in two cases. If `first` lacks memory, they
-     * release their buffers for it. If `first` was already prepared but has only now begun a
-     * read, a new point has been taken. The later entries then probably need to read old content
-     * too. */
+    /* Prepare the later entries again in two cases:
+     *   - The first entry lacks memory. The later entries must give up their read buffers.
+     *   - The first entry needed no read when it was last prepared, but needs one now. This means
+     *     that a new point was taken, so the later entries probably need to read old content
+     *     too. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

@@ -20,9 +20,9 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* Any service of the last deploy can supply the backup settings, because all have the same.
- * A service that has since left the Compose file may have outdated settings, so it is used only if
- * no service of the last deploy exists any more. */
+/* Finds a service from which to read the stack's backup settings. A deploy gives all its services
+ * the same settings, so any service of the last deploy will do. The stack's other services may have
+ * outdated settings. They are used only if all services of the last deploy are gone. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;

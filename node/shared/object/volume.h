@@ -104,14 +104,13 @@ FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
 
-#define NODE_VOLUMES_FIELDS(X, S)                                                             \
-    X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */      \
-    /* `list` has all of the node's volumes, so a volume that is not listed does not exist */ \
-    /* there. */                                                                              \
-    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL)                                           \
-    X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)               \
-    /* The managers set this if `list` may be outdated: the node sent the list before an */   \
-    /* outage, or before the cluster was restored. */                                         \
+#define NODE_VOLUMES_FIELDS(X, S)                                                           \
+    X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */    \
+    /* True if `list` includes every volume that exists on the node. */                     \
+    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL)                                         \
+    X(S, 4, LIST, OF(pending_copy, COPY_COMMANDS_MAX), pending, NULL, OPTIONAL)             \
+    /* The managers set this if `list` may be outdated: the node sent the list before an */ \
+    /* outage, or before the cluster was restored. */                                       \
     X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL)
 FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
 

@@ -102,9 +102,10 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* The write delay is the time for which unsynced writes may stay in memory. Leave it out of
-     * the command while the volume is being restored. A restore first saves a rewind point
-     * without waiting for a flush, so delayed writes would be missing from that point. */
+    /* The write delay is the time for which unsynced writes may stay in memory. During a
+     * restore, fall back to the short default delay. A restore first saves a rewind point
+     * without waiting for a flush, so writes that are still in memory would be missing from that
+     * point. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

@@ -168,8 +168,8 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
     /* volume's data instead of data that it has received. */                                   \
     X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                             \
     /* The volume's epoch, or 0. The epoch rises when the volume switches to another copy of */ \
-    /* its data. With COPY_KEEP, a nonzero value confirms that the managers have this node's */ \
-    /* copy on record. */                                                                       \
+    /* its data. With COPY_KEEP, a nonzero epoch means that the managers expect this node to */ \
+    /* have a copy, so the node checks that it does. */                                         \
     X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                   \
     /* The managers may enlarge the volume if the files do not fit; see struct installation. */ \
     X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                               \

@@ -41,8 +41,8 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* Also wait for the mirror's node to confirm which copies are in sync. Skip that if the node
-     * is not known to have created its copy yet. */
+    /* The mirror's node must confirm the in-sync list too, but only if that node is known to
+     * have created its copy. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
      * stay below a size that the images have reached. */
@@ -167,13 +167,13 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
     if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
     if (holder->wish == WISH_RESIGN) {
-        /* The holder wants to give up the volume. That requires a failover, which is only possible
-         * if the mirror is in the in-sync list.
+        /* The holder wants to give up the volume. That requires a failover, which is only
+         * possible if the mirror is in the in-sync list.
          *
-         * One case needs a change to the list: the holder reports that it lacks writes. This
-         * happens if it was promoted after it had stopped replicating. Such a holder has not served
-         * the volume yet, so the previous holder (now the mirror) still has every write. Add the
-         * mirror to the list, so that it can take the volume back. */
+         * The list changes only if the holder reports that it lacks writes. That happens when a
+         * mirror stops replicating, and the managers promote it before they learn of this. The
+         * new holder has not served the volume, so the old holder (now the mirror) still has
+         * every write. Add the old holder to the list, so that it can take the volume back. */
         if (!holder->is_behind || s->is_in_sync)
             return false;
         s->is_in_sync = true;

@@ -187,29 +187,29 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                                  \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
-    /* The copy is crash-consistent: it is not in the middle of catching up. */                   \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                               \
-    /* The node may have a newer in-sync list than the managers, who have lost state. */          \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                          \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
-    /* The last accepted value of the copy's generation, a counter that rises as the data */      \
-    /* changes. */                                                                                \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                 \
-    /* The copy has been rolled back to an older state. */                                        \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                           \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
-    /* The volume's size according to the mirror_set that the node has saved. */                  \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                      \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
-    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */        \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
-    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
-    /* Equals `points.aside.since` once this copy has only rewind points newer than that time, */ \
-    /* and 0 until then. It shows that the older points were deleted; see struct points_aside. */ \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
+#define MIRROR_VIEW_FIELDS(X, S)                                                             \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                              \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                  \
+    /* The copy is crash-consistent: it is not in the middle of catching up. */              \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                          \
+    /* The node may have a newer in-sync list than the managers, who have lost state. */     \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                     \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                  \
+    /* A counter that rises as the copy's data changes. If the node later reports a lower */ \
+    /* value, its disk may have been reset; see mirror_view_follow_generation(). */          \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                            \
+    /* The copy has been rolled back to an older state. */                                   \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                      \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                            \
+    /* The volume's size according to the mirror_set that the node has saved. */             \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                 \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                        \
+    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */   \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                        \
+    /* Shows whether this copy has deleted the points that were set aside (see struct */     \
+    /* points_aside). The value is `points.aside.since` if it has, and 0 otherwise. */       \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                 \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -319,12 +319,15 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
     "its writes do not wait for the mirror, because its holder or a manager runs a version " \
     "before 0.14.0; upgrade that node"
 
+/* The message that users see while mirror_is_in_doubt() is true. */
 #define MIRROR_IN_DOUBT                                                                            \
     "the cluster was restored, recovered or restarted, and one of the volume's two nodes has not " \
     "yet reported which copy is newer; start that node. If the mirror's node is lost, run "        \
     "`shoal node rm`; if the holder is lost, run `shoal volume failover`"
 
-/* For managers that have gone back in time. A change that was under way begins again. */
+/* Makes the managers wait until the volume's nodes confirm which copies are in sync. Call it
+ * when the managers may have lost state, as after a restore of the cluster. A resize in progress
+ * begins again; a conversion to plain files is cancelled. */
 void mirror_doubt(struct volume_mirror *m);
 
 static inline bool mirror_is_in_doubt(const struct volume_mirror *m)

@@ -40,23 +40,23 @@
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
 /* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
-#define POINTS_COMMAND_FIELDS(X, S)                                                                \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */                \
-    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                       \
-    /* Asks the holder to save a point at this time. That point is kept when older points are */   \
-    /* thinned out. */                                                                             \
-    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
-    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                               \
-    /* The time of a point that must not be deleted. During a rewind, this is the rewind's */      \
-    /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */          \
-    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                     \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                 \
-    /* Set if the point at `mark_at` was requested because a job is about to run. When space is */ \
-    /* short, such a point has a lower priority than one saved before a deploy. */                 \
-    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                              \
-    /* `budget` is only a default, which the points may exceed while the disk has room. */         \
-    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                               \
-    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                                \
+#define POINTS_COMMAND_FIELDS(X, S)                                                              \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */              \
+    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                     \
+    /* Asks the holder to save a point at this time. That point is kept when older points are */ \
+    /* thinned out. */                                                                           \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
+    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                             \
+    /* The time of a point that must not be deleted. During a rewind, this is the rewind's */    \
+    /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */        \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                   \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                               \
+    /* True if the point at `mark_at` is for the run of a job rather than for a deploy. When */  \
+    /* space is short, the points for deploys are kept in preference. */                         \
+    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                            \
+    /* `budget` is only a default, which the points may exceed while the disk has room. */       \
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                             \
+    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                              \
     X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
@@ -100,22 +100,22 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                                               \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                         \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */           \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                           \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                       \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                               \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                               \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */            \
-    /* The rewind is being reverted: the volume returns to `undo_point`. */                      \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                      \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                                \
-    /* The holder cannot return to `undo_point`, so it must hand the volume to the mirror. */    \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                           \
-    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                         \
-    /* True if the mirror has the point it would need to take over during the rewind. This is */ \
-    /* `undo_point`, or `target` if the rewind has no undo. */                                   \
+#define VOLUME_REWIND_FIELDS(X, S)                                                              \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                        \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */          \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                          \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                      \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                              \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                              \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */           \
+    /* The rewind is being reverted: the volume returns to `undo_point`. */                     \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                     \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                               \
+    /* The holder cannot return to `undo_point`, so it must hand the volume to the mirror. */   \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                          \
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                        \
+    /* True if the mirror has `undo_point` (or `target`, if the rewind has no undo). Without */ \
+    /* that point, the mirror cannot take over while the rewind is writing. */                  \
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
@@ -176,8 +176,8 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                                 \
     /* The space limit for points, in bytes; 0: the volume's size. */                              \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                  \
-    /* The earliest time at which a point can be expected. It is set when `keep` is raised, */     \
-    /* because a longer retention cannot bring back points that are already gone. */               \
+    /* When `keep` is raised, this records how far back the old retention period reached. Older */ \
+    /* points have already expired, so their absence does not set `is_short`. */                   \
     X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                                 \
     /* The time of the holder's oldest point. It is updated only now and then. */                  \
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \
@@ -204,8 +204,9 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
     /* New points are compressed. Set only once all nodes can read that format. */                 \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
-    /* When all nodes became able to read compressed points. Set only if the volume already had */ \
-    /* points at that time; compression then begins one `keep` period later. */                    \
+    /* The time at which all live nodes were first seen to support compressed points. */           \
+    /* Compression begins one `keep` period later. If the volume had no points yet, this stays */  \
+    /* 0 and compression begins at once. */                                                        \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
     /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
     /* since a rewind began to write. */                                                           \

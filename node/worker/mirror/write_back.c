@@ -22,8 +22,8 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* The file that this process locks to publish its progress, as described above. It is the volume's
- * image, because a separate lock file could not be created on a full disk. */
+/* This process publishes its progress through a lock on LOCK_FILE, as described above. The
+ * volume's image is used because creating a separate lock file would fail on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* How often the volume's limit on dirty data is set again. The limit drifts, because the kernel

@@ -213,8 +213,8 @@ static bool is_better(const struct resolution *r, const struct id *node,
     return is_source(a) || (a->origin == IMAGE_FROM_PEER && id_cmp(node, &r->images->cfg.self) < 0);
 }
 
-/* An older node does not report an image's VOLUME paths. If the answer `to` lacks them, it takes
- * them over from `from`, which must describe the same image. */
+/* Moves the image's VOLUME paths from one answer to another, unless `to` already has them.
+ * Answers from older nodes lack these paths. Both answers must describe the same image. */
 static void move_volumes(struct image_answer *from, struct image_answer *to)
 {
     if (to->knows_volumes)

@@ -35,8 +35,8 @@ uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count)
 
     for (size_t i = 0; i < count; i++)
         pool += (int64_t)used[i];
-    /* Some volumes use less than their equal share of the pool. Each iteration divides the space
-     * that they leave among the other volumes. */
+    /* A volume may use less than its share of the pool. Each iteration gives such unused space
+     * to the other volumes, until the share stops growing. */
     do {
         uint64_t rest = (uint64_t)MAX(pool, 0) / 2;
         size_t takers = 1;

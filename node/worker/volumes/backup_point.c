@@ -92,8 +92,8 @@ struct frozen_point {
     const char *dir;
 };
 
-/* Takes a point while the tasks are frozen. Syncs the file system first, so that the point includes
- * cached writes: a database on another volume may refer to them. */
+/* Takes a point while the tasks are frozen. Syncs the file system first. Otherwise the point
+ * could lack a recently written file that a database on another volume already refers to. */
 static int take_frozen_point(void *arg)
 {
     const struct frozen_point *f = arg;

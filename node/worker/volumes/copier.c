@@ -220,9 +220,10 @@ static const struct copy *image_of(const struct copy *c)
     return NULL;
 }
 
-/* Returns whether a job that replaces a mirrored volume's data must wait for the volume to be
- * unmounted or mounted. If mounting fails, the job starts anyway and reports the failure.
- * COPY_UNINSTALL does not wait for a mount, because it may have nothing to revert. */
+/* Returns whether a job must wait before it replaces a mirrored volume's data. The job waits as
+ * long as the managers want the volume unmounted. COPY_INSTALL also waits until the volume is
+ * mounted; if mounting fails, the job starts and reports the failure. COPY_UNINSTALL skips this
+ * second wait, because it may have nothing to revert. */
 static bool awaits_mount(const struct copy *c)
 {
     const struct copy *image = command_replaces_data(&c->wanted) ? image_of(c) : NULL;

@@ -59,8 +59,8 @@ struct copy {
     char *obstacle;             /* the error of the last attempt, which will be retried */
     /* The size to grow to, if the job has found the mirrored volume too small. */
     uint64_t needed_size;
-    /* Set if the command replaces the data of a mirrored volume. Identifies the disk image that
-     * stores the volume on this node. Empty if the volume is a plain directory. */
+    /* If the command replaces a mirrored volume's data, this is the ID of the volume's disk
+     * image on this node. Otherwise it is empty. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
@@ -136,10 +136,11 @@ NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* a job's `done` callback must call this last */
 void copier_report(struct copier *c);
-/* In both functions, `image` is the mounted replica of a mirrored volume. copy_is_being_filled()
- * returns whether a job is replacing the volume's files; the volume must then stay mounted.
- * copy_resume_filling() retries that job after the volume has been remounted or has grown. */
+/* Returns whether a job is replacing the files in `image`, the holder's replica of a mirrored
+ * volume. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);
+/* Lets a job that failed to replace the files in `image` retry without the usual delay. Call it
+ * after the volume has been remounted or has grown. */
 void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* decrements `calls`; may free the copier */
 

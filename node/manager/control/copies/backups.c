@@ -198,8 +198,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
-    /* Do not begin a job after an allocation in the plan has failed. The failure may have kept the
-     * caller from cancelling the volume's previous job. */
+    /* If the plan ran out of memory earlier, the caller may have failed to cancel the volume's
+     * previous job. Do not begin a new job in that case. */
     if (v == NULL || p->err < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||

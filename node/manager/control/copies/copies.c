@@ -262,8 +262,8 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);
-    /* This case handles a holder that has converted the volume's disk image to plain files, but
-     * cannot move the files into place. */
+    /* After converting a disk image to plain files, the holder may be unable to move the files
+     * into place. If it reports such an obstacle, store the text as the holder's error. */
     if (r->command.mirror != NULL && !str_is_empty(r->obstacle) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {
         errmsg_set(&why, 0, "node %.64s: %.500s", v->node_name, r->obstacle);

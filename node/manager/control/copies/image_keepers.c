@@ -159,7 +159,7 @@ bool image_tag_is_leaving(const struct store *s, const struct needed_image *need
 
 struct pass {
     struct plan *plan;
-    struct omap kept; /* node id -> struct kept_image_list, whose references are borrowed */
+    struct omap kept; /* node id -> struct kept_image_list; the strings are borrowed */
     struct u64_list in_registry;
 };
 
@@ -273,9 +273,10 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
 
 /* Writes into each node's record which images the node must keep.
  *
- * Also stores the list of images that are known to be in a registry. That knowledge comes from the
- * nodes' reports, and would otherwise be lost when a node forgets it or is removed. The list is
- * kept in the first manager's record, because a manager cannot be removed from the cluster. */
+ * Also stores the list of images that are known to be in a registry, because the node that
+ * reported this fact may forget it or be removed. The list goes into the first manager's record.
+ * It is safe there: a manager must be demoted before it is removed, and the list then moves to
+ * the next manager. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

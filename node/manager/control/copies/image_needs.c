@@ -82,9 +82,9 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* A node reports a base image only while it has both the base and `image`. That node may be gone,
- * so this function also searches each node's `kept_images` for entries whose `base_of` refers to
- * `image`. */
+/* Looks for the base images in two places: the images that each node reports, and those that it
+ * was told to keep. The reports alone are not enough. A node reports a base only while it has
+ * both the base and `image`, and that node may be gone. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

@@ -1,9 +1,9 @@
 /* node/manager/control/copies/image_needs.h - Finds the images that the cluster needs. Pure.
  *
  * The needed images are:
- * - the images of each service and its sidecars, and those that carry files of its Compose project;
- * - the same images for each service's previous spec, and for the stored revisions of services and
- *   stacks;
+ * - the images of each service and its sidecars;
+ * - the images in which files from a Compose project are shipped to those containers;
+ * - both kinds of image in previous specs, and in the stored revisions of services and stacks;
  * - the base images from which a needed image was built. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H
 #define NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H

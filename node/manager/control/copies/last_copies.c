@@ -73,11 +73,12 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
               : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
         return false;
-    /* A node that is down has the last copy only if no other copy and no backup exists.
+    /* If the node is down, its copy counts as the last only if there is no other copy and no
+     * backup.
      *
-     * Skip a volume that has a backup job or a move in progress, because reporting it would block
-     * the node's removal. If a restore or adoption is waiting for this node, removing the node is
-     * the only way to end that wait. */
+     * It never counts as the last while the volume has a backup job or a move. A restore or
+     * adoption may be waiting for this node, and only removing the node ends that wait. A last
+     * copy would block the removal. */
     if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&

@@ -541,9 +541,10 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
      * volume that has no image yet need not wait. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
-    /* After a mirror is replaced, `former` refers to the old mirror's data. Delete that data
+    /* After a mirror is replaced, `former` identifies the old mirror's data. Delete that data
      * once the new mirror is in sync and has fetched the volume's points. If the holder is lost
-     * first, drop only the reference. The old mirror's node then keeps the data as a volume. */
+     * before then, clear `former` without deleting anything. The old mirror's node then keeps
+     * the data as a separate volume. */
     if (m->set.is_in_sync && !mirror_fetches_past(m)) {
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
         m->former = (struct mirror_copy){ 0 };

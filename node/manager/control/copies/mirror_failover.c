@@ -695,9 +695,9 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
 
 /* Handles the result of converting a mirrored volume's disk image back to plain files.
  *
- * A user may have cancelled the conversion in vain: the holder had already deleted the image, or
- * it runs a version before 0.15.0. That user wants to keep the mirror, so this function sets up
- * mirroring again. */
+ * The conversion can complete even though a user has cancelled it. That happens if the holder
+ * had already deleted the image, or runs a version before 0.15.0. The user still wants a mirror,
+ * so this function then sets up mirroring again. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;
@@ -734,9 +734,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* The managers no longer doubt this node once it reports the same version of the in-sync
-     * list as theirs. Nor do they wait for a mirror that has lost its disk image, because it has
-     * no list to report. */
+    /* `is_in_doubt` means that the node may have a newer in-sync list than the managers. Clear
+     * the flag if the versions match. Also clear it if the node is the mirror and has lost its
+     * disk image, because it then has no list. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;

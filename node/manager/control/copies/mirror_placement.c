@@ -33,11 +33,12 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* When the holder's disk has no room for a volume to grow, the volume moves to another node. The
- * move restarts the tasks, so it waits until the volume is this full.
+/* A volume moves to another node if it has no room to grow on the holder's disk. A move restarts
+ * the tasks, so it is put off until the volume is this full.
  *
- * A mirror without room is replaced as soon as the volume is due to grow. That happens above 50
- * %, or above 70 % for a volume larger than 16 GiB; see mirror_size.c. */
+ * This threshold does not apply if the mirror's disk lacks room. The mirror is replaced as soon
+ * as the volume is due to grow: when it is over 50% full, or over 70% if it is larger than
+ * 16 GiB. See mirror_size.c. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -280,9 +281,9 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Chooses a node to replace the working mirrors of group `g`, assuming that `holder` holds the
- * volumes. Returns a node only if the current mirrors can safely be dropped and the volumes
- * would have room to grow there. */
+/* Chooses a better node for the mirrors of group `g`, although they still work. Each candidate
+ * is rated as a partner for `holder`. Returns no node if it is unsafe to drop the current
+ * mirrors, or if the volumes might lack room to grow on the best candidate. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {

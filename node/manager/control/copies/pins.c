@@ -2,13 +2,13 @@
  * that they are not deleted. It also fills the cloned volumes from those points.
  *
  * A cloned volume is first recorded in the store, to reserve its name. The node then copies the
- * point's files and installs them as the volume's data. Until a deploy of its stack succeeds,
- * another attempt to clone may replace the volume. If the deploy ends before the volume has any
- * data, the record is removed.
+ * point's files and installs them as the volume's data. If the deploy of the cloned stack ends
+ * before the volume has any data, the record is removed. The volume is provisional until that stack
+ * has been deployed successfully, so a retry of the clone may replace it.
  *
  * Invariants:
  * - A pin exists only while its deploy needs it, whether that deploy succeeds or fails. The same
- *   holds for a command that tells a node to fill a clone.
+ *   is true of a command that tells a node to fill a clone.
  * - While a volume has a pin, the limits for its points stay fixed; see protection.c.
  * - No task mounts a volume that is being filled.
  * - Cloning never deletes a volume. It replaces only volumes left by a failed clone, and keeps

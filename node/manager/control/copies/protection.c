@@ -126,8 +126,8 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* Adds the stack's backup settings, `of_stack`, to the settings that `w` collects for one
- * volume. The schedule is left out, because the volume is backed up whenever the stack is.
+/* Makes a volume inherit its stack's backup settings, by copying `of_stack` into `w`. The
+ * schedule is left out, because the volume is backed up whenever the stack is.
  *
  * `of_stack` is NULL until the leader has tested the stack's password and credentials.
  * Meanwhile, the volume keeps its current settings. */

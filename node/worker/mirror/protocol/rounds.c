@@ -12,9 +12,9 @@
 /* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* If the kernel cannot limit a volume's dirty data, Shoal throttles the writers itself once this
- * many bytes are dirty. Shoal checks only at intervals, and the dirty data keeps growing between
- * checks. The value is therefore only half of the limit that is set on newer kernels. */
+/* Newer kernels enforce a limit on a volume's dirty data (DIRTY_BYTES in ext4.c). On older
+ * kernels, Shoal throttles the writers itself once DIRTY_MAX bytes are dirty. DIRTY_MAX is half
+ * of DIRTY_BYTES, because more data becomes dirty between Shoal's periodic checks. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 

@@ -4,8 +4,8 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* When writes are sequential, the all-zero space after them is saved to the undo log in advance,
- * which costs almost nothing. At most this many bytes are saved for each byte written so far. */
+/* All-zero space ahead of a run of sequential writes is saved to the undo log in advance, which
+ * costs almost nothing. The saved range is at most this many times as long as the run. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -51,9 +51,9 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
 
 /* A long range is split into several undo records. Returns how many bytes go into the first one.
  *
- * A record uses at most half of the length that the format allows. A rewind writes each record
- * back through FUSE from an unaligned buffer, and FUSE would split a longer write in the middle
- * of a sector. */
+ * Records are limited to half of POINT_RECORD_SECTORS because of FUSE. A rewind writes each
+ * record back through FUSE from an unaligned buffer. If the record were longer, FUSE would split
+ * that write in the middle of a sector. */
 static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
     const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;

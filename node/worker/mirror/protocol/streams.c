@@ -44,9 +44,9 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Resets the length of every stream to zero. The longer a stream is, the more sectors ahead of
- * it are saved to the undo log in advance. This is called after each new point (a saved state of
- * the volume), so that the amount starts small again. */
+/* Call this after taking a point (a saved state of the volume). A stream's length determines how
+ * many sectors are saved to the undo log in advance. Resetting the lengths makes each point
+ * start with only a few such sectors. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

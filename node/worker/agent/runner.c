@@ -47,12 +47,13 @@ bool runner_may_be_blocked(const struct runner *tr)
 
 bool runner_waits_for(const struct runner *tr, const struct runner *other)
 {
-    bool stops = is_unwanted(other) || !task_is_live(other->task) || runner_is_ending(other);
+    bool ends = is_unwanted(other) || runner_is_ending(other);
+    bool stops = ends || !task_is_live(other->task);
 
     if (other == tr)
         return false;
     if (tr->sandbox != RUNNER_SANDBOX_READY)
-        return stops && other->sandbox != RUNNER_SANDBOX_NONE &&
+        return ends && other->sandbox != RUNNER_SANDBOX_NONE &&
                exclusive_resources_share_a_port(&tr->resources, &other->resources);
     return exclusive_resources_must_wait(tr->task, &tr->resources, &other->resources,
                                          stops ? OTHER_TASK_STOPS : OTHER_TASK_STAYS) &&
@@ -80,9 +81,12 @@ static int next_preparation(struct runner *tr, wall_ns wall)
     for (unsigned i = 0; i <= tr->sidecars.count; i++)
         if (!tr->containers[i].has_image)
             return choose(tr, AGENT_IMAGE_ENSURE, i);
-    if (tr->sandbox != RUNNER_SANDBOX_READY)
-        return id_is_none(&tr->blocker) ? choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER)
-                                        : await_blocker(tr);
+    if (tr->sandbox != RUNNER_SANDBOX_READY) {
+        if (!id_is_none(&tr->blocker))
+            return await_blocker(tr);
+        status_resume_preparing(tr);
+        return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+    }
     for (unsigned i = 0; i <= tr->sidecars.count; i++)
         if (!tr->containers[i].exists)
             return choose(tr, AGENT_CONTAINER_CREATE, i);

@@ -87,6 +87,12 @@ void status_waiting(struct runner *tr)
     set_details(tr, TASK_CAUSE_RIVAL, text, NULL);
 }
 
+void status_resume_preparing(struct runner *tr)
+{
+    if (tr->status.cause == TASK_CAUSE_RIVAL)
+        set_details(tr, TASK_CAUSE_UNKNOWN, "preparing", NULL);
+}
+
 /* --- The end */
 
 static void decide(struct runner *tr, struct runner_outcome outcome, unsigned number,

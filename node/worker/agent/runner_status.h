@@ -11,7 +11,8 @@ void status_advance(struct runner *tr, enum task_state state, const char *messag
 
 /* The same state, with the error that keeps it from advancing. */
 void status_retrying(struct runner *tr, enum task_cause cause, const char *err);
-void status_waiting(struct runner *tr); /* for its blocker */
+void status_waiting(struct runner *tr);          /* for its blocker */
+void status_resume_preparing(struct runner *tr); /* takes back status_waiting() */
 
 /* These decide the outcome, unless it is decided already. `number`: the container at fault. */
 void status_fail(struct runner *tr, unsigned number, enum task_cause cause, const char *err);

@@ -42,9 +42,8 @@ static void answer(struct bench *b, const struct seen *op, int err)
 }
 
 struct progress {
-    struct seen old;       /* the last operation of OLD */
-    enum task_state state; /* as last reported of NEW, like `cause` */
-    uint32_t cause;
+    struct seen old; /* the last operation of OLD */
+    uint32_t cause;  /* as last reported of NEW */
 };
 
 /* Answers the operations of NEW, but not those of OLD. Returns whether NEW got a sandbox. */
@@ -55,10 +54,8 @@ static bool new_gets_sandbox(struct bench *b, struct progress *p)
 
     for (int turn = 0; turn < 6; turn++) {
         bench_pass_later(b);
-        if (bench_status(b, NEW) != NULL) {
-            p->state = bench_state(b, NEW);
+        if (bench_status(b, NEW) != NULL)
             p->cause = bench_status(b, NEW)->cause;
-        }
         for (size_t i = 0; i < b->count; i++) {
             if (id_equal(&b->seen[i].task_id, &id)) {
                 p->old = b->seen[i];
@@ -105,9 +102,12 @@ TEST(test_a_host_port_is_handed_over_when_the_old_sandbox_is_gone)
                 assert_int_equal(p.cause, TASK_CAUSE_RIVAL);
                 answer(&b, &p.old, 0);
             }
-            assert_true(new_gets_sandbox(&b, &p));
-            assert_int_equal(p.state, TASK_RUNNING);
-            assert_int_equal(p.cause, TASK_CAUSE_UNKNOWN);
+            bench_pass_later(&b);
+            assert_int_equal(b.seen[0].kind, AGENT_SANDBOX_CREATE);
+            assert_non_null(bench_status(&b, NEW));
+            assert_int_equal(bench_status(&b, NEW)->cause, TASK_CAUSE_UNKNOWN);
+            bench_answer(&b, 0, 0);
+            assert_int_equal(bench_settle(&b), 2); /* the container is created and started */
             bench_close(&b);
         }
     }

@@ -108,8 +108,8 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
     /* Volumes that are backed up together must be saved as of the same instant. The backup of a
-     * whole stack ensures this by freezing the tasks. Any other backup can read from points only if
-     * every one of its volumes keeps points. */
+     * whole stack ensures this by freezing the tasks. Any other backup ensures it by taking a point
+     * of all its volumes at once, which works only if every one of them keeps points. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 

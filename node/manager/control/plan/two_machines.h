@@ -36,8 +36,9 @@ void two_machines_doubt_copies(struct plan *p, const struct id *node);
  * doubt. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
-/* Call this when the holder of `v` asks the manager to change the record of which copies are in
- * sync. If the mirror is on a worker that has `is_absent` set, marks the mirror as in doubt. */
+/* Call this when the holder of `v` reports that its mirror's state has to change. If the mirror is
+ * on a worker that has `is_absent` set, that worker may have taken over and written newer data.
+ * This function then marks the mirror as in doubt. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
 /* Call this for each node. If the node has proved that it has taken over, this function

@@ -10,7 +10,8 @@
 
 /* Encodes the marker that flags a rewind as being in progress. `undo_point` is the time of the
  * point to restore if the rewind is interrupted. Normally that is the point taken just before the
- * rewind. With `has_no_undo`, it is the rewind's target. */
+ * rewind. A rewind with `has_no_undo` takes no such point and can only be finished, so its caller
+ * passes the time of the rewind's target instead. */
 void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns undo_point, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */

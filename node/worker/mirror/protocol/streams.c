@@ -44,9 +44,9 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Call this after taking a point (a saved state of the volume). A stream's length determines how
- * many sectors are saved to the undo log in advance. Resetting the lengths makes each point
- * start with only a few such sectors. */
+/* Call this after taking a point. The longer a run of sequential writes (a stream) is, the more
+ * sectors ahead of it are copied to the undo log before they are overwritten. Those copies may never
+ * be needed, so each stream counts as short again after a point. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

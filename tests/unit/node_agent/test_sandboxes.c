@@ -9,7 +9,7 @@ enum { OLD = 1, NEW = 2 };
         .publish_mode = PUBLISH_HOST, .published_port = (number) \
     }
 
-/* Each task has a service of its own, and a first port that no other task has. */
+/* Each task has a service of its own, and two ports: 1000 + n, and `port`. */
 static void assign(struct bench *b, unsigned n, enum task_state desired, struct port port)
 {
     const struct port ports[] = { HOST_PORT(1000 + n), port };
@@ -113,6 +113,28 @@ TEST(test_a_host_port_is_handed_over_when_the_old_sandbox_is_gone)
     }
 }
 
+TEST(test_a_shared_port_is_found_at_any_position)
+{
+    /* The second port of one task is the first port of the other. */
+    static const struct {
+        struct port old, next;
+    } rows[] = {
+        { HOST_PORT(1000 + NEW), HOST_PORT(24) },
+        { HOST_PORT(24), HOST_PORT(1000 + OLD) },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct bench b;
+        struct progress p = { .old = open_with_old(&b, rows[i].old, STEPS_UNTIL_RUNNING) };
+
+        delete_old(&b);
+        assign(&b, NEW, TASK_RUNNING, rows[i].next);
+        assert_false(new_gets_sandbox(&b, &p));
+        assert_int_equal(p.cause, TASK_CAUSE_RIVAL);
+        bench_close(&b);
+    }
+}
+
 TEST(test_other_ports_and_tasks_that_stay_are_not_waited_for)
 {
     static const struct {
@@ -165,6 +187,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_host_port_is_handed_over_when_the_old_sandbox_is_gone),
+        cmocka_unit_test(test_a_shared_port_is_found_at_any_position),
         cmocka_unit_test(test_other_ports_and_tasks_that_stay_are_not_waited_for),
         cmocka_unit_test(test_a_sandbox_whose_creation_has_failed_is_destroyed),
     };

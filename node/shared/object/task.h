@@ -179,6 +179,21 @@ static inline bool task_is_live(const struct task *t)
     return task_target(t) <= TASK_COMPLETE;
 }
 
+/* Returns a port of `a` that `b` also binds on its node, or NULL if there is none. Only ports in
+ * host mode can conflict. Port 0 never does, because the node then chooses a free port. */
+static inline const struct port *task_ports_find_clash(const struct port_list *a,
+                                                       const struct port_list *b)
+{
+    for (size_t i = 0; i < a->count; i++)
+        for (size_t j = 0; j < b->count; j++)
+            if (a->items[i].publish_mode == PUBLISH_HOST &&
+                b->items[j].publish_mode == PUBLISH_HOST && a->items[i].published_port != 0 &&
+                a->items[i].published_port == b->items[j].published_port &&
+                a->items[i].protocol == b->items[j].protocol)
+                return &a->items[i];
+    return NULL;
+}
+
 /* Whether it holds, or will hold, an address on the network. */
 static inline bool task_is_attached(const struct task *t, const struct id *network)
 {

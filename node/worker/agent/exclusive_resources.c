@@ -51,7 +51,9 @@ static int add_host_ports(const struct task *t, struct port_list *out)
         copy = LIST_ADD(out);
         if (copy == NULL)
             return -ENOMEM;
-        *copy = (struct port){ .protocol = p->protocol, .published_port = p->published_port };
+        *copy = (struct port){ .publish_mode = PUBLISH_HOST,
+                               .protocol = p->protocol,
+                               .published_port = p->published_port };
     }
     return 0;
 }
@@ -112,15 +114,4 @@ bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_
     if (state == OTHER_TASK_STOPS)
         return has_same_slot || share_a_volume(own, other);
     return has_same_slot && t->sharing == TASK_SHARING_ALONE;
-}
-
-bool exclusive_resources_share_a_port(const struct exclusive_resources *a,
-                                      const struct exclusive_resources *b)
-{
-    for (size_t i = 0; i < a->host_ports.count; i++)
-        for (size_t k = 0; k < b->host_ports.count; k++)
-            if (a->host_ports.items[i].published_port == b->host_ports.items[k].published_port &&
-                a->host_ports.items[i].protocol == b->host_ports.items[k].protocol)
-                return true;
-    return false;
 }

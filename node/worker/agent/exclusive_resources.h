@@ -16,7 +16,7 @@ struct exclusive_resources {
     struct id service_id;
     uint64_t slot;
     struct str_list volumes;     /* named volumes that the task or its sidecars write to; owned */
-    struct port_list host_ports; /* only the protocol and the published port of each; owned */
+    struct port_list host_ports; /* without their names and addresses; owned */
 };
 
 /* -ENOMEM: *out is unchanged */
@@ -31,11 +31,5 @@ enum other_task_state { OTHER_TASK_STAYS, OTHER_TASK_STOPS };
 bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_resources *own,
                                    const struct exclusive_resources *other,
                                    enum other_task_state state);
-
-/* Returns whether two tasks use the same host port. This can happen because the leader reassigns
- * a port as soon as the old task reports a final state. The port stays in use until that task's
- * sandbox is destroyed. */
-bool exclusive_resources_share_a_port(const struct exclusive_resources *a,
-                                      const struct exclusive_resources *b);
 
 #endif /* NODE_WORKER_AGENT_EXCLUSIVE_RESOURCES_H */

@@ -47,14 +47,18 @@ bool runner_may_be_blocked(const struct runner *tr)
 
 bool runner_waits_for(const struct runner *tr, const struct runner *other)
 {
-    bool ends = is_unwanted(other) || runner_is_ending(other);
-    bool stops = ends || !task_is_live(other->task);
+    bool is_being_released = is_unwanted(other) || runner_is_ending(other);
+    bool stops = is_being_released || !task_is_live(other->task);
 
     if (other == tr)
         return false;
+    /* The leader reassigns a host port when its task reports a final state, but the port stays in
+     * use until the task's sandbox is destroyed. Wait only for a task that is being released. Such
+     * a task never waits itself, so two tasks cannot block each other. */
     if (tr->sandbox != RUNNER_SANDBOX_READY)
-        return ends && other->sandbox != RUNNER_SANDBOX_NONE &&
-               exclusive_resources_share_a_port(&tr->resources, &other->resources);
+        return is_being_released && other->sandbox != RUNNER_SANDBOX_NONE &&
+               task_ports_find_clash(&tr->resources.host_ports, &other->resources.host_ports) !=
+                   NULL;
     return exclusive_resources_must_wait(tr->task, &tr->resources, &other->resources,
                                          stops ? OTHER_TASK_STOPS : OTHER_TASK_STAYS) &&
            runner_is_active(other);

@@ -61,21 +61,6 @@ static bool has_resources(const struct task *t, const struct candidate *c)
            generic_pool_lacks(&c->generic, t) == NULL;
 }
 
-/* Returns a port of `a` that `b` also binds on its node, or NULL if there is none. Only ports in
- * host mode can conflict. Port 0 never does, because the node then chooses a free port. */
-static const struct port *clashing_port(const struct task *a, const struct task *b)
-{
-    for (size_t i = 0; i < a->ports.count; i++)
-        for (size_t j = 0; j < b->ports.count; j++)
-            if (a->ports.items[i].publish_mode == PUBLISH_HOST &&
-                b->ports.items[j].publish_mode == PUBLISH_HOST &&
-                a->ports.items[i].published_port != 0 &&
-                a->ports.items[i].published_port == b->ports.items[j].published_port &&
-                a->ports.items[i].protocol == b->ports.items[j].protocol)
-                return &a->ports.items[i];
-    return NULL;
-}
-
 static bool wants_host_ports(const struct task *t)
 {
     for (size_t i = 0; i < t->ports.count; i++)
@@ -100,7 +85,7 @@ static const struct task *port_holder(struct plan *p, const struct task *t,
         if (!task_holds_resources(other) || id_equal(&other->id, &t->id) ||
             (when == AFTER_STOPS && !task_is_live(other)))
             continue;
-        *port = clashing_port(t, other);
+        *port = task_ports_find_clash(&t->ports, &other->ports);
         if (*port != NULL)
             return other;
     }

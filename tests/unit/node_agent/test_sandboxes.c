@@ -162,6 +162,21 @@ TEST(test_other_ports_and_tasks_that_stay_are_not_waited_for)
     }
 }
 
+/* Such a task may still be preparing, so it could be waiting for the other one. */
+TEST(test_a_task_that_only_leaves_the_routing_is_not_waited_for)
+{
+    const struct port port = HOST_PORT(24);
+    struct assign f = { 0 };
+    struct bench b;
+    struct progress p = { .old = open_with_old(&b, port, STEPS_BEFORE_SANDBOX) };
+
+    frame_task(&f, OLD, TASK_RUNNING)->leaving = TASK_SHUTDOWN;
+    assert_int_equal(bench_assign(&b, &f), 0);
+    assign(&b, NEW, TASK_RUNNING, port);
+    assert_true(new_gets_sandbox(&b, &p));
+    bench_close(&b);
+}
+
 TEST(test_a_sandbox_whose_creation_has_failed_is_destroyed)
 {
     static const int errors[] = { ERR_CONFLICT, ERR_UNAVAILABLE }; /* permanent, temporary */
@@ -189,6 +204,7 @@ int main(void)
         cmocka_unit_test(test_a_host_port_is_handed_over_when_the_old_sandbox_is_gone),
         cmocka_unit_test(test_a_shared_port_is_found_at_any_position),
         cmocka_unit_test(test_other_ports_and_tasks_that_stay_are_not_waited_for),
+        cmocka_unit_test(test_a_task_that_only_leaves_the_routing_is_not_waited_for),
         cmocka_unit_test(test_a_sandbox_whose_creation_has_failed_is_destroyed),
     };
 

@@ -404,7 +404,7 @@ static void report_ends(struct run *r)
                 m->missing_modules.text);
         if (m->phase == PHASE_READY && m->mirror_failure.text[0] != '\0')
             say(stderr, t,
-                "this machine cannot keep mirrored volumes, which `survive: true` needs: %s",
+                "`survive: true` needs mirrored volumes, but this machine cannot store them: %s",
                 m->mirror_failure.text);
         if (m->phase == PHASE_READY && m->reserves_nothing)
             say(stderr, t,

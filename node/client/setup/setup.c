@@ -418,8 +418,8 @@ static void judge_member(const struct setup *s, struct setup_machine *m, const j
     else if (s->only_votes && !(says(node, "Spec", "Role", "manager") &&
                                 says(node, "Spec", "Availability", "drain")))
         FAIL(m,
-             "this machine is a node of this cluster already; `shoal node update --voter %s` makes "
-             "it a manager that counts for the quorum but runs no tasks",
+             "this machine is a node of this cluster already. To make it a voter (a manager that "
+             "runs no tasks), run `shoal node update --voter %s`",
              m->facts.daemon.node);
     else if (s->goal == SETUP_MANAGERS && !says(node, "Spec", "Role", "manager"))
         FAIL(m,

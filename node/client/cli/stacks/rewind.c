@@ -200,8 +200,8 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
 
 static bool report_fetching(const char *volume, wall_ns time)
 {
-    return stack_report("volume %s has no point at %s yet, because its holder is still fetching "
-                        "points from the mirror; try again",
+    return stack_report("the data of volume %s as of %s is not available yet, because the volume's "
+                        "node is still copying older points from the mirror. Try again later",
                         volume, moment_show(time).text);
 }
 
@@ -338,9 +338,10 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
         all[i] = times.last;
     }
     if (is_good && !undo_choose_volumes(all, targets->count))
-        is_good = stack_report("the last rewind has failed and changed nothing. To undo the rewind "
-                               "before it, run `shoal volume rewind --undo` for each volume that "
-                               "was rewound then; Shoal cannot tell which volumes those were");
+        is_good = stack_report(
+            "the last rewind has failed and changed no data. Because of that failure, Shoal no "
+            "longer knows which volumes were part of the last successful rewind. To undo the "
+            "successful rewind, run `shoal volume rewind --undo VOLUME` for each of its volumes");
     for (size_t i = targets->count; i-- > 0 && is_good;)
         if (all[i].is_earlier)
             is_good = leave_out(plan, i, "was not part of the last rewind");
@@ -382,13 +383,12 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
             return false;
         t->time = times.present;
         if (t->time == 0 && targets->count == 1)
-            return stack_report(
-                "--present has nothing to return to: either %s is not currently rewound, or the "
-                "points "
-                "from before its rewind have expired, or the rewind was made by a Shoal version "
-                "before 0.15.0; choose a time with --to",
-                in->args.positional[0]);
-        if (t->time == 0 && !leave_out(plan, i, "has no state for --present to return to"))
+            return stack_report("--present has nothing to return to, because %s has no record of "
+                                "its state before a rewind. Such a record exists only after a "
+                                "rewind by Shoal 0.15.0 or later, until the rewind is undone or "
+                                "the saved point expires. Choose a time with --to instead",
+                                in->args.positional[0]);
+        if (t->time == 0 && !leave_out(plan, i, "has no record of its state before a rewind"))
             return false;
     }
     return true;
@@ -406,9 +406,10 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
         v.mirror != NULL &&
         points_undo_may_evict(&spans, marks_holder_time(&v.mirror->points, t->time),
                               v.mirror->set.size))
-        (void)stack_report("warning: saving the current data of volume %s for --undo may take the "
-                           "free space on %s below --disk-min-free, and older points would then be "
-                           "deleted; free some space on that node first",
+        (void)stack_report("warning: the rewind saves the current data of volume %s so that you "
+                           "can undo it. This may leave node %s with less free space than its "
+                           "--disk-min-free setting, in which case Shoal deletes older points. To "
+                           "keep those points, free some space on that node first",
                            t->volume, v.node_name);
     fields_deinit(&point_spans_type, &spans);
     fields_deinit(&volume_type, &v);
@@ -424,11 +425,12 @@ static void warn_of_missing_mirror(struct invocation *in, const struct rewind_ta
     if (get_claim(in, t->volume, &v) && v.mirror != NULL &&
         (!v.mirror->set.is_in_sync || !v.mirror->of_holder.is_connected ||
          v.mirror->points.mirror_lacks_past))
-        (void)stack_report("warning: volume %s may also lose points older than the target time, "
-                           "because they cannot be fetched back from its mirror at present; to "
-                           "keep those points, wait until `shoal volume status %s` shows that the "
-                           "mirror is in sync, and that no points are being fetched",
-                           t->volume, t->volume);
+        (void)stack_report(
+            "warning: with --no-undo, volume %s may also lose points older than the target time. "
+            "Shoal normally copies such points back from the mirror, but the mirror is not up to "
+            "date. To keep them, wait until `shoal volume status %s` shows that the mirror is in "
+            "sync and is not missing older points",
+            t->volume, t->volume);
     fields_deinit(&volume_type, &v);
 }
 
@@ -487,7 +489,8 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
     if (fetch_times(in, plan->request.targets.items[0].volume, &times) && times.present != 0 &&
         times.present != times.undo_to)
         printable_printf(stdout,
-                         "`shoal %s --present` returns to the data from before the first rewind\n",
+                         "to undo this whole series of rewinds instead of only the last one, run "
+                         "`shoal %s --present`\n",
                          undo);
     return EXIT_OK;
 }

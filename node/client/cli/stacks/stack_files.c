@@ -91,10 +91,10 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
          i++)
         if (request.usual_file != NULL && usual[i] != request.usual_file &&
             access(usual[i], F_OK) == 0)
-            (void)stack_report(
-                "this directory has several Compose files: %s was read, and %s was ignored; to use "
-                "the ignored file, move any settings that you need into it, and remove %s",
-                request.usual_file, usual[i], request.usual_file);
+            (void)stack_report("this directory has several Compose files. Shoal read %s and "
+                               "ignored %s. To use the ignored file instead, remove %s after "
+                               "copying over any settings that you still need",
+                               request.usual_file, usual[i], request.usual_file);
     return stack;
 }
 
@@ -137,7 +137,7 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
     stack_paths_apply(wanted, roots);
     if (json_object_size(services) == 0 || out_writers != NULL)
         (void)puts("note: unlike under Compose, files outside volumes are lost when a task is "
-                   "restarted or replaced, and a service's name resolves to a virtual IP instead "
+                   "restarted or replaced. Also, a service's name resolves to a virtual IP instead "
                    "of its containers' addresses");
     return true;
 }

@@ -556,9 +556,10 @@ static bool report_end(const struct import *m, enum import_step end)
                             m->name);
     if (end == IMPORT_NOT_MOVED_OCCUPIED)
         return stack_report(
-            "%s has not moved to Shoal; the Compose project was left stopped, because the new "
-            "stack may still write to the project's files; run `shoal stack rm %s`, wait until the "
-            "stack's containers are gone, and then run `docker compose up -d`",
+            "project %s has not moved to Shoal. Its Docker containers were not restarted, because "
+            "the stack that the import created may still write to the same files. To return to "
+            "Docker, run `shoal stack rm %s`, wait until the stack's containers are gone, and then "
+            "run `docker compose up -d`",
             m->name, m->name);
     if (end == IMPORT_MOVED_UNFINISHED)
         (void)stack_report("%s now runs on Shoal, but the last step of the import failed; "

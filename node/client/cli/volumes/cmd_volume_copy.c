@@ -131,8 +131,8 @@ static int run_rebalance(struct invocation *in)
         result = EXIT_ERROR;
     else if (result == EXIT_OK && begun.moves.count == 0)
         printable_printf(stdout,
-                         "no volume moves are planned: a volume can move only to a node where its "
-                         "mirror is ready, and no such move would even out the load\n");
+                         "no volume moves would even out the load. This command only considers "
+                         "moving a volume to its mirror's node, and only if the mirror is ready\n");
     for (size_t i = 0; i < begun.moves.count && (result == EXIT_OK || result == EXIT_ERROR); i++) {
         const struct begun_move *m = &begun.moves.items[i];
         const int waited = operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
@@ -382,10 +382,10 @@ static void print_writes(const struct volume_mirror *m)
         (void)printf("unsynced writes reach the mirror within %.0f s\n",
                      (double)m->of_holder.lag_s);
     if (m->of_holder.lag_s > 0 && m->of_holder.lag_s < m->write_delay_s)
-        (void)printf(
-            "the volume's configured write delay of %.0f s is not in effect yet; if this persists, "
-            "upgrade the volume's nodes to 0.15.0, and then move the volume to another node\n",
-            (double)m->write_delay_s);
+        (void)printf("the volume's configured write delay of %.0f s is not in effect yet. If this "
+                     "persists, upgrade the volume's nodes to Shoal 0.15.0 or later, and then move "
+                     "the volume to another node to apply the delay\n",
+                     (double)m->write_delay_s);
     if (!str_is_empty(m->missing))
         printable_printf(stdout, "its last failover may have lost %s\n", m->missing);
 }
@@ -416,10 +416,10 @@ static void print_points(const char *volume, const struct volume_mirror *m)
             "the volume's mirror is missing older points, and is copying them from the holder");
     if (points->aside.until != 0)
         printable_printf(stdout,
-                         "its points are set aside until %s, because the service's labels no "
-                         "longer ask for them. The points will be deleted at that time, or sooner "
+                         "its points are set aside until %s and will then be deleted, because the "
+                         "service is no longer configured to keep them. They may be deleted sooner "
                          "if disk space runs low. To keep them, deploy again with the previous "
-                         "labels; `shoal volume points --free %s` deletes them now\n",
+                         "settings. To delete them now, run `shoal volume points --free %s`\n",
                          moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
         printable_printf(stdout, "it is being rewound to %s: %s\n",
@@ -604,8 +604,8 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "bring back a volume's data that was set aside; the volume's current data is set "
-              "aside in its place",
+      .help = "replace a volume's data with data that was set aside earlier; the replaced data is "
+              "set aside",
       .options = adopt_options,
       .min_args = 1,
       .max_args = 1,

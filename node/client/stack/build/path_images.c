@@ -168,8 +168,8 @@ static bool build(struct stack_api *api, const char *source, const json_t *root,
     else if (context_read_path(source, at(root, "Hollow"), fileno(context), &packed, &why) < 0)
         (void)stack_report("%s", why.text);
     else if (strcmp(packed.text, strrchr(name, ':') + 1) != 0)
-        (void)stack_report("%s has changed during the deploy; stop the program that writes to it, "
-                           "and deploy again",
+        (void)stack_report("bind-mounted path %s has changed during the deploy. Stop the program "
+                           "that writes to that path, and deploy again",
                            text_at(root, "Path"));
     else
         is_good = build_request_quietly(api, fileno(context), name);
@@ -200,8 +200,8 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
         if (!build(api, source, root, text_at(name, "")))
             return stack_report("cannot send %s; no service was changed", text_at(root, "Path"));
         if ((digest = stack_api_digest(api, text_at(name, ""))) == NULL)
-            return stack_report("%s was sent, but the cluster cannot find the image that holds its "
-                                "files; deploy again. %s",
+            return stack_report("bind-mounted path %s was uploaded as an image, but the cluster "
+                                "cannot find that image. Deploy again. %s",
                                 text_at(root, "Path"), api->why);
     }
     spec_put(root, "Image",

@@ -104,11 +104,11 @@ bool build_share(struct stack_api *api, const char *image, const json_t *digest)
 
     if (status >= 400)
         (void)stack_report(
-            "warning: image %s may be stored on only one node, and would be lost with that node: "
-            "%s",
+            "warning: image %s may exist on only one node, so losing that node could lose the "
+            "image. Copying the image failed: %s",
             image,
             status == HTTP_NOT_FOUND
-                ? "the version of Shoal on this manager is too old to copy the image to other nodes"
+                ? "this manager's version of Shoal is too old to copy images to other nodes"
                 : once.why);
     return status >= 0;
 }

@@ -103,7 +103,7 @@ static void report_differing(struct reader *r)
 {
     if (r->differing[0] != '\0')
         compose_warn(r->c, &(struct compose_value){ .origin = r->first_differing, .key = "" },
-                     "quotes, variables and comments are resolved as Compose does, so these "
+                     "Shoal follows Compose's rules for quotes, variables and comments, so these "
                      "variables get different values than with `docker stack deploy`: %s",
                      r->differing);
     r->differing[0] = '\0';

@@ -540,7 +540,8 @@ static int find_files(struct loader *here, const struct compose_request *request
             override, usual, override);
     else
         (void)errmsg_set(&text, 0,
-                         "%s is read too, as Compose does; to read only the main file, pass -c %s",
+                         "%s is read too, as it would be by `docker compose`. To read only the "
+                         "main file, pass -c %s",
                          override, usual);
     here->c->host.warn(here->c->host.ctx, text.text);
     return request->reading == COMPOSE_AS_SWARM

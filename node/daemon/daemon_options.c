@@ -128,7 +128,7 @@ static const struct option_def settings[] = {
     { .name = "public-address",
       .kind = OPTION_TEXT,
       .placeholder = "IP",
-      .help = "address at which clients reach this node, for the address hook (default: a public "
+      .help = "this node's public address, which is passed to the address hook (default: a public "
               "address of this host)" },
     { .name = "oci-runtime",
       .kind = OPTION_TEXT,

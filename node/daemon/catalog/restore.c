@@ -64,8 +64,8 @@ static int warn_of_other_cluster(struct catalog_job *j, wall_ns last)
 
     time_format(last, time);
     errmsg_set(&text, 0,
-               "another cluster has backed up this stack too; to get that cluster's backup "
-               "instead, restore with `--at %.19sZ`",
+               "more than one cluster has backed up this stack to the repository. To restore an "
+               "earlier backup that a different cluster made, use `--at %.19sZ`",
                time);
     return last == 0 ? 0 : str_list_append(&j->answer.warnings, text.text);
 }
@@ -85,7 +85,7 @@ static int choose_manifest(struct catalog_job *j)
         rc = read_manifest(j, row->id);
     if (rc == 0 && strcmp(j->manifest.stack, row->stack) != 0)
         return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
-                          "backup %.8s contains another stack than the one that you asked for; "
+                          "backup %.8s is listed under this stack, but contains a different stack; "
                           "choose another backup",
                           row->id);
     return rc;

@@ -86,8 +86,8 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
         return rc;
     if ((s = entries_find(h, TAG_BACKUP, j->id.text)) == NULL)
         return errmsg_set(&j->bg.errmsg, ERR_NOT_FOUND,
-                          "the backup of volume %s is not in %.400s; all nodes must see the same "
-                          "storage at that location",
+                          "the backup of volume %s is not visible to the manager in repository "
+                          "%.400s; all nodes must see the same storage at that location",
                           v->name, j->request.repository);
     v->files = leading_uint(snapshot_tag(s, TAG_SIZE));
     return str_set(&v->snapshot, s->id);
@@ -244,8 +244,8 @@ int catalog_save(struct catalog_job *j)
     if (rc == ERR_NOT_FOUND)
         errmsg_prefix(
             &j->bg.errmsg, rc,
-            "the stack's earlier backups are not found; make the disk that stores them available "
-            "on every manager, or deploy the stack with a new folder as its `repository`");
+            "the stack's earlier backups are not found. Check that every manager can reach their "
+            "storage. To start afresh, set `repository` to a new folder and deploy again");
     for (size_t i = 0; rc == 0 && i < j->manifest.volumes.count; i++)
         rc = (h = LIST_ADD(&volumes.members)) == NULL
                  ? -ENOMEM

@@ -228,8 +228,8 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
         done(owner, ERR_INVALID,
              "--take-over is for two machines only, but this cluster has more. A takeover would "
              "split the cluster in two if the manager came back. Start the manager again, or "
-             "restore a backup of the cluster with `shoal restore`. To take over from a manager "
-             "that is lost for good, run `shoal leave --force` and `shoal init` "
+             "restore a backup of the cluster with `shoal restore`. If the manager is lost for "
+             "good and you still want to take over, run `shoal leave --force` and `shoal init` "
              "here, and then repeat this command");
         return;
     }

@@ -163,11 +163,11 @@ static void note_attempt(struct member *m, const char *reference, int err, const
         return;
     (void)snprintf(retry->reference, sizeof(retry->reference), "%s", reference);
     (void)snprintf(retry->message, sizeof(retry->message), "%s",
-                   err == 0 ? "the download succeeds, but the image is then missing from the node"
+                   err == 0 ? "the image is still missing after a successful download"
                             : str_or(message, err_text(err)));
     utf8_repair(retry->message);
     if (retry->failures == FAILURES_TO_REPORT)
-        log_warn("images", "cannot keep a copy of %s: %s", reference, retry->message);
+        log_warn("images", "cannot keep a copy of image %s: %s", reference, retry->message);
 }
 
 static void on_fetched(void *owner, int err, const char *message)

@@ -272,10 +272,10 @@ static int check_may_unpause(struct admit *a)
 
     if (rival == NULL || !rival->status.has_taken_over)
         return 0;
-    return refuse(
-        a, ERR_INVALID,
-        "this manager stays paused, because %s has taken over as a new cluster; see `shoal doctor`",
-        node_name(rival));
+    return refuse(a, ERR_INVALID,
+                  "this manager stays paused, because node %s has taken over from it and now runs "
+                  "a separate cluster; see `shoal doctor`",
+                  node_name(rival));
 }
 
 int admit_node_update(struct admit *a, const struct id *id, uint64_t version,

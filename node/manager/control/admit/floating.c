@@ -35,12 +35,13 @@ static int parse_address(struct admit *a, const struct floating_address *asked,
     struct ip_addr address;
 
     if (read_name(text, out))
-        return asked->has_hook ? 0
-                               : refuse(a, ERR_INVALID,
-                                        "%s is a DNS name, which Shoal cannot update by itself; "
-                                        "add --hook, so that the program in the daemon's "
-                                        "--address-hook option updates the DNS record",
-                                        text);
+        return asked->has_hook
+                   ? 0
+                   : refuse(a, ERR_INVALID,
+                            "%s is a DNS name, and Shoal cannot update DNS records by itself. Set "
+                            "the daemon's --address-hook option to a program that updates the "
+                            "record, and add --hook to this command",
+                            text);
     if (ip_parse(slice_of_str(text), &address) < 0)
         return refuse(a, ERR_INVALID,
                       "%s is not an IP address; use an address without a prefix length, such as "

@@ -65,11 +65,11 @@ static int check_spelling(struct admit *a, const struct str_map *map, const char
         const char *own = n->description.engine.version;
 
         if (version != NULL && !str_is_empty(own) && strcmp(own, version) != 0)
-            return refuse(
-                a, ERR_CONFLICT,
-                "%s=%.32s: the nodes have different versions, and older Shoal versions cannot "
-                "read a size written this way; use a form such as 20G, or finish `shoal upgrade`",
-                key, size);
+            return refuse(a, ERR_CONFLICT,
+                          "%s=%.32s: the nodes have different versions of Shoal, and the older "
+                          "ones may not understand this size. Write it in a form such as 20G, or "
+                          "upgrade all nodes with `shoal upgrade`",
+                          key, size);
         version = str_or(own, version);
     }
     return 0;

@@ -131,8 +131,8 @@ const struct node *image_next_keeper(const struct store *s, const struct needed_
                    image_failure_find(&c.failed->description.images, need->key)->message);
     else
         errmsg_set(why, 0,
-                   "no other node can store the image (a node must be ready and not drained, and "
-                   "have the same architecture, enough disk space and Shoal 0.15.0 or later)");
+                   "no other node can store the image. That takes a ready node that is not drained "
+                   "and has the image's architecture, enough disk space and Shoal 0.15.0 or later");
     return NULL;
 }
 

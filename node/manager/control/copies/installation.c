@@ -19,12 +19,11 @@ int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why
 
     if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
         n = manager_lacking(p->store, CAPABILITY_UNDO);
-    return n == NULL
-               ? 0
-               : errmsg_set(why, ERR_CONFLICT,
-                            "node %s needs Shoal 0.15.0 or later to undo a restore or a `volume "
-                            "adopt`; upgrade it first",
-                            node_name(n));
+    return n == NULL ? 0
+                     : errmsg_set(why, ERR_CONFLICT,
+                                  "node %s needs Shoal 0.15.0 or later to undo a restore or `shoal "
+                                  "volume adopt`; upgrade that node first",
+                                  node_name(n));
 }
 
 struct installation installation_begin(struct plan *p, const struct volume *v,

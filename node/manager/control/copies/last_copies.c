@@ -107,13 +107,14 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
     if (node_is_down(n))
         way_out = "bring the node back and drain it";
     else if (!id_equal(&v->node_id, &n->id))
-        way_out = "the volume's holder is down or leaving; bring the holder back, or run `shoal "
-                  "volume failover`";
+        way_out = "the node that holds the volume's main copy is down or leaving. Bring that node "
+                  "back, or run `shoal volume failover`";
     else if (out->is_being_copied)
         way_out = "wait until the volume has moved";
     else if (n->spec.availability == AVAILABILITY_DRAIN)
         way_out = "move the volume with `shoal volume move`";
-    errmsg_set(&out->text, 0, "%.64s has the last copy of volume %.150s, which %.64s uses; %s",
+    errmsg_set(&out->text, 0,
+               "%.64s has the last copy of volume %.150s, which service %.64s uses; %s",
                node_name(n), v->name, out->service, way_out);
 }
 
@@ -204,12 +205,13 @@ static void describe_image(const struct store *s, const struct node *n,
 
     out->is_being_copied = keeper != NULL;
     if (keeper != NULL)
-        errmsg_set(&next, 0, "wait until %.64s has fetched it", node_name(keeper));
-    errmsg_set(&out->text, 0, "%.64s has the last copy of %s %s, which %.64s needs; %.330s%s",
+        errmsg_set(&next, 0, "wait until node %.64s has fetched the image", node_name(keeper));
+    errmsg_set(&out->text, 0,
+               "%.64s has the last copy of %s %s, which service %.64s needs; %.330s%s",
                node_name(n), out->kind == LAST_COPY_OF_TAG ? "the tag of image" : "image",
                image_short_name(need->reference).text, need->service, next.text,
                keeper == NULL && node_serves_images(n)
-                   ? "; add a suitable node, or push the image to a registry"
+                   ? ". Add a suitable node, or push the image to a registry"
                    : "");
     utf8_repair(out->text.text);
 }

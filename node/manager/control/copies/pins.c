@@ -183,12 +183,14 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
     holder = plan_get_node(p, &source->node_id);
     if (!node_has(&holder->description, CAPABILITY_PINS))
         return errmsg_set(why, ERR_UNSUPPORTED,
-                          "the version of Shoal on %s is too old to copy the volume for this "
+                          "the version of Shoal on node %s is too old to copy the volume for this "
                           "clone; upgrade that node",
                           node_name(holder));
     if (seen != NULL && !clone_has_left(p->store, seen, to->stack))
-        return errmsg_set(why, ERR_CONFLICT, "volume %s exists; remove it, or choose another name",
-                          to->volume);
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "volume %s exists already; remove it, or choose another name for the clone",
+            to->volume);
     if ((v = claim_on(p, to->volume, holder)) == NULL || str_set(&v->stack, to->stack) < 0)
         return -ENOMEM;
     v->clone.id = fresh_id(p);

@@ -442,7 +442,7 @@ static void follow_write_delay(const struct plan *p, struct volume *v, struct wi
     if (old != NULL)
         errmsg_set(&w->problem, 0,
                    "node %s needs Shoal 0.15.0 or later for the label " LABEL_VOLUME_WRITE_DELAY
-                   ", so the write delay stays at 1 s; upgrade that node",
+                   ". Until you upgrade that node, the write delay stays at 1 s",
                    node_name(old));
 }
 

@@ -32,7 +32,7 @@ static const char *find_fault(const struct stack_manifest *m)
         const struct saved_volume *v = &m->volumes.items[i];
 
         if (!is_snapshot_id(v->snapshot) || v->name[0] == '.' || strchr(v->name, '/') != NULL)
-            return "a volume has an invalid name or snapshot";
+            return "a volume has an invalid name or snapshot ID";
     }
     if (m->images_snapshot[0] != '\0' && !is_snapshot_id(m->images_snapshot))
         return "the ID of the snapshot that stores the container images is invalid";

@@ -187,7 +187,7 @@ const struct node *floating_rehearse_move(const struct plan *p, const struct flo
     if (!floating_has_spare(p->store, a, why))
         return NULL;
     errmsg_set(why, 0,
-               "all other nodes that could take the address would be cut off from the managers");
+               "the address could move only to nodes that would be cut off from the managers");
     return choose(p, NULL, a);
 }
 

@@ -151,9 +151,10 @@ static int check_stack_backups(const struct scope_check *sc, const struct servic
         has_label(s, LABEL_BACKUP_PASSWORD_SECRET, set->password) &&
         has_label(s, LABEL_BACKUP_CREDENTIALS_SECRET, set->credentials))
         return 0;
-    return errmsg_set(sc->why, ERR_FORBIDDEN,
-                      "only an admin may choose the repository and the keys of a stack's backups; "
-                      "have an admin deploy the stack with these backup settings first");
+    return errmsg_set(
+        sc->why, ERR_FORBIDDEN,
+        "only an admin may choose the repository, password and credentials for a stack's backups; "
+        "ask an admin to deploy the stack with these backup settings first");
 }
 
 static int check_backups(const struct scope_check *sc, const struct service_spec *s)

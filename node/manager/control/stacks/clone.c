@@ -117,8 +117,8 @@ static int choose_data(struct cloning *k, const char *service, unsigned kind, ch
     }
     return live != NULL ? 0
                         : refuse(k->a, ERR_INVALID,
-                                 "%s %.64s not found, but service %s used it at the time that you "
-                                 "are cloning from; create it again, or choose another time",
+                                 "%s %.64s not found; the clone needs it for service %s. "
+                                 "Create what is missing, or choose another time with --at",
                                  object_kind_text(kind), *name, service);
 }
 
@@ -170,7 +170,7 @@ static int add_uncopied(const struct cloning *k, const struct volume *v, const c
     errmsg_set(&text, 0, "volume %s %s, so its clone %s", v->name, reason,
                taken == NULL
                    ? "starts empty"
-                   : "reuses the volume that an earlier, failed `shoal stack clone` left behind");
+                   : "keeps whatever data is left from an earlier `shoal stack clone` that failed");
     return str_list_append(&k->answer->warnings, text.text);
 }
 
@@ -211,8 +211,8 @@ static int choose_volumes(struct cloning *k)
             rc = add_volume(k, v);
     if (rc == 0 && k->copied.targets.count == 0)
         return refuse(k->a, ERR_CONFLICT,
-                      "no volume of stack %s has a point at that time; choose a later time, "
-                      "or record points from now on by deploying the stack with `x-shoal: "
+                      "no volume of stack %s has a point at that time; choose a later time. If the "
+                      "stack does not save points yet, deploy it with `x-shoal: "
                       "{survive: true}`",
                       k->names.from);
     return rc;

@@ -42,9 +42,9 @@ static struct errmsg warning_of(const struct run *r)
     time_format(stack_last(&r->st)->data_at, time);
     if (r->st.deploy.data.was_early)
         errmsg_set(&warning, 0,
-                   "the data was rewound before all services were rolled back, so the "
-                   "newer version of a service may have written to the rewound data; "
-                   "`shoal stack rewind %s --to %s` discards all writes since the rewind",
+                   "the data was rewound before all services were rolled back, so a service may "
+                   "have changed it while still running its newer version. To discard all writes "
+                   "since the rewind, run `shoal stack rewind %s --to %s`",
                    r->st.name, time);
     for (size_t i = 0; i < r->st.deploy.steps.count && warning.text[0] == '\0'; i++) {
         const struct stack_step *step = &r->st.deploy.steps.items[i];

@@ -209,8 +209,8 @@ static int add_service(const struct reading *r, const struct stack_service *list
         return -ENOMEM;
     rc = read_spec(r->store, live, all.last.since != 0 ? &all.last : &all.next, s->spec);
     errmsg_set(&text, 0,
-               "the history of service %s may lack the version that ran at the requested "
-               "time; the clone uses the %s version that was recorded",
+               "Shoal cannot be sure which version of service %s ran at the requested time, so the "
+               "clone uses the %s version that was recorded",
                listed->name, all.last.since != 0 ? "closest earlier" : "oldest");
     return rc == 0 && has_gap(&all) ? str_list_append(r->warnings, text.text) : rc;
 }

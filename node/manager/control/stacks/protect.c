@@ -527,8 +527,10 @@ static int await_keys(struct stack *st, wall_ns listens_since, wall_ns now)
 
     if (why.text[0] == '\0' && d->settings.timeout != 0 &&
         now - MAX(d->protection_progressed_at, listens_since) > d->settings.timeout)
-        errmsg_set(&why, 0, "the backup repository of stack %s has not answered within --timeout",
-                   st->name);
+        errmsg_set(
+            &why, 0,
+            "the backup repository of stack %s has not answered within the time set by --timeout",
+            st->name);
     return why.text[0] == '\0' ? 0 : protect_end(st, why.text, now);
 }
 

@@ -110,7 +110,7 @@ static int advance_backups(struct stacks *all, struct admit *a, struct control_t
         if (rc == -ENOMEM)
             return rc;
         if (rc < 0) {
-            log_warn_limited(st->id.text, "stacks", "cannot continue the backups of %s: %s",
+            log_warn_limited(st->id.text, "stacks", "cannot continue the backups of stack %s: %s",
                              st->name, err_text(rc));
             fields_deinit(&transaction_type, a->out);
         }

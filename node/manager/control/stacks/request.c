@@ -278,8 +278,8 @@ int admit_stack_cancel(struct admit *a, const struct stack *st)
 
     if (st->deploy.data.phase == DATA_NONE || st->deploy.data.phase == DATA_REWINDING)
         return refuse(a, ERR_CONFLICT,
-                      "nothing can be cancelled: an operation on stack %s can be cancelled only "
-                      "while it waits for volumes to be copied or for a rewind to begin",
+                      "stack %s has no operation that can be cancelled now. You can cancel one "
+                      "only while it waits for volumes to be copied or for a rewind to begin",
                       st->name);
     next.deploy.data.is_cancelled = true;
     return history_write(a, st, &next);

@@ -152,7 +152,7 @@ static int keep_reading(const struct store *s, const struct service *live,
                         struct service_spec *spec, struct errmsg *why)
 {
     struct task_container *c = spec->task.container;
-    struct errmsg loss = { "Compose's meaning of its settings" };
+    struct errmsg loss = { "the behaviour that it has under Docker Compose" };
     int rc;
 
     if (service_is_read_as_compose(spec) || c == NULL || stack_of(spec)[0] == '\0' ||
@@ -162,9 +162,9 @@ static int keep_reading(const struct store *s, const struct service *live,
         return 0;
     if (live == NULL || find_loss(&live->spec.task, &spec->task, &loss))
         return errmsg_set(why, ERR_INVALID,
-                          "stack %s was deployed with Docker Compose's rules for reading its "
-                          "files, but this client knows only Swarm's, so service "
-                          "%s would lose %.250s; deploy with shoal 0.15.0 or later",
+                          "the files of stack %s must be read as Docker Compose reads them, but "
+                          "this client reads them as Swarm does. As a result, service %s would "
+                          "lose %.250s; deploy with shoal 0.15.0 or later",
                           stack_of(spec), spec->name, loss.text);
     rc = str_map_set(&spec->labels, LABEL_STACK_READING,
                      str_map_get(&live->spec.labels, LABEL_STACK_READING));
@@ -192,17 +192,19 @@ static int keep_key(const struct store *s, const struct service *live, struct se
         live == NULL ? NULL : find_replaced_volume(live->spec.task.container, spec->task.container);
     if (replaced != NULL)
         return errmsg_set(why, ERR_INVALID,
-                          "service %s would use a directory of the host instead of volume %.200s, "
-                          "possibly because this client ignores the override file written by "
-                          "`shoal stack import`; deploy with shoal 0.15.0 or later",
+                          "service %s would use a directory of the host instead of volume %.200s. "
+                          "This client may have ignored the override file that `shoal stack "
+                          "import` wrote; deploy with shoal 0.15.0 or later",
                           spec->name, str_or_empty(replaced->source));
     rc = str_map_set(&spec->labels, LABEL_SURVIVE, "true");
-    return rc < 0 ? rc
-                  : str_list_append(warnings,
-                                    "the stack keeps `survive: true`, because this "
-                                    "client may have ignored that key in the Compose file; to turn "
-                                    "`survive` off, deploy with shoal 0.15.0 or later, or give "
-                                    "each service the label " LABEL_SURVIVE "=false");
+    return rc < 0
+               ? rc
+               : str_list_append(
+                     warnings,
+                     "the stack keeps `survive: true`. This deploy did not include that setting, "
+                     "but your client may be unable to read it from the Compose file. To turn "
+                     "`survive` off, deploy with shoal 0.15.0 or later, or give "
+                     "each service the label " LABEL_SURVIVE "=false");
 }
 
 /* Puts the stack's backup labels back into `spec` if it has none. They are taken from `live`, the
@@ -225,10 +227,10 @@ static int keep_backups(const struct store *s, const struct service *live,
             str_map_set(&spec->labels, label->key, label->value) < 0)
             return -ENOMEM;
     }
-    return str_list_append(
-        warnings,
-        "backups of the stack stay enabled, because this client may have ignored the key `backup` "
-        "in the Compose file; to disable them, deploy with shoal 0.15.0 or later");
+    return str_list_append(warnings,
+                           "backups of the stack stay enabled. This deploy did not include the "
+                           "setting `backup`, but your client may be unable to read it from the "
+                           "Compose file. To disable backups, deploy with shoal 0.15.0 or later");
 }
 
 int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_list *warnings,

@@ -74,16 +74,15 @@ static void examine_rewind(const struct store *s, const struct volume *v, struct
                str_or_empty(stuck->mirror->of_holder.error));
     if (r->is_returning && rewind_may_leave_holder(stuck))
         errmsg_set(&out->way_out, 0,
-                   "fix the cause, or run `shoal operation cancel %s`, which switches the volume "
-                   "to its mirror's node and undoes the rewind there",
+                   "fix the cause, or run `shoal operation cancel %s` to let the volume's mirror "
+                   "take over and undo the rewind",
                    activity_id(v, ACTIVITY_REWIND).text);
     else if (r->is_returning || (r->has_no_undo && r->step == REWIND_WRITING))
-        errmsg_set(&out->way_out, 0,
-                   "repair node %.64s, and the operation continues by itself; or abandon the data "
-                   "with `shoal "
-                   "volume unbind "
-                   "%.200s`, and restore a backup",
-                   stuck->node_name, stuck->name);
+        errmsg_set(
+            &out->way_out, 0,
+            "repair node %.64s, and the operation continues by itself. If you cannot repair the "
+            "node, abandon the data with `shoal volume unbind %.200s`, and restore a backup",
+            stuck->node_name, stuck->name);
 }
 
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a)

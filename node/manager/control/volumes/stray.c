@@ -60,7 +60,7 @@ struct errmsg stray_copy_advice(const struct stray_copy *c)
 
     errmsg_set(&text, 0,
                "%s has what may be the last copy of the volume; %srun `shoal volume adopt %s` to "
-               "use it, or `shoal volume create %s` to start empty",
+               "use that copy, or `shoal volume create %s` to start with an empty volume",
                node_name(c->node),
                c->is_pending ? "once `shoal volume ls` on that node lists the copy, " : "", c->name,
                kept_name_of(c->name).of);

@@ -127,9 +127,10 @@ int catalog_request_complete(const struct store *s, struct catalog_request *r, s
         str_is_empty(r->host_key) && st != NULL && st->backups.settings != NULL)
         return catalog_request_take_keys(s, st->backups.settings, r, why);
     if (str_is_empty(r->repository) || r->password.len == 0)
-        return errmsg_set(why, ERR_INVALID,
-                          "the backup repository or its password is missing; give --repository and "
-                          "its password, or name a stack that this cluster backs up");
+        return errmsg_set(
+            why, ERR_INVALID,
+            "the backup repository or its password was not specified; give --repository and "
+            "--password-file, or name a stack that this cluster backs up");
     return catalog_request_check(r, why);
 }
 

@@ -21,8 +21,8 @@ static int omit(const struct service_spec *spec, const char *source, const char 
 {
     struct errmsg text;
 
-    errmsg_set(&text, 0, "the stack's backups leave out %.300s of service %s, because %s", source,
-               spec->name, reason);
+    errmsg_set(&text, 0, "the stack's backups leave out %.300s (mounted by service %s), because %s",
+               source, spec->name, reason);
     utf8_repair(text.text);
     return out->count < STACK_PARTS_MAX ? str_list_append(out, text.text) : 0;
 }
@@ -57,7 +57,7 @@ static const char *why_mount_is_omitted(struct plan *p, const struct service *s,
     if (str_is_empty(m->source))
         return "it is an anonymous volume";
     if (driver != NULL && driver->options.count > 0)
-        return "that volume has mount options";
+        return "that volume has driver options (`driver_opts`)";
     return !m->read_only && mount_is_per_node(p, s, m) ? "each node has its own volume of that name"
                                                        : NULL;
 }
@@ -131,7 +131,7 @@ static const char *why_volume_is_omitted(const struct plan *p, const struct serv
         return "each node has its own volume of that name; set `survive: true` to make the "
                "replicas share one volume";
     if (!volume_may_be_claimed(p, w->name))
-        return "that volume has mount options";
+        return "that volume has driver options (`driver_opts`)";
     return v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL
                ? "`shoal volume backup --off` has excluded that volume"
                : NULL;
@@ -323,8 +323,8 @@ int manifest_capture(const struct store *s, const struct stack *st, struct stack
     *out = (struct stack_manifest){ 0 };
     if (content == NULL)
         return errmsg_set(why, ERR_NOT_FOUND,
-                          "the service definitions recorded for this backup no longer exist; try "
-                          "again");
+                          "the cluster no longer has the service definitions that this backup was "
+                          "going to save; start a new backup");
     rc = fields_copy(&stack_manifest_type,
                      &(struct stack_manifest){ .format = MANIFEST_FORMAT,
                                                .stack = st->name,

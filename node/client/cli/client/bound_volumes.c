@@ -166,15 +166,15 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
     (void)fflush(stdout);
     /* The removal has succeeded, even if this wait fails. */
     (void)wait_without_id(&(struct waiter){ .look = look_for_aside, .ctx = &a });
-    printable_printf(
-        stderr,
-        "shoal: the data of %s is %sset aside for a day (it is deleted sooner if disk space runs "
-        "low); `shoal volume adopt %s` brings it back, and `shoal volume rm %s` deletes it now\n",
-        volume, a.is_missing ? "being " : "", aside, aside);
+    printable_printf(stderr,
+                     "shoal: the data of volume %s is %sset aside for a day, or less if disk space "
+                     "runs low. To get the data back, run `shoal volume adopt %s`. To delete it "
+                     "now, run `shoal volume rm %s`\n",
+                     volume, a.is_missing ? "being " : "", aside, aside);
     if (a.is_missing)
-        (void)fputs("shoal: the set-aside data will appear in `shoal volume ls --cluster` once the "
-                    "node has copied the files, unless the volume was empty. If the node's disk is "
-                    "too full, copying waits for free space\n",
+        (void)fputs("shoal: `shoal volume ls --cluster` will list the set-aside data after the "
+                    "node has copied the files. Nothing is listed for an empty volume. If the "
+                    "node's disk is too full, copying waits for free space\n",
                     stderr);
 }
 

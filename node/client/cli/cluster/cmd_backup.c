@@ -215,8 +215,8 @@ static int restore(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_L
     if (status != EXIT_OK)
         return status;
     if (!u.is_done)
-        return refuse_file(in, "the backup was not restored: its cluster is already running, with "
-                               "the target machine as a manager");
+        return refuse_file(in, "the backup was not restored, because the target machine is already "
+                               "a manager of the cluster that was backed up");
     (void)printf(
         "Restored. Add nodes with `shoal %s`, and remove lost ones with `shoal node rm`.\n",
         machine == NULL ? "token" : "node add");

@@ -56,8 +56,8 @@ static const struct option_def join_options[] = {
       .help = "availability of this node: active, pause or drain (default active)" },
     { .name = "voter",
       .kind = OPTION_FLAG,
-      .help = "join as a manager that counts for the quorum but runs no tasks; needs the manager "
-              "token" },
+      .help = "join as a manager that votes in leader elections and does not run tasks; needs the "
+              "manager token" },
     OPTIONS_END,
 };
 

@@ -26,7 +26,7 @@ static const struct option_def add_options[] = {
     { .name = "manager", .kind = OPTION_FLAG, .help = "add managers instead of workers" },
     { .name = "voter",
       .kind = OPTION_FLAG,
-      .help = "add managers that count for the quorum but run no tasks" },
+      .help = "add the machines as managers that vote in leader elections and do not run tasks" },
     { .name = "advertise-addr",
       .placeholder = "ADDR",
       .help = "interface through which other nodes reach each machine; may be an address if you "

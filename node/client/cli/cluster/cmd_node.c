@@ -22,7 +22,7 @@ static const struct option_def update_options[] = {
     { .name = "role", .placeholder = "ROLE", .help = "role of the node: worker or manager" },
     { .name = "voter",
       .kind = OPTION_FLAG,
-      .help = "make the node a manager that counts for the quorum but runs no tasks" },
+      .help = "make the node a manager that votes in leader elections and does not run tasks" },
     { .name = "label-add",
       .kind = OPTION_LIST,
       .placeholder = "KEY=VALUE",
@@ -246,8 +246,8 @@ static int run_update(struct invocation *in)
     if (args_given(&in->args, "voter") &&
         (!only_votes || args_given(&in->args, "role") || args_given(&in->args, "availability"))) {
         (void)fputs("shoal: node update: --voter cannot be set to false or combined with --role or "
-                    "--availability, because it is short for `--role manager --availability "
-                    "drain`; leave out --voter and use those two options\n",
+                    "--availability. It is short for `--role manager --availability drain`. To set "
+                    "other values, use those two options without --voter\n",
                     stderr);
         return EXIT_USAGE;
     }

@@ -14,8 +14,8 @@ static const struct option_def recover_options[] = {
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .name = "take-over",
       .kind = OPTION_FLAG,
-      .help = "if a cluster of two machines has lost one, continue on this machine alone, with its "
-              "copies of the volumes" },
+      .help = "continue on this machine alone after the other machine of a two-node cluster is "
+              "lost; uses this machine's copies of the volumes" },
     OPTIONS_END,
 };
 

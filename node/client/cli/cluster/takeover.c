@@ -77,14 +77,14 @@ static int check_lost(struct invocation *in, const char *code)
     EACH_ITEM (probe, at(health, "NodeReports"))
         if (json_array_size(at(probe.value, "Report.RefusedLinks")) > 0 ||
             json_is_true(at(probe.value, "Report.RefusedByManagers")))
-            return refuse(
-                "cannot take over: the other machine is still running. Connections between the two "
-                "are rejected, so that machine may have taken over already; see `shoal doctor`");
+            return refuse("cannot take over: the other machine is still running. It may have taken "
+                          "over already, because one of the two machines rejects the other's "
+                          "connections. Run `shoal doctor` for details");
     return has_finding(health, code)
                ? EXIT_OK
-               : refuse(
-                     "cannot take over: the other machine is not reported as down; to move its "
-                     "tasks and volumes here, run `shoal node update --availability drain NODE`");
+               : refuse("cannot take over: the other machine is not reported as down. To move "
+                        "tasks and volumes off a machine that is still running, use `shoal node "
+                        "update --availability drain NODE`");
 }
 
 static bool is_other(const struct takeover *t, const json_t *node)
@@ -162,8 +162,9 @@ static int keep_cluster(struct takeover *t)
     if (state == NULL)
         return EXIT_ERROR;
     if (number_at(state, "Nodes") > 2)
-        return refuse("--take-over is for two machines, and this cluster has more; use `shoal "
-                      "recover` for lost managers, and `shoal volume failover` for volumes");
+        return refuse("--take-over is for two machines, but this cluster has more than two. If too "
+                      "many managers are lost, run `shoal recover` without --take-over. To switch "
+                      "a volume to its mirror, run `shoal volume failover`");
     if ((number_at(state, "Nodes") == 2 &&
          check_lost(t->in, has_two_managers ? "no_leader" : "node_down") != EXIT_OK) ||
         !confirm(t, "Stacks, secrets and settings stay."))
@@ -180,8 +181,8 @@ static int replace_cluster(struct takeover *t)
                                   text_at(t->info, "Swarm.NodeAddr"), "Spec");
 
     if (json_array_size(at(t->info, "Swarm.RemoteManagers")) > 1)
-        return refuse("--take-over is for two machines, and this worker has several managers; run "
-                      "`shoal recover` on one of them");
+        return refuse("--take-over is for two machines, but this cluster has at least three: this "
+                      "worker and several managers. Run `shoal recover` on one of the managers");
     EACH_ITEM (manager, at(t->info, "Swarm.RemoteManagers"))
         if (text_is(manager.value, "NodeID", text_at(t->info, "Swarm.NodeID")))
             return refuse("this node is a manager, but has not loaded the cluster's state; see "
@@ -282,8 +283,9 @@ static int adopt(struct invocation *in, const json_t *rows, const char *copy)
     }
     if (copies > 1) {
         printable_printf(stderr,
-                         "shoal: volume %s has several copies; choose the copy whose data the "
-                         "volume should use, for example with `shoal volume adopt %s`\n",
+                         "shoal: volume %s was not restored, because this node has several copies "
+                         "of its data. Choose one from `shoal volume ls --cluster` and adopt it, "
+                         "for example: `shoal volume adopt %s`\n",
                          kept.of, copy);
         return EXIT_ERROR;
     }
@@ -300,7 +302,10 @@ static int take_volume(struct takeover *t, const json_t *rows, const json_t *row
     const char *name = text_at(row, "Name");
 
     if (text_is(row, "State", "failed")) {
-        printable_printf(stderr, "shoal: the copy %s cannot be turned into a volume\n", name);
+        printable_printf(stderr,
+                         "shoal: this node could not convert the data that it keeps under the name "
+                         "%s into a volume\n",
+                         name);
         return EXIT_ERROR;
     }
     if (text_is(row, "State", "local") && kept_name_of(name).how == KEPT_COPIED)

@@ -28,7 +28,7 @@ static int read_seccomp(const char *path, json_t *container)
     if (rc < 0)
         rc = spec_refuse("seccomp", path, err_text(rc));
     else if (!spec_seccomp_profile((const char *)text.ptr, container))
-        rc = spec_refuse("seccomp", path, "must be a profile in JSON");
+        rc = spec_refuse("seccomp", path, "must be a seccomp profile in JSON format");
     buf_deinit(&text);
     return rc;
 }

@@ -22,8 +22,8 @@ static const json_t *find_spec(const json_t *wanted)
 bool backup_notice_check(const json_t *wanted, const struct stack_status *before)
 {
     return find_spec(wanted) == NULL || before->support.backs_up ||
-           stack_report("a manager is too old for the `backup` setting in the top-level x-shoal; "
-                        "upgrade all managers first");
+           stack_report("a manager runs a version of Shoal that does not support `backup` in the "
+                        "top-level x-shoal; upgrade all managers first");
 }
 
 static bool differs(const json_t *spec, const char *label, const char *value)

@@ -27,8 +27,8 @@ static const struct option_def rewind_options[] = {
       .help = "undo a series of rewinds: return to the data from before the first one" },
     { .name = "no-undo",
       .kind = OPTION_FLAG,
-      .help = "rewind even without free disk space; the current data and all points after the "
-              "target time are lost" },
+      .help = "rewind even if the disk is too full to keep the current data; that data and all "
+              "points after the target time are lost" },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show what would happen" },
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .include = detach_options },
@@ -38,8 +38,8 @@ static const struct option_def rewind_options[] = {
 static const struct option_def points_options[] = {
     { .name = "free",
       .kind = OPTION_FLAG,
-      .help = "delete now the old points that are kept for a while after you shorten or disable "
-              "retention" },
+      .help = "delete the points that are left over from an earlier, longer retention period, "
+              "without waiting for them to expire" },
     { .include = list_options },
     OPTIONS_END,
 };

@@ -56,9 +56,9 @@ static const struct option_def file_options[] = {
       .help = "build nothing; a service that has `build` and `image` runs that image" },
     { .name = "as-compose",
       .kind = OPTION_FLAG,
-      .help = "redeploy a running stack, reading its file as Compose does instead of as Swarm "
-              "does, and move its bind-mounted files into volumes; needs `survive: true`, and must "
-              "run on the node with those files" },
+      .help = "switch a running stack from Swarm's rules for its file to Compose's, and move its "
+              "bind-mounted files into volumes. Needs `survive: true`. Run it on the node that has "
+              "those files" },
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
@@ -403,10 +403,11 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
 
     if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
         is_good = stack_report(
-            "cannot roll back with data: the older labels of service %s keep fewer points, so a "
-            "manager older than 0.15.0 could delete the point to rewind to. Upgrade all managers. "
-            "Alternatively, run `shoal stack rewind %s --to TIME`, then copy the service's current "
-            "labels into the older Compose file and deploy that file",
+            "cannot roll back with data: the rollback could reduce how many points service %s "
+            "keeps for its volumes. A manager older than 0.15.0 could then delete the point that "
+            "the rollback needs. Upgrade all managers and try again. To roll back by hand instead, "
+            "first run `shoal stack rewind %s --to TIME`. Then copy the service's current labels "
+            "into the older Compose file, and deploy that file",
             lowered, name);
     fields_deinit(&stack_content_type, &older);
     fields_deinit(&service_rows_type, &present);
@@ -438,10 +439,11 @@ static int roll_back_by_client(struct invocation *in, const struct stack_status 
         return result;
     result = roll_back_specs(in, specs);
     if (specs->has_differed)
-        (void)stack_report("warning: the data was rewound before all services were rolled back, so "
-                           "the newer version of a service may have written to the rewound data; "
-                           "`shoal stack rewind %s --to %s` discards all writes since the rewind",
-                           name, time.text);
+        (void)stack_report(
+            "warning: some services had not been rolled back yet when the data was rewound, so "
+            "their newer version may have changed the data again. To discard all writes since the "
+            "rewind, run `shoal stack rewind %s --to %s`",
+            name, time.text);
     return result;
 }
 
@@ -459,8 +461,9 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
         return EXIT_ERROR;
     if (aim.time == 0) {
         (void)stack_report(
-            "no point was saved before the deploy that you are rolling back; run `shoal stack "
-            "rollback` without --with-data, then `shoal stack rewind --to TIME`");
+            "cannot roll back the data, because no point was saved before the deploy that you are "
+            "undoing. Run `shoal stack rollback` without --with-data. Then rewind the data to a "
+            "time of your choice with `shoal stack rewind STACK --to TIME`");
         return EXIT_ERROR;
     }
     if (!rewind_plan_aim(in, plan, aim.time))
@@ -515,9 +518,9 @@ static void warn_of_unkept(struct stack_api *api, const char *name)
     const struct str_list *unkept = &status.support.unkept_services;
 
     if (stack_status_read(api, name, &status) && unkept->count > 0)
-        (void)stack_report("warning: the definition of stack %s is too large to keep in full once "
-                           "the stack is removed. If you then run `shoal stack clone`, the clone "
-                           "will not get the latest settings of %zu of the services, such as %s",
+        (void)stack_report("warning: the definition of the removed stack %s was too large to keep "
+                           "in full, so `shoal stack clone` cannot recreate the latest version of "
+                           "%zu of its services, including service %s",
                            name, unkept->count, unkept->items[0]);
     stack_status_deinit(&status);
 }

@@ -245,8 +245,9 @@ static void check_hidden_names(struct checkup *c, const struct node_report *r)
         const struct hidden_name *h = &r->hidden_names.items[i];
 
         REPORT(c, FINDING_NAME_HIDDEN,
-               "a container has looked up %s, but cannot reach that host, because the host's "
-               "address %s conflicts with the subnet of the container network %s",
+               "a container cannot reach the external host %s, because that "
+               "host's address %s is inside the subnet of the container's network "
+               "%s",
                str_or_empty(h->name), str_or_empty(h->address), str_or_empty(h->network));
     }
 }

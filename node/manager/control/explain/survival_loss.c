@@ -27,8 +27,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/volume_mirror.h"
 
-#define TO_LINK_MANAGERS \
-    "allow TCP to port 2377 of all managers, from each other and from the workers"
+#define TO_LINK_MANAGERS "allow every node to connect to TCP port 2377 of every manager"
 
 /* Records the verdict for the service's stack. If the stack already has an equal or worse verdict
  * for this lost node, the earlier verdict is kept. */
@@ -99,9 +98,11 @@ static struct verdict on_node(const struct rehearsal *r, const struct id *node, 
 {
     if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
         return v;
-    return verdict_costing(
-        COST_OUTAGE, TO_LINK_MANAGERS, "%s reaches the managers only through %s, and %.400s",
-        node_name(store_node(r->p.store, node)), node_name(r->lost), v.reason.text);
+    return verdict_costing(COST_OUTAGE, TO_LINK_MANAGERS,
+                           "node %s reaches the managers only through %s, so it would be "
+                           "cut off. That would cause an outage, because %.400s",
+                           node_name(store_node(r->p.store, node)), node_name(r->lost),
+                           v.reason.text);
 }
 
 /* --- Volumes */
@@ -402,9 +403,9 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
     }
     if (risk.cost == COST_NOTHING || best.cost >= COST_OUTAGE)
         return risk.cost > best.cost ? risk : best;
-    return verdict_not_known(
-        "in the worst case, %.400s; keep the service off that node with a constraint",
-        risk.reason.text);
+    return verdict_not_known("in the worst case, %.400s. The scheduler might choose that node, "
+                             "so exclude the node with a placement constraint",
+                             risk.reason.text);
 }
 
 /* Judges whether the service could start on another node. `from` is the node of the service's
@@ -571,9 +572,10 @@ static void lose_surroundings(struct rehearsal *r, const struct service *s)
     record(r, s, way_in_on_lost_node(r, s));
     if (relayed != NULL)
         record(r, s,
-               verdict_not_known("the containers on %s reach other nodes through a relay (a node "
-                                 "that forwards their traffic); if that relay were lost, the "
-                                 "managers would have no quorum to replace it; " TO_HAVE_QUORUM,
+               verdict_not_known("the containers on %s reach other nodes through a relay, which "
+                                 "may be the lost node. The managers would have no quorum, so "
+                                 "they could not choose another node to forward that traffic. To "
+                                 "avoid this, " TO_HAVE_QUORUM,
                                  node_name(relayed)));
 }
 

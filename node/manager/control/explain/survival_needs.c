@@ -93,27 +93,28 @@ static void judge_on_node(void *judgement, const struct source *source)
                                *there = source_on(j->to, source->name);
 
     if (source->kind == SOURCE_IS_OTHER)
-        add(j, verdict_not_known("service %s mounts %.300s, which Shoal cannot check on %s; use a "
-                                 "named volume, a plain path, NFS or CIFS",
+        add(j, verdict_not_known("service %s mounts %.300s, and Shoal cannot check whether that "
+                                 "mount would work on node %s. Use a named volume, an absolute "
+                                 "path without a template, or an NFS or CIFS share instead",
                                  j->s->spec.name, source->name, node_name(j->to)));
     else if (here == NULL || there == NULL)
-        add(j, verdict_not_known(
-                   "%s has not reported whether it has %.300s; try again in a moment, or "
-                   "upgrade the nodes that run an older Shoal",
-                   node_name(there == NULL ? j->to : from), shown_name(source)));
+        add(j, verdict_not_known("node %s has not reported whether it can access %.300s; try again "
+                                 "in a moment, or upgrade the nodes that run an older Shoal",
+                                 node_name(there == NULL ? j->to : from), shown_name(source)));
     else if (source->kind == SOURCE_IS_BIND)
         add(j, judge_path(j, source, here, there));
     else if (source->kind != SOURCE_IS_SERVER)
         add(j, repeating(judge_path(j, source, here, there)));
     else if (there->state == SOURCE_MISSING && here->state == SOURCE_MISSING)
-        add(j,
-            verdict_not_known("the file server %.255s of service %s does not answer by TCP; check "
-                              "that the server is up, and that the mount options are correct",
-                              shown_name(source), j->s->spec.name));
+        add(j, verdict_not_known("the file server %.255s, which service %s uses, cannot be reached "
+                                 "over TCP. Check that the server is up and that the mount "
+                                 "options are correct",
+                                 shown_name(source), j->s->spec.name));
     else if (there->state == SOURCE_MISSING)
         add(j, repeating(verdict_costing(
                    COST_OUTAGE, "make that file server reachable from a second node",
-                   "service %s mounts a share of %.255s, but node %s cannot reach that file server",
+                   "service %s mounts a share from the file server %.255s, which "
+                   "node %s cannot reach",
                    j->s->spec.name, shown_name(source), node_name(j->to))));
 }
 
@@ -138,13 +139,16 @@ static void judge_volumes_with_options(struct judgement *j)
         if (there == NULL || !there->has_options)
             add(j,
                 verdict_costing(COST_DATA, "set the volume's driver options in the service's mount",
-                                "service %s would start on %s with an empty volume %s",
+                                "service %s would start on %s with an empty volume %s, because "
+                                "the volume's driver options are not set on that node",
                                 j->s->spec.name, node_name(j->to), m->source));
         else
-            add(j, verdict_not_known("volume %s cannot be checked, because the managers cannot see "
-                                     "driver options that were given to `volume create`; set those "
-                                     "options in the mount of service %s",
-                                     m->source, j->s->spec.name));
+            add(j,
+                verdict_not_known("volume %s may have different data on another node, because "
+                                  "`volume create` set its driver options on each node separately. "
+                                  "Set those options in the mount of service %s, so that Shoal can "
+                                  "check them",
+                                  m->source, j->s->spec.name));
     }
 }
 
@@ -170,8 +174,8 @@ static void judge_images(struct judgement *j)
             add(j, verdict_not_known("%s", outlook.why.text));
         else if (outlook.standing == IMAGE_MISSING)
             add(j, verdict_costing(COST_OUTAGE, outlook.why.text,
-                                   "%s could not get an image of service %s", node_name(j->to),
-                                   j->s->spec.name));
+                                   "node %s would be unable to get an image that service %s needs",
+                                   node_name(j->to), j->s->spec.name));
     }
     str_list_clear(&images);
 }
@@ -232,13 +236,14 @@ static void judge_server(void *judgement, const struct source *source)
         add(j, verdict_costing(
                    source->keeps_data ? COST_DATA : COST_OUTAGE,
                    "move those files to a named volume, or to a server outside the cluster",
-                   "service %s mounts %.300s, a network share whose file server is %s",
+                   "service %s mounts a network share (%.300s) whose file server is "
+                   "node %s",
                    j->s->spec.name, shown_name(source), node_name(j->r->lost)));
     else if (!is_known && source->kind == SOURCE_IS_SERVER)
-        add(j,
-            verdict_not_known("the nodes of service %s have not reported the address of the file "
-                              "server %.255s; try again in a moment, or upgrade those nodes",
-                              j->s->spec.name, shown_name(source)));
+        add(j, verdict_not_known("service %s mounts a share, but no node has reported the address "
+                                 "of the file server %.255s. Try again in a moment, or upgrade "
+                                 "the nodes that run an older Shoal",
+                                 j->s->spec.name, shown_name(source)));
 }
 
 struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s)

@@ -93,10 +93,10 @@ static void add_narrow_entrance(const struct describer *d, const char *name, con
 {
     struct errmsg obstacle;
 
-    errmsg_set(
-        &obstacle, 0,
-        "service %s %s, so its clients are not redirected when a node fails; " TO_DECLARE_WAY_IN,
-        d->s->spec.name, how);
+    errmsg_set(&obstacle, 0,
+               "service %s %s, so Shoal cannot redirect its clients to another "
+               "node when one fails; " TO_DECLARE_WAY_IN,
+               d->s->spec.name, how);
     add_without_address(d, name, obstacle.text);
 }
 
@@ -171,9 +171,10 @@ static void add_unowned_entrance(const struct describer *d, const char *name, co
     struct errmsg obstacle;
 
     errmsg_set(&obstacle, 0,
-               "service %s has a port only on %.64s, an address that may be lost with one machine; "
-               "publish the port on all addresses, or on "
-               "a floating address",
+               "service %s has a port only on %.64s, an address that may belong "
+               "to a single machine. If that machine failed, the port would be "
+               "unreachable. Publish the port on all addresses, or on a floating "
+               "address",
                d->s->spec.name, address);
     add_unknown(d, name, obstacle.text);
 }
@@ -304,9 +305,9 @@ struct verdict way_in_by_address(const struct rehearsal *r, const struct service
         first++;
     return first == a || v.cost < COST_OUTAGE
                ? v
-               : verdict_not_known(
-                     "clients that use the address %s would be cut off: %.400s; %.200s", a->address,
-                     v.reason.text, v.remedy.text);
+               : verdict_not_known("clients that use the address %s would be cut off, because "
+                                   "%.400s. To avoid this, %.200s",
+                                   a->address, v.reason.text, v.remedy.text);
 }
 
 struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct service *s)
@@ -318,10 +319,11 @@ struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct servi
         const char *address = host_access_port_address(&s->spec.task, port);
 
         if (!is_loopback(address) && !is_floating(c, address) && node_has_address(r->lost, address))
-            return verdict_costing(
-                COST_OUTAGE, "publish the port on all addresses, or on a floating address",
-                "port %u of service %s is open only on %s, an address of that node",
-                port->published_port, s->spec.name, address);
+            return verdict_costing(COST_OUTAGE,
+                                   "publish the port on all addresses, or on a floating address",
+                                   "port %u of service %s is open only on the address %s, which "
+                                   "belongs to the lost node",
+                                   port->published_port, s->spec.name, address);
     }
     return (struct verdict){ .cost = COST_NOTHING };
 }

@@ -244,8 +244,9 @@ static void add_removed_data(const struct node *n, const struct node_volume *kep
 
     time_format((wall_ns)(((uint64_t)kept->made_at / NS_PER_S + SET_ASIDE_S) * NS_PER_S), until);
     finding_add_with(out, FINDING_REMOVED_DATA, &n->id, PARTICULARS(kept->name, kept->name),
-                     "%s has set aside the data of a removed volume under the name %s until %s; "
-                     "the data is deleted at that time, or sooner if disk space runs low",
+                     "node %s has set aside the data of a removed volume under the "
+                     "name %s. The data will be deleted at %s, or sooner if disk "
+                     "space runs low",
                      node_name(n), kept->name, until);
 }
 
@@ -259,8 +260,8 @@ static void check_pending_copies(const struct store *s, const struct node *n,
 
         if (copy_is_stray(s, c->name))
             finding_add_with(out, FINDING_PENDING_COPY, &n->id, PARTICULARS(c->name),
-                             "%s has what may be the last copy of volume %s, and the managers no "
-                             "longer track that copy; the node %s%.600s",
+                             "node %s has a copy of volume %s that the managers no longer "
+                             "track, and it may be the last copy. The node %s%.600s",
                              node_name(n), kept_name_of(c->name).of,
                              str_is_empty(c->error)
                                  ? "is turning that copy into a usable volume"

@@ -104,7 +104,9 @@ void reach_describe_doubt(const struct store *s, const struct node *lost, struct
 
     for (size_t i = 0; i < best.count; i++)
         if (is_unsteady(best.voters[i])) {
-            errmsg_set(out, 0, "the manager %s may be unable to vote; `shoal doctor` says why",
+            errmsg_set(out, 0,
+                       "the manager %s may be unable to vote in a leader election; "
+                       "`shoal doctor` says why",
                        node_name(best.voters[i]));
             return;
         }
@@ -119,6 +121,7 @@ void reach_describe_doubt(const struct store *s, const struct node *lost, struct
                 return;
             }
     errmsg_set(out, 0,
-               "some nodes might be cut off, depending on which manager would become the leader; "
-               "allow TCP to port 2377 of all managers from every node");
+               "some nodes do not reach every manager directly, so they might be "
+               "cut off from the next leader. Allow every node to connect to "
+               "TCP port 2377 of every manager");
 }

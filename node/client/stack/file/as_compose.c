@@ -220,8 +220,8 @@ static void read_volumes_from(struct stack_reader *r, const json_t *spec, struct
     }
     if (strcmp(after_colon(v), "ro") == 0)
         compose_warn(r->c, v,
-                     "the volumes are read-only in Shoal, whereas Compose leaves them writable "
-                     "despite `:ro`; if the service writes to them, remove `:ro`");
+                     "Shoal mounts these volumes read-only because of `:ro`, whereas Compose "
+                     "leaves them writable. If the service writes to them, remove `:ro`");
     if (json_object_get(all, text_at(spec, "Name")) == NULL)
         (void)json_object_set_new(all, text_at(spec, "Name"), json_object());
     (void)json_object_set_new(json_object_get(all, text_at(spec, "Name")), text_at(source, "Name"),

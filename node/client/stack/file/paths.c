@@ -131,9 +131,10 @@ static void warn_of_outside(const json_t *bind)
 {
     const char *path = text_at(bind, "Path");
 
-    (void)stack_report("warning: %s is outside the project, so it stays a bind mount on whichever "
-                       "node runs %s. To keep the files in a mirrored volume, add `paths: {\"%s\": "
-                       "data}` to x-shoal; if each node has that path, add `paths: {\"%s\": bind}`",
+    (void)stack_report("warning: %s is outside the project folder, so it stays a bind mount on "
+                       "whichever node runs service %s. To keep the files in a mirrored volume, "
+                       "add `paths: {\"%s\": data}` to x-shoal. If every node has that path, add "
+                       "`paths: {\"%s\": bind}` instead to silence this warning",
                        path, text_at(bind, "Service"), path, path);
 }
 
@@ -409,9 +410,9 @@ static void warn_of_replaced_volume(const struct planner *p, const json_t *bind,
         if (text_is(m.value, "Type", "volume") &&
             text_is(m.value, "Target", text_at(bind, "Target")) &&
             !text_is(m.value, "Source", text_at(root, "Volume")))
-            (void)stack_report("warning: %s gets a new volume for %s, and no longer sees the files "
-                               "of volume %s at %s; to keep using those files, declare the old "
-                               "volume as external and mount it instead",
+            (void)stack_report("warning: service %s gets a new volume for %s, so the service no "
+                               "longer sees the files of volume %s at %s. To keep using those "
+                               "files, declare the old volume as external and mount it instead",
                                text_at(bind, "Service"), text_at(bind, "Path"),
                                text_at(m.value, "Source"), text_at(bind, "Target"));
     }
@@ -444,14 +445,15 @@ static bool sends_again(const struct planner *p, const char *source, const json_
         return true;
     if (was_file != (facts->kind == PATH_FILE))
         return stack_report(
-            "warning: %s is not sent, because its type has changed: it was a %s when it was first "
-            "deployed; to send it, rename it and update the Compose file",
+            "warning: %s is not sent to the cluster, because it was a %s at the first deploy and "
+            "is no longer one. To send it, rename it and update the Compose file",
             path, was_file ? "file" : "folder");
     if (facts->has_binary && *setting_of(p, source) == '\0')
-        return stack_report("warning: %s is not sent, because it now has binary files, which may "
-                            "be an application's "
-                            "data; to send it, add `paths: {\"%s\": settings}` to x-shoal",
-                            path, path);
+        return stack_report(
+            "warning: %s is not sent to the cluster, because it now contains binary files, which "
+            "may be application data rather than configuration. To send it anyway, add `paths: "
+            "{\"%s\": settings}` to x-shoal",
+            path, path);
     return true;
 }
 
@@ -499,11 +501,12 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     facts = examine_root(p, source, /*is_new=*/false);
     if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
         strcmp(guess_use(bind, &facts), "settings") == 0)
-        (void)stack_report("warning: %s is not sent, because it was missing at the first deploy, "
-                           "so Shoal assumes that the application stores its data there. To send "
-                           "your files, add `paths: {\"%s\": settings}` to x-shoal. To silence "
-                           "this warning without sending them, use `data` instead of `settings`",
-                           path, path);
+        (void)stack_report(
+            "warning: the folder %s is not sent to the cluster. Because it was missing at the "
+            "first deploy, Shoal assumes that the application stores its data there. To send your "
+            "files, add `paths: {\"%s\": settings}` to x-shoal. To silence this warning without "
+            "sending them, use `data` instead of `settings`",
+            path, path);
     return facts.kind == PATH_FILE;
 }
 
@@ -687,9 +690,9 @@ json_t *stack_paths_describe(const json_t *root)
     if (text_is(root, "Use", "read-only"))
         return json_sprintf("%s is mounted read-only; each deploy sends your local changes", path);
     if (text_is(root, "Use", "settings"))
-        return json_sprintf("%s is stored as settings in the volume %s: each deploy sends your "
+        return json_sprintf("%s is stored as settings in the volume %s. Each deploy sends your "
                             "local changes, but does not overwrite files that the application has "
-                            "changed; `shoal cp %s .` downloads those files",
+                            "changed. To download the cluster's copy, run `shoal cp %s .`",
                             path, volume, at_task);
     return json_sprintf(
         "%s is stored as data in the volume %s, which %s; later deploys do not update the volume. "

@@ -202,9 +202,10 @@ static void warn_of_loopback(struct stack_reader *r, const struct compose_value 
         (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0))
         compose_warn(
             r->c, v,
-            "a port on %s cannot be reached at the floating address (see `shoal address`). If your "
-            "own proxy on the host forwards to this port, Shoal cannot move that proxy when the "
-            "machine fails. To open the port to the network, publish it without an address",
+            "a port on %s cannot be reached at the floating address (see `shoal address`). If "
+            "clients reach the port through your own proxy on the host, they lose access when that "
+            "machine fails, because Shoal cannot move the proxy. To open the port to the network, "
+            "remove the IP address from this entry",
             address);
 }
 

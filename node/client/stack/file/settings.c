@@ -133,16 +133,17 @@ void stack_file_backups(struct stack_reader *r)
     read_map(&(struct settings){ r, LABEL_ON_SERVICE, spec }, v, LABEL_BACKUP_PREFIX);
     EACH_FIELD (label, at(spec, "Labels")) {
         if (label_is_backup_command(label.key))
-            READER_REFUSE(r, v,
-                          "%s runs in a container, so it cannot be set for the whole stack; move "
-                          "it to the x-shoal of the service that should run it",
-                          short_key(label.key));
+            READER_REFUSE(
+                r, v,
+                "%s cannot be set for the whole stack, because it is a command that runs in one "
+                "service's container. Move it to the x-shoal section of that service",
+                short_key(label.key));
     }
     if (!r->has_failed && (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '\0' ||
                            stack_label(spec, LABEL_BACKUP_PASSWORD_SECRET)[0] == '\0'))
         READER_REFUSE(r, v,
-                      "needs both `repository` and `password-secret`; `password-secret` must name "
-                      "an entry of this file's `secrets`");
+                      "a backup needs both `repository` and `password-secret`. Set "
+                      "`password-secret` to the name of an entry in this file's `secrets`");
     r->backup_labels = json_pack("{s:s, s:s}", LABEL_BACKUP_STACK, "true", LABEL_BACKUP_SCHEDULE,
                                  DEFAULT_SCHEDULE);
     (void)json_object_update(r->backup_labels, spec_at(spec, "Labels"));

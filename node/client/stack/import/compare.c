@@ -75,8 +75,8 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
 
         if (strchr(text, '=') != NULL && !is_in_container(c, text))
             return errmsg_set(why, ERR_CONFLICT,
-                              "the Compose files give service %s a value of %.*s that differs from "
-                              "the value in its Docker container; %s" IMPORT_UP_TO_DATE,
+                              "service %s: the variable %.*s has different values in the Compose "
+                              "files and in the Docker container; %s" IMPORT_UP_TO_DATE,
                               text_at(c, "Service"), (int)strcspn(text, "="), text,
                               strspn(strchr(text, '=') + 1, "0123456789") > 0
                                   ? "if the value is an unquoted number, quote it; then "
@@ -87,11 +87,12 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
 
         if (strchr(text, '=') != NULL && !is_in_spec(p->spec, text) &&
             !has_text(at(c, "ImageConfig.Env"), variable.value))
-            return errmsg_set(why, ERR_CONFLICT,
-                              "the container of service %s has the variable %.*s, but the Compose "
-                              "files give it no value; if it comes from your shell, put it into "
-                              "the project's .env file, or else add it to `environment`",
-                              text_at(c, "Service"), (int)strcspn(text, "="), text);
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "the container of service %s has the variable %.*s, but the Compose files do not "
+                "set that variable. If the value comes from your shell, put it into the project's "
+                ".env file. Otherwise, add the variable to `environment`",
+                text_at(c, "Service"), (int)strcspn(text, "="), text);
     }
     return 0;
 }
@@ -99,8 +100,8 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
 static int refuse(const struct import_pair *p, const char *key, struct errmsg *why)
 {
     return errmsg_set(why, ERR_CONFLICT,
-                      "the container of service %s has a value of `%s` that differs from the "
-                      "Compose files; " IMPORT_UP_TO_DATE,
+                      "service %s: the setting `%s` differs between the Compose files and the "
+                      "Docker container; " IMPORT_UP_TO_DATE,
                       text_at(p->container, "Service"), key);
 }
 

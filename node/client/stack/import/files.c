@@ -203,11 +203,12 @@ static bool check_owners(const json_t *uncopied, const json_t *owners, const cha
                               text_at(owners, member), &ids);
     for (const char *c = (const char *)ids.ptr; is_good && (c = strchr(c, ':')) != NULL;) {
         if (leading_uint(++c) != 0)
-            is_good = stack_report(
-                "Docker remaps the user IDs of the files in %s (rootless or userns-remap), and "
-                "Shoal does not; to copy the files into a volume with the owners that the "
-                "containers expect, add `paths: {\"%s\": data}` to x-shoal",
-                path, path);
+            is_good =
+                stack_report("Docker remaps the user IDs of the files in %s (rootless or "
+                             "userns-remap). Shoal does not remap IDs, so the containers could "
+                             "lose access to those files. To copy the files into a volume and "
+                             "correct their owners, add `paths: {\"%s\": data}` to x-shoal",
+                             path, path);
     }
     buf_deinit(&ids);
     return is_good;

@@ -145,9 +145,10 @@ static int compare_with_files(const struct planner *p, const json_t *c, const js
     EACH_ITEM (other, at(p->f->project, "Containers"))
         running += text_is(other.value, "Service", key) && docker_is_running(other.value);
     if (running > (replicas == NULL ? 1 : json_integer_value(replicas)))
-        note(p, json_sprintf("%s has %lld containers, but the Compose files ask for fewer; set "
-                             "`deploy.replicas` to keep that number",
-                             key, (long long)running));
+        note(p,
+             json_sprintf("service %s runs %lld containers under Docker, but the Compose files ask "
+                          "for fewer. To keep that many after the import, set `deploy.replicas`",
+                          key, (long long)running));
     return import_compare_essentials(&pair, p->why);
 }
 
@@ -296,12 +297,11 @@ static int copy_unnamed_volume(const struct planner *p, const char *key, const j
     json_auto_t *name = NULL;
 
     if (number > MAX(slots, 1)) {
-        note(p, json_sprintf(
-                    "some anonymous volumes of %s at %s are not copied: each of the service's "
-                    "Docker containers has its own volume, but in the stack the service has fewer "
-                    "replicas, or its tasks all use one volume name. Only the volumes of the first "
-                    "containers are copied; the others stay in Docker",
-                    key, target));
+        note(p, json_sprintf("some anonymous volumes of service %s at %s are not copied. Docker "
+                             "has one for each container, but the imported service will have fewer "
+                             "replicas, or one volume name for all of them. Only the volumes of "
+                             "the first containers are copied; the others stay in Docker",
+                             key, target));
         return 0;
     }
     name = slot == NULL ? json_string(volume)
@@ -343,18 +343,18 @@ static int check_device(const struct planner *p, const json_t *has, const json_t
 
     if (*device == '\0' && *wanted != '\0')
         return errmsg_set(p->why, ERR_CONFLICT,
-                          "the Compose files mount volume %s from %.200s, but Docker created the "
-                          "volume without a `device` option, and stores the files in its own "
-                          "directory; remove the volume's `driver_opts`",
+                          "the Compose files mount volume %s from %.200s, but its data is in "
+                          "Docker's own directory, because Docker created the volume without a "
+                          "`device` option. To import that data, remove the volume's `driver_opts`",
                           name, wanted);
     /* A relative `device` is not compared, because Compose gave Docker its absolute form. */
     if (*device != '\0' && (*wanted == '\0' || (*wanted != '.' && !is_same_target(device, wanted))))
-        return errmsg_set(
-            p->why, ERR_CONFLICT,
-            "Docker mounts volume %s from %.200s, but the Compose files do not give that `device`; "
-            "in the definition of the volume, replace `external` with `name: %s` and the "
-            "`driver_opts` that `docker volume inspect %s` shows as Options",
-            name, device, name, name);
+        return errmsg_set(p->why, ERR_CONFLICT,
+                          "Docker mounts volume %s from %.200s, but the Compose files give the "
+                          "volume a different `device`, or none. In the volume's definition, "
+                          "remove any `external` and set `name: %s`. Then copy the Options from "
+                          "`docker volume inspect %s` into `driver_opts`",
+                          name, device, name, name);
     return 0;
 }
 
@@ -471,8 +471,8 @@ static void plan_remaining_binds(const struct planner *p, const char *service, c
 static int refuse_mount(const struct planner *p, const char *service, const char *target)
 {
     return errmsg_set(p->why, ERR_CONFLICT,
-                      "the Compose files give service %s a mount at %s that differs from the mount "
-                      "in its Docker container; " IMPORT_UP_TO_DATE,
+                      "service %s: the mount at %s differs between the Compose files and the "
+                      "Docker container; " IMPORT_UP_TO_DATE,
                       service, target);
 }
 

@@ -36,10 +36,11 @@ static bool check_task_is_here(struct stack_api *api, const char *service, const
         return false;
     (void)gethostname(own, sizeof(own) - 1);
     return text_is(node, "Description.Hostname", own) ||
-           stack_report("%s has its files on %s, and this machine is %s; run this command on the "
-                        "machine that has the files. If the stack's services write to bind mounts "
-                        "on several nodes, first move their files and tasks to one node",
-                        service, text_at(node, "Description.Hostname"), own);
+           stack_report(
+               "service %s has its bind-mounted files on node %s, but this machine is %s. Run this "
+               "command on the node that has the files. If the stack's services write to bind "
+               "mounts on several nodes, first move their files and tasks to one node",
+               service, text_at(node, "Description.Hostname"), own);
 }
 
 static bool check_writer(struct stack_api *api, const char *name, const json_t *spec)
@@ -48,10 +49,11 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
     bool is_here = false;
 
     if (at(spec, "Mode.Replicated") == NULL)
-        return stack_report("%s must stop while its bind-mounted files are copied, but only a "
-                            "replicated service can be scaled to 0; remove the service with `shoal "
-                            "service rm`, and run this command again",
-                            name);
+        return stack_report(
+            "service %s must stop while its bind-mounted files are copied, but Shoal cannot scale "
+            "it to 0 because its mode is not `replicated`. Remove the service with `shoal service "
+            "rm`, and run this command again",
+            name);
     if ((tasks = list_tasks(api, name)) == NULL)
         return false;
     EACH_ITEM (t, tasks) {
@@ -78,9 +80,9 @@ static bool check_volume_is_new(struct stack_api *api, const json_t *root)
 
     return status == HTTP_NOT_FOUND ||
            (stack_api_check(api, status, name) &&
-            stack_report("volume %s already exists, so the files of %s would not be copied into "
-                         "it; to remove the volume, run `shoal container prune` on its node, and "
-                         "then `shoal volume rm %s`",
+            stack_report("volume %s already exists, but the files of %s can be copied only into a "
+                         "new volume. To remove the existing volume, run `shoal container prune` "
+                         "on its node, and then `shoal volume rm %s`",
                          name, text_at(root, "Path"), name));
 }
 
@@ -171,9 +173,9 @@ void stack_convert_resume_others(struct stack_api *api, const json_t *writers, c
     EACH_FIELD (w, writers) {
         if (stack_get(wanted, "services", w.key) != NULL)
             continue;
-        (void)stack_report("warning: %s is not in the Compose files, so it restarts with its old "
-                           "bind mounts, while the rest of the stack now uses copies of those "
-                           "files; to remove the service, run `shoal service rm %s`",
+        (void)stack_report("warning: service %s is not in the Compose files, so it restarts with "
+                           "its old bind mounts. The rest of the stack now uses separate copies of "
+                           "those files. To remove the service, run `shoal service rm %s`",
                            w.key, w.key);
         resume(api, w.key, w.value);
     }

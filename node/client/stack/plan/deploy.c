@@ -537,7 +537,9 @@ static bool report(const struct display *d, const struct stack_status *status,
                            "first new tasks (the canaries) are approved");
         stack_say(d->name, r->reason);
         return r->cause != STACK_ROLLBACK || r->data_at == 0 ||
-               stack_report("the data of stack %s has not been rewound yet", d->name);
+               stack_report("the data of stack %s has not been rewound yet, because the rollback "
+                            "still awaits promotion",
+                            d->name);
     }
     if (r->state == OUTCOME_REPLACED)
         return stack_report("the deploy of stack %s was replaced: %s", d->name, r->reason);

@@ -112,11 +112,11 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     keeps_meaning =
         !converts && json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM;
     if (keeps_meaning && json_is_true(at(outline, "Survives")))
-        (void)stack_report(
-            "stack %s still handles bind mounts, host names and variables as Swarm does, so "
-            "`survive: true` protects neither bind-mounted project folders nor the VOLUME paths of "
-            "images; to protect them, run `shoal stack deploy --as-compose`",
-            text_at(outline, "Name"));
+        (void)stack_report("stack %s still handles bind mounts, host names and variables as Swarm "
+                           "does. As a result, `survive: true` does not protect data in "
+                           "bind-mounted project folders, or in paths that an image declares as a "
+                           "VOLUME. To protect that data, run `shoal stack deploy --as-compose`",
+                           text_at(outline, "Name"));
     if (services == NULL || request->override_file == NULL || keeps_meaning)
         return json_incref(services);
     whole = stack_file_outline(host, request);
@@ -132,8 +132,9 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     if (request->reading == COMPOSE_AS_COMPOSE &&
         !text_is(whole, "Name", text_at(outline, "Name"))) {
         (void)stack_report(
-            "%s changes the stack's name to %s, but that stack ignores "
-            "override files, as `docker stack deploy` does; list the files to use with -c",
+            "the override file %s changes the stack's name to %s. The stack with that name follows "
+            "the rules of `docker stack deploy`, which does not read override files automatically. "
+            "Use -c to name each file that you want to deploy",
             request->override_file, text_at(whole, "Name"));
         return NULL;
     }

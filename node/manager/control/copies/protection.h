@@ -9,8 +9,9 @@
 /* The error message for a new backup password or credentials that do not work. It is a printf
  * format that takes the cause. */
 #define KEYS_FAIL                                                                                 \
-    "the new password or credentials do not open the backup repository (%.200s); go back to the " \
-    "previous ones, or first add the new password with `restic key add`"
+    "the new password or credentials do not open the backup repository (%.200s). Go back to the " \
+    "previous password or credentials, or add the new password to the repository with "           \
+    "`restic key add`"
 
 /* --- The labels: protection_labels.c. No error quotes a sensitive value. */
 

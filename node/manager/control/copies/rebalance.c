@@ -198,10 +198,11 @@ static int read_window(const struct str_map *labels, struct cron *out, struct er
         return 0;
     if (cron_zone(text).len > 0 || cron_parse(text, out, why) < 0 || out->every_ns != 0 ||
         cron_next(out, &(struct time_zone){ 0 }, 0) == 0)
-        return errmsg_set(why, ERR_INVALID,
-                          "label " LABEL_MIRROR_REBALANCE_WINDOW
-                          ": must be a crontab(5) schedule in UTC that matches each minute of the "
-                          "window, such as \"* 3 * * sun\" for Sundays from 03:00 to 03:59");
+        return errmsg_set(
+            why, ERR_INVALID,
+            "label " LABEL_MIRROR_REBALANCE_WINDOW
+            ": must be a crontab(5) schedule in UTC. Rebalancing may start in any minute that the "
+            "schedule matches; for example, use \"* 3 * * sun\" for Sundays from 03:00 to 03:59");
     return 1;
 }
 

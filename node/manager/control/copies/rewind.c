@@ -65,10 +65,11 @@ int volume_check_points(const struct store *s, const struct volume *v, struct er
                           "upgrade that node first",
                           node_name(old));
     if (mirror_has_old_process(v->mirror))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "the volume has no points, because it has not been remounted since %s "
-                          "was upgraded; to remount it, run `shoal volume move %s NODE`",
-                          v->node_name, v->name);
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "the volume has no points, because it has not been remounted since Shoal was upgraded "
+            "on node %s. To remount the volume, run `shoal volume move %s NODE`",
+            v->node_name, v->name);
     return 0;
 }
 
@@ -180,9 +181,9 @@ static void follow_check(struct plan *p, struct volume *v, const struct mirror_s
     else if (s->points.lacks_room && !rewind_of(v)->has_no_undo)
         errmsg_set(
             &why, 0,
-            "%.64s needs %.0f MB of free space to make the rewind reversible; free some space, or "
-            "rewind with --no-undo, which gives up the present data and the points after the "
-            "target time",
+            "node %.64s needs %.0f MB of free space to make the rewind reversible; free some "
+            "space, or rewind with --no-undo, which gives up the present data and the points "
+            "after the target time",
             v->node_name, (double)s->points.rewind_len / 1e6);
     if (why.text[0] != '\0')
         note_error(p, v, why.text);
@@ -250,11 +251,11 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
         if (rewind_of(v)->is_done || str_is_empty(v->mirror->of_holder.error))
             continue;
         if (!rewind_may_leave_holder(v))
-            return errmsg_set(why, ERR_CONFLICT,
-                              "the rewind is already being undone. The undo is failing on the "
-                              "holder of volume %.100s, and no mirror can take over; %.400s",
-                              v->name,
-                              activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "the rewind is already being undone, but the holder of volume %.100s fails to put "
+                "the data back. No mirror can take over from that node; %.400s",
+                v->name, activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
         rewind_of(v)->leaves_holder = v->mirror->resigns = true;
     }
     return 0;

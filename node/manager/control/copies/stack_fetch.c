@@ -163,7 +163,8 @@ int part_await_fetch(struct plan *p, struct stack *st, const struct stack_conten
         return ERR_UNAVAILABLE;
     if ((n = choose_node(p, st, wanted, part->group)) == NULL)
         return errmsg_set(why, ERR_UNAVAILABLE,
-                          "no node can run all services that mount the volume; see `shoal node "
+                          "the volume must be restored on a node that can run all services that "
+                          "mount it, and no such node is available; see `shoal node "
                           "ls`");
     return begin(p, st, n, part, why);
 }

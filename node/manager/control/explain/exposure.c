@@ -140,9 +140,10 @@ static bool describe_declared_volume(const struct service *s, const struct task 
         if (!has_anonymous_mount(t->spec.container, status->volumes.items[i].key))
             path = status->volumes.items[i].key;
     if (path != NULL)
-        errmsg_set(reason, 0,
-                   "the image of service %s declares a volume at %.300s, which has no mirror",
-                   s->spec.name, path);
+        errmsg_set(
+            reason, 0,
+            "the image of service %s declares a volume at %.300s, and that volume has no mirror",
+            s->spec.name, path);
     else if (status->sidecar_has_volumes ||
              (status->has_volumes && !has_anonymous_mount(t->spec.container, NULL)))
         errmsg_set(reason, 0, "an image of service %s declares a volume that has no mirror",
@@ -324,7 +325,7 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
     if (!volume_is_mirrored(v) || v->mirror->points.keep == 0 || v->mirror->points.oldest == 0) {
         if (ends_mirror)
             warn(p, out,
-                 "volume %s loses its mirror with this change, unless another service's labels "
+                 "after this change, volume %s loses its mirror, unless another service's labels "
                  "still request one. Removing the mirror restarts the tasks that use the volume",
                  w->name);
         return;
@@ -335,12 +336,12 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
         return;
     duration_format(v->mirror->points.keep, keep);
     warn(p, out,
-         "volume %s %s with this change, unless another service's labels still request them. The "
-         "points are set aside for %s, or until the disk is full. Until then, reverting the change "
-         "restores the points; `shoal volume points --free %s` deletes them now%s",
+         "after this change, volume %s %s, unless another service's labels still request them. The "
+         "points are set aside for %s and then deleted (sooner if the disk fills up). To keep "
+         "them, revert the change. To delete them now, run `shoal volume points --free %s`%s",
          w->name, ends_mirror ? "loses its mirror and its points" : "loses points", keep, w->name,
-         ends_mirror ? ". The mirror stays until the points are gone, and the tasks restart when "
-                       "the mirror is removed"
+         ends_mirror ? ". After the points are deleted, Shoal removes the mirror and restarts the "
+                       "volume's tasks"
                      : "");
 }
 

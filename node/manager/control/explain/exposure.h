@@ -28,7 +28,7 @@ const char *exposure_own_way_in(const struct store *s);
     "update --way-in`"
 #define EXPOSURE_NO_ADDRESS                                                                   \
     "the cluster has no floating address, so clients of a failed machine are not redirected " \
-    "to another; run `shoal address create`, or " TO_DECLARE_WAY_IN
+    "to another. Add one with `shoal address create`. Or, " TO_DECLARE_WAY_IN
 
 /* Appends warnings about a spec that is about to be stored: that its replicas get a directory on each node, and,
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */

@@ -49,8 +49,8 @@
     F(FINDING_NOT_ACTIVE, "not_active", SEVERITY_ERROR, \
       "This node cannot take part in its cluster.", "correct that, and restart the daemon") \
     F(FINDING_NO_LEADER, "no_leader", SEVERITY_ERROR, "This manager has no leader.", \
-      "bring more than half of the managers back; if they are lost for good, run `shoal " \
-      "recover`, or `shoal recover --take-over` on the survivor of a two-machine cluster") \
+      "bring more than half of the managers back. If they are lost for good, run `shoal " \
+      "recover` on a surviving manager. In a two-machine cluster, add `--take-over`") \
     F(FINDING_EXCLUDED, "no_leader", SEVERITY_ERROR, "The other managers refuse this one.", \
       "if `shoal node ls` on another manager does not list this node, it was removed: run " \
       "`shoal leave --force` here, and join again") \
@@ -87,11 +87,11 @@
     F(FINDING_NEVER_READY, "node_down", SEVERITY_WARNING, "A new node is not ready after 20 s.", \
       "it must reach the leader's advertised address (default port 2377/tcp); `shoal node " \
       "inspect` shows that address") \
-    F(FINDING_TAKEN_OVER, "node_down", SEVERITY_ERROR, "The other of two machines has taken over.", \
+    F(FINDING_TAKEN_OVER, "node_down", SEVERITY_ERROR, "In a two-machine cluster, the other node has taken over.", \
       "run `shoal leave --force` here, and join that machine's cluster") \
     F(FINDING_NO_MANAGER, "no_manager", SEVERITY_ERROR, "A node has no connection to a leader.", \
-      "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377); " \
-      "if a two-machine cluster's manager is lost for good, run `shoal recover --take-over` " \
+      "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377). " \
+      "In a two-machine cluster whose manager is lost for good, run `shoal recover --take-over` " \
       "on the worker") \
     F(FINDING_NODE_UNFIT, "node_condition", SEVERITY_ERROR, \
       "A node is up, but its link, disk or runtime fails. It gets no new tasks.", \
@@ -165,8 +165,8 @@
     F(FINDING_SUBNET_OVERLAP, "subnet_overlap", SEVERITY_WARNING, \
       "Another network overlaps a host's network.", TO_LEAVE_SUBNET) \
     F(FINDING_NAME_HIDDEN, "subnet_overlap", SEVERITY_WARNING, \
-      "A container cannot reach an external host, whose address is in the container's own " \
-      "subnet.", \
+      "A container cannot reach an external host, because the host's address is in the " \
+      "container's subnet.", \
       "move that network's services to a new network, with a `--subnet` not used elsewhere") \
     F(FINDING_SUBNET_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
       "Another network lies within a wider route of a host.", TO_LEAVE_SUBNET) \
@@ -307,7 +307,8 @@
       "A stack has `survive: true`, but its clients may not be redirected when a machine fails.", \
       "`shoal survival` shows how clients reach each port and host name") \
     F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
-      "A node has a copy of a volume that the managers no longer track, for example from a former cluster. The copy cannot be used until the node has made an ordinary local volume from it.", \
+      "A node has an untracked copy of a volume, for example from a former cluster. " \
+      "The copy is unusable until the node has converted it to a local volume.", \
       "wait until `shoal volume ls` on that node lists the volume, then recover the data with `shoal volume adopt {VOLUME}`") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
@@ -357,13 +358,13 @@
       "A mirrored volume cannot grow, because the disk of one of its nodes is too small.", \
       "free some space on {NODE}, or add a node with a larger disk") \
     F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
-      "Some volumes would be better held by the node that now has their mirror. This is common after a " \
-      "failover.", \
+      "Swapping the holder and mirror of some volumes would improve their placement. " \
+      "This is common after a failover.", \
       "run `shoal volume rebalance`, which restarts the volumes' tasks once, or schedule the rebalance with `shoal update --rebalance-window`") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
       "In a two-machine cluster, a volume waits for the other node, which may have newer data.", \
-      "start the other node; if it has taken over, run `shoal leave --force` here and join its " \
-      "cluster; if it is lost for good, run `shoal recover --take-over` here") \
+      "start the other node. If it has taken over, run `shoal leave --force` here and join its " \
+      "cluster. If that node is lost for good, run `shoal recover --take-over` here") \
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
       "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
       "use three managers, or put the mirror on a worker with `shoal volume mirror {VOLUME} NODE`") \
@@ -375,19 +376,23 @@
       "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
     F(FINDING_POINTS_LACK_SPACE, "volume_points", SEVERITY_WARNING, \
       "At its present rate of writes, a volume cannot keep points for the configured time, because a label limits their disk space.", \
-      "raise the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, or remove it; or lower " LABEL_VOLUME_REWIND) \
+      "raise the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE} or remove it. " \
+      "Or shorten the time in the label " LABEL_VOLUME_REWIND) \
     F(FINDING_POINTS_LACK_DISK, "volume_points", SEVERITY_WARNING, \
       "At its present rate of writes, a volume cannot keep points for the configured time, because its share of free disk space is too small.", \
-      "set the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, and make sure that {NODE} has that much space; or lower " LABEL_VOLUME_REWIND) \
+      "set the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, and ensure that {NODE} has that " \
+      "much space. Or shorten the time in the label " LABEL_VOLUME_REWIND) \
     F(FINDING_POINTS_NEED_UPGRADE, "volume_points", SEVERITY_WARNING, \
       "A volume has no points, because its holder runs an old version of Shoal.", \
       "upgrade {NODE}") \
     F(FINDING_POINTS_NEED_MOUNT, "volume_points", SEVERITY_WARNING, \
-      "A volume has no points, because it has been mounted since before the upgrade from 0.13.1.", \
-      "`shoal volume move {VOLUME} {NODE}` mounts it again, and restarts its tasks once") \
+      "A volume has no points, because it has not been remounted since the upgrade from 0.13.1.", \
+      "`shoal volume move {VOLUME} {NODE}` remounts the volume, and restarts its tasks once") \
     F(FINDING_POINTS_ASIDE, "volume_points", SEVERITY_NOTE, \
-      "A volume's points are set aside for later deletion, because the labels that kept them were removed or lowered.", \
-      "to keep the points, deploy again with `survive: true` or the former labels; `shoal volume points --free {VOLUME}` deletes the points now") \
+      "A volume's points are due to be deleted, because its services now ask for fewer points " \
+      "or none.", \
+      "to keep the points, deploy again with `survive: true` or the previous labels. " \
+      "To delete the points now, run `shoal volume points --free {VOLUME}`") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \

@@ -203,10 +203,10 @@ static void check_node(struct checkup *c, const struct node *n)
         finding_add(c->out, FINDING_NEVER_READY, &n->id,
                     "node %s joined, but has never become ready", node_name(n));
     else if (n->status.has_taken_over)
-        finding_add(
-            c->out, FINDING_TAKEN_OVER, &n->id,
-            "node %s has taken over as a new cluster, so this manager has stopped its tasks",
-            node_name(n));
+        finding_add(c->out, FINDING_TAKEN_OVER, &n->id,
+                    "node %s has taken over from this manager and formed a new cluster, so this "
+                    "manager has stopped its own tasks",
+                    node_name(n));
     else if (node_is_down(n))
         finding_add(c->out, FINDING_NODE_DOWN, &n->id, "node %s is down; %s", node_name(n),
                     node_holds_volumes(c->s, &n->id)

@@ -141,11 +141,12 @@ static void check_points_aside(const struct volume *v, struct cluster_health *ou
 
     time_format(aside->until - aside->until % (wall_ns)NS_PER_S, until);
     if (aside->keep != 0)
-        finding_add_with(out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
-                         "the points of volume %s are set aside until %s, because the labels that "
-                         "kept them were removed or lowered; they are deleted at that time, or "
-                         "sooner if the disk fills up",
-                         v->name, until);
+        finding_add_with(
+            out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
+            "the points of volume %s are set aside until %s, because its services now ask for "
+            "fewer points or none. The points will be deleted at that time, or "
+            "sooner if the disk fills up",
+            v->name, until);
 }
 
 static void warn_of_reach(const struct volume *v, struct cluster_health *out)
@@ -160,7 +161,7 @@ static void warn_of_reach(const struct volume *v, struct cluster_health *out)
                      points->budget == 0 ? FINDING_POINTS_LACK_DISK : FINDING_POINTS_LACK_SPACE,
                      &v->id, PARTICULARS(size, v->node_name),
                      "volume %s is set to keep points for %s, but its data changes so fast that "
-                     "the space for points lasts for about %s",
+                     "there is only enough space to go back about %s",
                      v->name, asked, reach);
 }
 
@@ -175,8 +176,8 @@ static void check_points(const struct store *s, const struct volume *v, struct c
     duration_format(points->keep, asked);
     if (points->keep != 0 && holder != NULL && !node_has(&holder->description, CAPABILITY_POINTS))
         finding_add_with(out, FINDING_POINTS_NEED_UPGRADE, &v->id, PARTICULARS(v->node_name),
-                         "volume %s has no points and cannot go back in time, because %s runs a "
-                         "version before 0.14.0",
+                         "volume %s has no points and cannot go back in time, because node %s runs "
+                         "a version of Shoal older than 0.14.0",
                          v->name, v->node_name);
     else if (points->keep != 0 && mirror_has_old_process(v->mirror))
         finding_add_with(out, FINDING_POINTS_NEED_MOUNT, &v->id,
@@ -217,8 +218,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
     if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
         finding_add(out, FINDING_MAYBE_TAKEN_OVER, &v->id,
-                    "volume %s waits for %s, because that node may have newer data and has not "
-                    "contacted this manager since the manager started",
+                    "volume %s waits for node %s, which may have newer data. This manager has not "
+                    "heard from that node since starting up",
                     v->name, node_name(worker));
     else if (mirror_is_in_doubt(m))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),

@@ -340,8 +340,8 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "time after which a trial restore has failed", \
       LABEL_IS_DELAY, LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_STACK, LABEL_ON_SERVICE, "", "", "", \
-      "marks the service as part of the stack backup " \
-      "that the Compose file's `x-shoal` enables", \
+      "the service is included in its stack's backups, " \
+      "which `x-shoal` configures", \
       LABEL_IS_CHOICE("true", "true"), .is_written_by_shoal = true, \
       LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_STACK_BACKUPS) \
     X(LABEL_STANDBY_EVERY, LABEL_ON_SERVICE, "", "standby-every", "TIME", \
@@ -382,7 +382,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
       .own_option = "sidecar", .is_sensitive = true) \
     X(LABEL_FILES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
-      "the Compose project files that the container mounts, and the images that carry them", \
+      "which files of the Compose project the container mounts, and which images store them", \
       LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
     X(LABEL_PRIVILEGED, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
       "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \

@@ -26,9 +26,9 @@ static int read_one(json_t *json, struct project_file_list *list, struct errmsg 
     if (rc == -ENOMEM)
         return rc;
     if (rc == 0 && f->use == FILES_READ_ONLY && str_is_empty(f->image))
-        rc = errmsg_set(err, ERR_INVALID, "a read-only entry must have an Image");
+        rc = errmsg_set(err, ERR_INVALID, "the field Image is required if the entry is read-only");
     if (rc == 0 && !is_plain_name(str_or_empty(f->name)))
-        rc = errmsg_set(err, ERR_INVALID, "Name: must be the name of a file, without a folder");
+        rc = errmsg_set(err, ERR_INVALID, "the field Name must be a file name, not a path");
     return rc < 0 ? errmsg_prefix(err, ERR_INVALID, "entry %zu", list->count) : 0;
 }
 

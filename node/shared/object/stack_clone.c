@@ -134,8 +134,8 @@ static void confine(struct cloning *k, struct task_container *c)
             continue;
         }
         errmsg_set(&text, 0,
-                   "the clone of %s does not mount %s, because that mount could let the "
-                   "clone affect the host",
+                   "the clone of service %s does not mount %s, because that path could give "
+                   "the clone control over the host",
                    k->service, m.source);
         warn(k, &text);
         fields_deinit(&mount_type, &m);
@@ -149,7 +149,8 @@ static void confine(struct cloning *k, struct task_container *c)
     }
     str_list_clear(&c->capability_add);
     c->capability_add = harmless;
-    errmsg_set(&text, 0, "the clone of %s gets no devices and no privileges on the host",
+    errmsg_set(&text, 0,
+               "the clone of service %s gets no host devices and no privileges on the host",
                k->service);
     if (is_privileged)
         warn(k, &text);
@@ -186,10 +187,11 @@ static void clone_mount(struct cloning *k, struct mount *m)
 
     if (m->type == MOUNT_BIND ||
         (m->type == MOUNT_VOLUME && driver != NULL && driver->options.count > 0)) {
-        errmsg_set(&text, 0,
-                   "the clone of %s mounts %s read-only, because that data is not copied, but "
-                   "shared with the original stack",
-                   k->service, m->source);
+        errmsg_set(
+            &text, 0,
+            "the clone of service %s mounts %s read-only, because the original stack "
+            "uses the same files. Bind mounts and volumes with driver options are not copied",
+            k->service, m->source);
         if (!m->read_only)
             warn(k, &text);
         m->read_only = true;
@@ -325,7 +327,7 @@ int stack_clone_content(const struct stack_clone *c, const struct stack_content 
         const struct stack_service *s = &original->services.items[i];
         struct errmsg text;
 
-        errmsg_set(&text, 0, "the job %s is left out of the clone", s->name);
+        errmsg_set(&text, 0, "service %s is not cloned, because it is a job", s->name);
         if (is_left_out(c, s->spec))
             warn(&k, &text);
         else

@@ -26,7 +26,8 @@
 #define REWIND_ERROR_MAX      1024
 
 /* A printf format. Its argument is the requested time, as text. */
-#define POINT_IS_MISSING "it has no point at %s; `shoal volume points` lists the available times"
+#define POINT_IS_MISSING \
+    "the volume has no saved state from %s; `shoal volume points` lists the available times"
 
 #define REWIND_STEP_LIST(E)                                                                       \
     E(REWIND_NONE, 0, "none")                                                                     \

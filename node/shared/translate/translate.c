@@ -274,8 +274,8 @@ static int fill_from_project(const struct task_container *c, const struct projec
     }
     return errmsg_set(
         err, ERR_INVALID,
-        "Shoal cannot copy %.200s from the Compose project to %.200s, because the service mounts "
-        "no local volume there; run `shoal stack deploy` again to restore that mount",
+        "cannot copy %.200s from the Compose project into the container, because the service "
+        "has no local volume mounted at %.200s. Run `shoal stack deploy` again to add the volume",
         f->path, f->target);
 }
 

@@ -90,9 +90,8 @@ void freeze_watch_release(int image, const char *target)
     /* If the image's file system is not frozen, FITHAW fails and nothing is logged. The message
      * goes to syslog, because this process outlives the daemon and has no other log. */
     if (dir_each("/proc", visit_process, &s) == 0 && s.has_found && ioctl(image, FITHAW, 0) == 0)
-        syslog(
-            LOG_DAEMON | LOG_WARNING,
-            "thawed the host file system that stores the volume at %s: another program is freezing "
-            "or thawing that volume, and would hang as long as the host file system is frozen",
-            target);
+        syslog(LOG_DAEMON | LOG_WARNING,
+               "another program is freezing or unfreezing the volume mounted at %s. To keep that "
+               "program from hanging, Shoal unfroze the host file system that stores the volume",
+               target);
 }

@@ -244,8 +244,8 @@ static int save(struct copy *c, const struct restic *r)
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
         return errmsg_prefix(
             &c->job.errmsg, rc,
-            "the volume's earlier backups are not found; make the backup disk available, or "
-            "%s",
+            "the volume's earlier backups are not found. If their disk is not mounted, mount it. "
+            "To start over without them, %s",
             backup_is_part(c->report.command.backup)
                 ? "deploy the stack with `repository` set to a new folder"
                 : "run `shoal volume backup --off` and set up backups again");

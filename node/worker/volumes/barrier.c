@@ -44,16 +44,17 @@ int barrier_await(struct copy *c, enum barrier barrier)
      * other nodes may have resumed their tasks. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
         return errmsg_set(&c->job.errmsg, -ECANCELED,
-                          "the volumes were not frozen together for the backup, "
-                          "because this node's daemon restarted during the backup; try again");
+                          "this node's daemon restarted during the backup, so the volumes "
+                          "were not frozen together (captured at the same moment). "
+                          "Run the backup again");
     while (background_job_call(&c->job, has_passed, NULL) == 0) {
         if (c->job.is_cancelled)
             return -ECANCELED;
         if (uv_hrtime() >= deadline)
             return errmsg_set(
                 &c->job.errmsg, ERR_TIMEOUT,
-                "the volumes were not frozen together for the backup, because a node or the leader "
-                "did not answer; try again");
+                "a node did not answer in time, so the volumes were not frozen together "
+                "(captured at the same moment). Run the backup again");
         uv_sleep(barrier == BARRIER_FROZEN ? FROZEN_POLL_MS : READY_POLL_MS);
     }
     return 0;

@@ -74,8 +74,8 @@ static int refuse_as_too_small(struct copy *c, const char *inner, const char *ca
     c->needed_size =
         image_size_needed(changes_size(plain_dir(c).text, &c->job.is_cancelled), inner, NULL);
     return errmsg_set(&c->job.errmsg, -ENOSPC,
-                      "the volume's files do not fit into the size chosen for the mirrored "
-                      "volume%s; choose a size of %" PRIu64 "M or more",
+                      "the size chosen for the mirrored volume is too small for the "
+                      "existing files%s; choose a size of %" PRIu64 "M or more",
                       cause, c->needed_size / MIB);
 }
 
@@ -86,7 +86,7 @@ static int check_fits(struct copy *c, const char *inner)
 
     if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
         return refuse_as_too_small(
-            c, inner, ", because a mirrored volume holds at most one file per 8 KiB of its size");
+            c, inner, " (there are too many: the limit is one file per 8 KiB of volume size)");
     if (rc == 0 && !reserve_has_room(inner, size.block_bytes, NULL))
         return refuse_as_too_small(c, inner, "");
     return rc;

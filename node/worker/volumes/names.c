@@ -155,8 +155,8 @@ int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_a
         return errmsg_system(&bg->errmsg, rc, "cannot move %s to volume %s", data_dir, name);
     if (does_expire)
         IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
-    log_info("volumes", "volume %s: this node's data is set aside as %s", c->report.command.volume,
-             name);
+    log_info("volumes", "volume %s: its data on this node is set aside as volume %s",
+             c->report.command.volume, name);
     return 0;
 }
 
@@ -173,8 +173,8 @@ static int retire(void *job)
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
         return errmsg_set(
             &bg->errmsg, ERR_IN_USE,
-            "the volume used to be mirrored, and its old disk image is still mounted on "
-            "this node");
+            "cannot set aside the volume's data yet: this node has not unmounted the disk image "
+            "that the volume used while it was mirrored");
     rc = names_set_aside(bg, data_dir.text, command->action);
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
@@ -228,7 +228,8 @@ static int keep_removed(struct background_job *bg, const char *volume)
     if (rc < 0)
         return rc;
     IGNORE(retired_set(data_dir.text)); /* on failure, the volume does not expire */
-    log_info("volumes", "volume %s is removed; its data is set aside as %s", volume, name.text);
+    log_info("volumes", "volume %s is removed; its data is set aside as volume %s", volume,
+             name.text);
     return 0;
 }
 
@@ -490,7 +491,8 @@ static int put_former_back(void *job)
     if (rc == -ENOSPC && !id_is_none(&c->image))
         return data_dir_refuse_as_too_small(bg, former.text, data_dir.text);
     if (rc < 0)
-        return errmsg_system(&bg->errmsg, rc, "cannot put the data of volume %s back into %s",
+        return errmsg_system(&bg->errmsg, rc,
+                             "cannot put the data of volume %s back into the directory %s",
                              aside.text, data_dir.text);
     /* The data may have been moved back by renaming its directory, which leaves the volume
      * `aside` without a data directory. Create a new one. If `aside` does not exist, mkdir()

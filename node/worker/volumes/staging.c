@@ -357,9 +357,10 @@ int staging_give_back(const char *dir, const char *data_dir, struct background_j
 
     if (rc == 0)
         rc = data_dir_fill(bg, staging_files(dir).text, data_dir);
-    return rc < 0 ? errmsg_system(&bg->errmsg, rc,
-                                  "cannot move the source volume's data back to %s", data_dir)
-                  : 0;
+    return rc < 0
+               ? errmsg_system(&bg->errmsg, rc,
+                               "cannot move the data back to its original directory %s", data_dir)
+               : 0;
 }
 
 bool staging_has_begun_install(const char *dir)

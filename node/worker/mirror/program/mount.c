@@ -261,9 +261,9 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
     if (rc < 0 || counted.written <= most)
         return rc;
     return errmsg_set(why, ERR_FULL,
-                      "saving the present data for an undo needs %.0f MB; %s, "
-                      "or rewind with --no-undo, "
-                      "which gives up the present data and all points newer than the target time",
+                      "there is not enough space to save the %.0f MB needed to undo this rewind. "
+                      "Either %s, or rewind with --no-undo, which gives up the present data "
+                      "and all points after the target time",
                       (double)counted.written / 1e6,
                       counted.written > order->budget
                           ? "raise the label " LABEL_VOLUME_REWIND_SPACE " above that size"

@@ -121,8 +121,9 @@ int past_copy(struct past *p, int target, struct errmsg *why)
         if (p->written > p->written_max)
             return errmsg_set(
                 why, rc,
-                "reading this point needs a temporary file that could leave less free disk space "
-                "than the daemon's --disk-min-free; free some space on the volume's holder");
+                "the volume's holder has too little disk space to read this point. Free some "
+                "space there: a temporary file must fit in addition to the space that the "
+                "daemon's --disk-min-free reserves");
         if (rc < 0)
             return errmsg_system(why, rc, "cannot write the blocks of the point");
     }

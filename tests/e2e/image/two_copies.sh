@@ -22,7 +22,7 @@ expect_exit 0 shoal 1 service create --name job --replicas 0 localhost/job:1 sle
 job=$(image_of job)
 drain_fails() { shoal 1 node update --availability drain --wait h3 2>&1 | grep -q 'h3 has the last copy of image localhost/job:1.* no other node'; }
 expect_within 60 drain_fails # once h3 has reported the image
-expect_error 'h3 has the last copy of image localhost/job:1.*which job needs.*--force' shoal 3 leave
+expect_error 'h3 has the last copy of image localhost/job:1.*which service job needs.*--force' shoal 3 leave
 daemon_stop 3 KILL
 expect_within 60 node_is 1 3 down
 expect_error 'h3 has the last copy of image localhost/job:1.*bring the node back.*--force' shoal 1 node rm h3

@@ -86,7 +86,7 @@ name_server 10.99.0.55 "${address%.*}.200"
 create --name hidden --dns 10.99.0.55 web:1 sleep 1d
 expect_running 1 hidden 1
 within 30 resolves hidden outside.example .200 || fail "the third name server is not asked"
-expect_match_within 30 "looked up outside.example, but cannot reach that host, because the host's address ${address%.*}.200 conflicts with the subnet of the container network back" shoal 1 doctor
+expect_match_within 30 "cannot reach the external host outside.example, because that host's address ${address%.*}.200 is inside the subnet of the container's network back" shoal 1 doctor
 
 say "-- musl, as in Alpine, finds services while the name server outside fails"
 expect_exit 0 inside client musl-lookup outside.example

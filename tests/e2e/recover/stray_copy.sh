@@ -29,5 +29,5 @@ expect_row 2 first
 
 say "-- the former manager does not promote its outdated mirror"
 host_boot 1
-expect_match_within 60 'volume data waits for h2' shoal 1 doctor
+expect_match_within 60 'volume data waits for node h2' shoal 1 doctor
 expect_prints 2 holder_of data 1

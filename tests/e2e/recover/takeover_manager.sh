@@ -33,6 +33,6 @@ say "-- a manager that starts without its worker waits, until it is told to take
 host_unplug 2
 host_unplug 1
 host_boot 2
-expect_match_within 60 'volume data waits for h1' shoal 2 doctor
+expect_match_within 60 'volume data waits for node h1' shoal 2 doctor
 expect_exit 0 shoal 2 recover --take-over --yes
 expect_row 2 second

@@ -24,7 +24,7 @@ write_row 2 second
 
 say "-- the manager returns with its quorum, and waits"
 host_boot 1
-expect_match_within 60 'volume data waits for h2' shoal 1 doctor
+expect_match_within 60 'volume data waits for node h2' shoal 1 doctor
 expect_exit 1 test -e "$(mounted_on 1)/row"
 expect_rejoin
 expect_row 2 second

@@ -22,7 +22,7 @@ expect_within 60 has_address
 say "-- after a boot it waits, without the address"
 host_unplug 1
 host_boot 1
-expect_match_within 60 'volume data waits for h2' shoal 1 doctor
+expect_match_within 60 'volume data waits for node h2' shoal 1 doctor
 expect_exit 1 test -e "$(mounted_on 1)/row"
 expect_match_within 60 'does not assign the address, because h2 may have taken over' shoal 1 doctor
 expect_within 60 prints_no 10.99.0.50 host 1 ip addr
@@ -37,7 +37,7 @@ host_unplug 2
 expect_within 60 node_is 1 2 down
 host_unplug 1
 host_boot 1
-expect_match_within 60 'volume data waits for h2' shoal 1 doctor
+expect_match_within 60 'volume data waits for node h2' shoal 1 doctor
 expect_exit 0 shoal 1 recover --take-over --yes
 expect_row 1 restarted
 expect_within 60 has_address

@@ -37,7 +37,7 @@ expect_success 'run `shoal stack deploy --as-compose`' shoal 1 stack deploy
 expect_exit 0 has_bind
 
 say "-- only the machine and the folder with the files will do"
-expect_error 'shop_db has its files on h1, and this machine is h2' on_machine 2 stack deploy --as-compose
+expect_error 'shop_db has its bind-mounted files on node h1, but this machine is h2' on_machine 2 stack deploy --as-compose
 cp compose.yaml ../copy/shop
 (cd ../copy/shop && expect_error "keeps its files in $WORK/shop/data" on_machine 1 stack deploy --as-compose)
 expect_success '^\+ path \./data is stored as data' on_machine 1 stack diff --as-compose

@@ -94,7 +94,7 @@ expect_absent 'warning.*(image|empty)' sh -c 'echo "$0"' "$ERR"
 expect_absent shop shoal 1 volume ls
 expect_exit 1 test -e compose.shoal.yaml
 expect_error 'no Compose project blog on this machine; it runs these: shop' import blog
-expect_error 'a value of COLOUR that differs' on_h1 env COLOUR=red "$SHOAL" --socket "$WORK/1/run/shoal.sock" stack import
+expect_error 'variable COLOUR has different values' on_h1 env COLOUR=red "$SHOAL" --socket "$WORK/1/run/shoal.sock" stack import
 sed -i 's/^    depends_on: \[db\]/&\n    deploy: {labels: {shoal.https.hosts: "shop.test:80"}}/' compose.yaml
 expect_error 'has no HTTPS proxy' import --dry-run
 sed -i '/shoal.https.hosts/d' compose.yaml

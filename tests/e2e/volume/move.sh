@@ -98,7 +98,7 @@ say "-- a volume without a task, and with nowhere to go"
 expect_exit 0 shoal 1 service scale db=0
 expect_error 'volume data is still on h2: no node can take it' \
     shoal 1 node update --availability drain --wait h2
-expect_error 'h2 has the last copy of volume data, which db uses.*--force' shoal 2 leave
+expect_error 'h2 has the last copy of volume data, which service db uses.*--force' shoal 2 leave
 expect_success 'may be claimed:.* data' shoal 2 leave --force
 expect_exit 0 shoal 2 container rm reader
 expect_exit 0 shoal 2 volume create later

@@ -71,7 +71,7 @@ expect_error 'must be a time such as' shoal 1 stack rewind --to noon blog
 expect_error 'either --to TIME or --undo' shoal 1 volume rewind blog_db
 expect_error 'stack shop not found' shoal 1 stack rewind --to 1m shop
 expect_success 'ID' api 1 POST /volumes/rewind '{"Volumes":[{"Name":"blog_db","Time":"2020-01-01T00:00:00Z"}]}'
-expect_match_within 30 'last rewind failed: volume blog_db: it has no point at 2020' shoal 1 volume status blog_db
+expect_match_within 30 'last rewind failed: volume blog_db: the volume has no saved state from 2020' shoal 1 volume status blog_db
 
 say "-- files and a second stack come from a point, while the first goes on"
 set_table two

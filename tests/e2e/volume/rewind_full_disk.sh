@@ -65,7 +65,7 @@ write urandom rubbish 60
 third=$(mark 4)
 leave_free 80
 expect_success 'gets the data' shoal 1 volume rewind --dry-run --to "$second" blog_db
-expect_match 'warning: saving the current data of volume blog_db for --undo may take the free space on h[12] below --disk-min-free'
+expect_match 'warning: the rewind saves the current data of volume blog_db .* may leave node h[12] with less free space than its --disk-min-free'
 
 say "-- the undo does not fit at all"
 leave_free 50

@@ -85,7 +85,7 @@ store three
 expect_error 'present has nothing to return to' shoal 1 stack rewind --yes --present blog
 expect_exit 0 shoal 1 stack rewind --yes --to "$before" blog
 expect_stored two
-expect_success '`shoal stack rewind blog --present` returns' shoal 1 stack rewind --yes --to "$second" blog
+expect_success 'series of rewinds .* run `shoal stack rewind blog --present`' shoal 1 stack rewind --yes --to "$second" blog
 expect_stored one
 expect_exit 0 shoal 1 stack rewind --yes --undo blog
 expect_stored two

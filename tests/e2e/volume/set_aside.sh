@@ -90,7 +90,7 @@ is_unused() { prints_no "^$1\$" docker_on 1 volume ls -qf dangling=false && prin
 remove() { # VOLUME
     expect_within 60 is_unused "$1"
     expect_success 'set aside for a day' shoal 1 volume rm "$1"
-    aside=$(sed -n 's/.*`shoal volume adopt \([^`]*\)` brings it back.*/\1/p' <<<"$OUT$ERR")
+    aside=$(sed -n 's/.*`shoal volume adopt \([^`]*\)`\. To delete it now.*/\1/p' <<<"$OUT$ERR")
     expect_match_within 60 "^$aside " shoal 1 volume ls --cluster
 }
 
@@ -100,7 +100,7 @@ set_table last
 expect_exit 0 shoal 1 stack rm shop
 remove shop_data
 for i in 1 2; do expect_within 60 has_no_images $i; done
-expect_match_within 30 "has set aside the data of a removed volume under the name $aside until" shoal 1 doctor
+expect_match_within 30 "has set aside the data of a removed volume under the name $aside. The data will be deleted at" shoal 1 doctor
 expect_exit 0 shoal 1 volume adopt "$aside"
 expect_exit 0 deploy 8
 expect_within 60 table_is last

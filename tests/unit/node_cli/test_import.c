@@ -272,8 +272,8 @@ TEST(test_other_users_of_the_files_are_refused_or_named)
 #define DATA  WEB("volumes: ['./data:/d']"), BIND("/app/data", "/d")
 #define CERTS WEB("volumes: ['./certs:/c:ro']"), BIND("/app/certs", "/c")
 #define NAMED(path)                                                                            \
-    "Notes", "['the container cron stays with Docker, and will not see the same files as the " \
-             "stack in " path "']"
+    "Notes", "['the container cron stays with Docker and mounts " path ". The stack will use " \
+             "its own copy of the files that both use now, so changes will no longer be shared']"
     static const struct {
         const char *other;
         struct row row;
@@ -302,15 +302,14 @@ TEST(test_other_users_of_the_files_are_refused_or_named)
 TEST(test_files_that_do_not_describe_what_runs_are_refused)
 {
     static const struct row rows[] = {
-        { "a variable", WEB("environment: [A=2]"), "", NULL, "a value of A that differs" },
+        { "a variable", WEB("environment: [A=2]"), "", NULL, "variable A has different values" },
         { "another source", WEB("volumes: ['./new:/up']"), BIND("/app/up", "/up"), NULL,
-          "a mount at /up that differs" },
+          "the mount at /up differs" },
         { "another kind", WEB("volumes: ['db:/up']"), BIND("/app/up", "/up"), NULL,
-          "a mount at /up that differs" },
+          "the mount at /up differs" },
         { "a bind that is gone", WEB(""), BIND("/app/up", "/up"), NULL,
-          "a mount at /up that differs" },
-        { "also a read-only one", WEB(""), READ_ONLY("/motd"), NULL,
-          "a mount at /motd that differs" },
+          "the mount at /up differs" },
+        { "also a read-only one", WEB(""), READ_ONLY("/motd"), NULL, "the mount at /motd differs" },
         { "an external volume that Docker mounts", WITH_DB("external: true"), MOUNTED("/disk"),
           NULL, "Docker mounts volume db from /disk" },
         { "one that the files mount from elsewhere", WITH_DB(NFS), MOUNTED(":/old"), NULL,
@@ -318,9 +317,9 @@ TEST(test_files_that_do_not_describe_what_runs_are_refused)
         { "options that came after the volume", WITH_DB(NFS), VOLUME("db", "/db"), NULL,
           "Docker created the volume without a `device` option" },
         { "a volume that is gone", WEB(""), VOLUME("s_db", "/db"), NULL,
-          "a mount at /db that differs" },
+          "the mount at /db differs" },
         { "a mount that the container lacks", WEB("volumes: ['db:/db']"), "", NULL,
-          "a mount at /db that differs" },
+          "the mount at /db differs" },
         { "a service that is gone", "services: {db: {image: db}}", "", NULL, "no service web" },
         { "a plugin", WEB("volumes: [/v]"),
           "{'Type':'volume','Driver':'nas','Name':'v','Destination':'/v'}", NULL,
@@ -363,7 +362,8 @@ TEST(test_no_setting_of_a_container_is_dropped_unseen)
         { "'Config':{'Env':['K=a{{ b }}{{']},",
           { "braces", WEB("environment: ['K=a{{ b }}{{']"), "", PASSES } },
         { "'Config':{'Env':['K=a{{ b }}']},",
-          { "before another text", WEB("environment: ['K=a{{ c }}']"), "", NULL, "value of K " } },
+          { "before another text", WEB("environment: ['K=a{{ c }}']"), "", NULL,
+            "K has different" } },
         { "'Config':{'User':'33'},", { "a user", WEB("user: '${OWNER:-0}'"), "", NULL, "`user`" } },
         { PORT, { "another port", WEB("ports: ['${PORT:-80}:80']"), "", NULL, "`ports`" } },
         { PORT, { "another protocol", WEB("ports: ['8080:80/udp']"), "", NULL, "`ports`" } },
@@ -426,7 +426,7 @@ TEST(test_a_container_is_compared_setting_by_setting)
         { "", { "a word", WEB("environment: [A=x2]"), "", NULL, "container; " IMPORT_UP_TO_DATE } },
         { "'Config':{'Env':['K']},", { "a variable without a value", WEB(""), "", PASSES } },
         { "'Config':{'Env':['K={x']},",
-          { "one brace", WEB("environment: ['K={{']"), "", NULL, "value of K " } },
+          { "one brace", WEB("environment: ['K={{']"), "", NULL, "K has different" } },
         { "'Config':{'Entrypoint':['e']},",
           { "an entrypoint", WEB(""), "", NULL, "`entrypoint`" } },
         { "'Config':{'Entrypoint':['e'],'Cmd':['a']},",
@@ -547,7 +547,7 @@ TEST(test_a_project_of_several_containers_is_planned_as_a_whole)
         const char *path, *part; /* of the JSON at that path; no path: of the refusal */
         bool survives;
     } rows[] = {
-        { .why = "scaled by hand", WEB(""), PLAIN "," PLAIN, "Notes.0", "web has 2 containers" },
+        { .why = "scaled by hand", WEB(""), PLAIN "," PLAIN, "Notes.0", "web runs 2 containers" },
         { .why = "which is said once", WEB(""), PLAIN "," PLAIN, "Notes.1", "null" },
         { .why = "scaled in the files",
           WEB("deploy: {replicas: 2}"),

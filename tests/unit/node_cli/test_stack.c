@@ -441,8 +441,8 @@ TEST(test_the_key_gives_compose_s_meaning_where_swarm_has_another)
         { .as_compose = { WEB("env_file: sub/other\n    environment: {C: c}"),
                           .other = "A=a\nexport B='p w' # c\nD=$C$A", CONTAINER "Env",
                           "['A=a','B=p w','C=c','D=ca']",
-                          "sub/other:2: quotes, variables and comments are resolved as Compose "
-                          "does, so these "
+                          "sub/other:2: Shoal follows Compose's rules for quotes, variables and "
+                          "comments, so these "
                           "variables get different values than "
                           "with `docker stack deploy`: B, D\n" },
           NULL,
@@ -454,7 +454,7 @@ TEST(test_the_key_gives_compose_s_meaning_where_swarm_has_another)
                           "['A=a#b','SET=shell']" },
           "['A=a#b','SET=shell']" },
         { .as_compose = { WEB("user: a"), WEB("user: b"), .path = CONTAINER "User", "'b'",
-                          "b is read too, as Compose does", .is_unnamed = true,
+                          "b is read too, as it would be by", .is_unnamed = true,
                           .has_override = true },
           "'a'",
           "b is ignored, as with `docker stack deploy`; to use it, pass -c a -c b" },

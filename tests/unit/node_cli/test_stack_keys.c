@@ -371,7 +371,7 @@ TEST(test_links_and_volumes_from)
         { WEB("container_name: c\n    network_mode: host"), .path = TASK "Networks",
           "[{'Target':'host'}]", COMPOSE },
         { WEB("volumes_from: ['db:ro', c]") DB("") "  c: {image: a}", .path = "VolumesFrom",
-          "{'s_web':{'s_db':true,'s_c':false}}", "the volumes are read-only", COMPOSE },
+          "{'s_web':{'s_db':true,'s_c':false}}", "mounts these volumes read-only", COMPOSE },
         { WEB("volumes_from: [db]") DB(""), AFTER("{'s_db':false}"), COMPOSE },
         { WEB("volumes_from: [web]"), WARNS("must name another service"), COMPOSE },
         { WEB("volumes_from: [no]"), WARNS("must name another service"), COMPOSE },
@@ -429,7 +429,7 @@ TEST(test_settings_of_shoal_and_their_near_misses)
         { BACKS_UP WEB("x-shoal: {backup: {hook: a}}"), IS_QUIET },
         { BACKS_UP WEB("x-shoal: {backup: {keep-last: 1}}"), REFUSED("remove backup.keep-last") },
         { "x-shoal: {backup: {repository: /b}}\n" WEB(""), REFUSED("`password-secret`") },
-        { "x-shoal: {backup: {hook: a}}\n" WEB(""), REFUSED("move it") },
+        { "x-shoal: {backup: {hook: a}}\n" WEB(""), REFUSED("Move it") },
         { "x-shoal: {backup: true}\n" WEB(""), WARNS("must be a mapping") },
         { "x-shoal: {paths: {a: data, b: bind}}\n" WEB(""), .path = "PathSettings",
           "{'/app/a':'data','/app/b':'bind'}", COMPOSE },
@@ -502,7 +502,7 @@ TEST(test_a_clone_keeps_only_what_cannot_reach_the_first_stack)
         { WEB("cap_add: [SYS_MODULE]"), .path = "Name", "'c'", "no privileges" },
         { WEB("cap_add: [CHOWN]"), .path = "Name", "'c'" },
         { WEB("deploy: {mode: global-job}"), .path = "services", "{}",
-          "the job s_web is left out" },
+          "service s_web is not cloned" },
         { NEEDS("healthy"), .path = "After", "{'c_web':{'c_db':true},'c_db':{}}" },
     };
 

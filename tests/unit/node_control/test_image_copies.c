@@ -361,7 +361,7 @@ TEST(test_a_refusal_names_the_copy_and_the_way_out)
 
     assert_int_equal(last_copies_check(s, node_of(s, "h1"), NULL, "remove it", &why), ERR_IN_USE);
     assert_string_equal(
-        why.text, "h1 has the last copy of image " SHORT ", which s1 needs; bring the "
+        why.text, "h1 has the last copy of image " SHORT ", which service s1 needs; bring the "
                   "node back, or load the image on another node. To remove it anyway, use --force");
     assert_int_equal(last_copies_check(s, node_of(s, "h2"), NULL, "leave", &why), 0);
     store_free(s);

@@ -89,7 +89,7 @@ TEST(test_a_volume_without_a_working_mirror_says_why)
         SILENT("-h2"),
         SAYS(IN_DOUBT, MIRROR_STOPPED, "which copy is newer"),
         SAYS(IN_DOUBT "h3 h2.state=down", MIRROR_STOPPED, "which copy is newer"),
-        SAYS(IN_DOUBT "h2.state=down", MAYBE_TAKEN_OVER, "waits for h2"),
+        SAYS(IN_DOUBT "h2.state=down", MAYBE_TAKEN_OVER, "waits for node h2"),
         SAYS(UNFIT "h2.state=down", MIRROR_BEHIND, "takes no tasks"),
     };
 
@@ -101,7 +101,7 @@ TEST(test_damage_and_a_lack_of_space_are_named)
 #define GROWS IN_USE ASKS "v1.services.0=s1 v1.used_percent=51 "
     static const struct row rows[] = {
         SAYS("v1.lost_files=/a", MIRROR_DAMAGED, "in /a"),
-        SAYS("v1.unmended_on=h2", MIRROR_UNREPAIRED, "disk of its mirror"),
+        SAYS("v1.unmended_on=h2", MIRROR_UNREPAIRED, "disk of the volume's mirror"),
         SAYS("v1.undecided=4000 .mended=8000", MIRROR_UNDECIDED, "in 4 kB"),
         SAYS("v1.mended=4000", MIRROR_MENDED, " 4 kB on its mirror"),
         SAYS("v1.repaired=4000", MIRROR_MENDED, " 4 kB were repaired"),

@@ -537,7 +537,8 @@ TEST(test_the_holder_s_report_ends_a_step)
             .points.rewind_len = 3000000 },
           "",
           { "no room", STEP("checking"),
-            "v1.rewind.is_done .error='volume v1: h1 needs 3 MB of free space to make the rewind "
+            "v1.rewind.is_done .error='volume v1: node h1 needs 3 MB of free space to make the "
+            "rewind "
             "reversible; free some space, or rewind with --no-undo, which gives up the present "
             "data and "
             "the points after the target time'" } },
@@ -560,7 +561,8 @@ TEST(test_the_holder_s_report_ends_a_step)
             .points.lacks_room = true },
           "",
           { "checked again", STEP("marking"),
-            "v1.rewind.is_done .undo_point=-2m .error='volume v1: h1 needs 0 MB of free space to "
+            "v1.rewind.is_done .undo_point=-2m .error='volume v1: node h1 needs 0 MB of free space "
+            "to "
             "make "
             "the rewind reversible; free some space, or rewind with --no-undo, which gives up the "
             "present data and the points after the target time'" } },

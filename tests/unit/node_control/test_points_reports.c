@@ -81,12 +81,12 @@ TEST(test_doctor_warns_before_the_reach_falls_short)
     t.says[t.holder].points.reach = 24 * HOUR;
     run(2);
     assert_int_equal(mirror_of("a")->points.reach, 24 * HOUR);
-    assert_false(doctor_says("lasts for about"));
+    assert_false(doctor_says("to go back about"));
 
     t.says[t.holder].points.reach = 23 * HOUR + 1;
     t.says[t.holder].points.needed = 700 * MIB;
     run(2);
-    assert_true(doctor_says("the space for points lasts for about 23h"));
+    assert_true(doctor_says("there is only enough space to go back about 23h"));
     assert_int_equal(mirror_of("a")->points.needed, 700 * MIB);
 
     t.says[t.holder].points.reach = 22 * HOUR; /* too little for a log entry */
@@ -97,7 +97,7 @@ TEST(test_doctor_warns_before_the_reach_falls_short)
     assert_true(doctor_says("about 6h"));
     t.says[t.holder].points.reach = 24 * HOUR;
     run(2);
-    assert_false(doctor_says("lasts for about"));
+    assert_false(doctor_says("to go back about"));
 }
 
 TEST(test_the_oldest_point_is_updated_at_once_when_a_marked_one_is_gone)

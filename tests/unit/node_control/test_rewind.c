@@ -153,7 +153,7 @@ TEST(test_a_missing_point_or_a_full_disk_stops_no_task)
     expect_end(OUTCOME_FAILED, "free space");
     t.says[t.holder].points.has_target = false;
     assert_int_equal(ask_rewind(target), 0);
-    expect_end(OUTCOME_FAILED, "has no point");
+    expect_end(OUTCOME_FAILED, "has no saved state");
     assert_true(db_still_runs(task));
 }
 

@@ -147,11 +147,11 @@ TEST(test_another_node_must_have_the_sources)
         { MOUNTS(BIND("/f", RO)),
           "/f",
           { SOURCE_FILE, SILENT, SILENT },
-          "not known: h3 has not reported whether it has /f" },
+          "not known: node h3 has not reported whether it can access /f" },
         { MOUNTS(BIND("/f", RO)),
           "/f",
           { SILENT, SOURCE_FILE, SOURCE_FILE },
-          "not known: h1 has not reported" },
+          "not known: node h1 has not reported" },
         { MOUNTS(BIND("/f", RO)),
           "/f",
           { SOURCE_FOLDER, SOURCE_EMPTY, SOURCE_EMPTY },
@@ -180,7 +180,7 @@ TEST(test_another_node_must_have_the_sources)
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_SERVER, SOURCE_MISSING, SOURCE_MISSING },
-          "outage: service s mounts a share of nas" },
+          "outage: service s mounts a share from the file server nas" },
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_SERVER, SOURCE_MISSING, SOURCE_SERVER },
@@ -231,7 +231,8 @@ TEST(test_a_share_is_lost_with_the_node_that_serves_it)
         report_source(node, "/mnt/nas", SOURCE_FOLDER, "192.0.2.9");
     expect_verdict("survives");
     give_address(2, "192.0.2.9");
-    expect_loss(2, "data: service s mounts /mnt/nas, a network share whose file server is h3");
+    expect_loss(2,
+                "data: service s mounts a network share (/mnt/nas) whose file server is node h3");
     report_source(1, "/mnt/nas", SOURCE_FOLDER, "");
     expect_loss(0, "not known: in the worst case, service s would start "
                    "on h2 without its files");

@@ -294,7 +294,7 @@ TEST(test_what_a_volume_adds_to_a_loss)
           "h2 outage: the managers would have no quorum, so writes to vo; " },
         { "a holder that is cut off keeps its data",
           WITH_V1 "v1.node_id=h4 h4.direct.0=h1 h4.relayed.0=h2 .1=h3",
-          "h1 outage: h4 reaches the managers only through h1, and volum; "
+          "h1 outage: node h4 reaches the managers only through h1, so i; "
           "h4 data: volume v1 has no mirror, and no backup; " },
         { "one that may be", WITH_V1 "v1.node_id=h4 h4.direct.0=h1",
           "h1 not known: h4 has not reported whether it reaches h2 directly; "
@@ -351,7 +351,7 @@ TEST(test_what_a_service_needs_from_other_nodes)
                               o) ".volume_options.driver_config.options[type]=nfs " OPTIONS_ON(h1),
           RESTARTS },
         { "on both", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) OPTIONS_ON(h2),
-          "h1 not known: volume o cannot be checked, because the managers c; " },
+          "h1 not known: volume o may have different data on another node, ; " },
         { "plain on the other", ON_H1 NOT_H3 MOUNTS(s2, 0, o) OPTIONS_ON(h1) LISTS(h2, o),
           "h1 data: service s2 would start on h2 with an empty volume ; " },
         { "a schedule runs anywhere", SCHEDULED, "" },
@@ -435,6 +435,9 @@ TEST(test_the_loss_of_a_copy_costs_what_its_failover_does)
           "each other only through h1" },
         { "or may do so", "h2.direct= h3.direct=", "not known", "has not reported" },
         { "a doubt that costs nothing", "h4", "seconds", "fails over" },
+        { "a holder that is cut off",
+          "v1.mirror= v1.node_id=h4 h4.direct.0=h1 h4.relayed.0=h2 .1=h3", "outage",
+          "because volume v1 has no mirror" },
         { "a holder that is down anyway", "v1.mirror= v1.node_id=h4 h4.state=down", "nothing", "" },
         { "or removed", "v1.mirror= v1.node_id=h4", "nothing", "" },
     };
@@ -515,7 +518,7 @@ TEST(test_a_replacement_is_judged_on_each_node_that_it_may_try)
           "seconds", "on h2" },
         { "but not from the lost node",
           READS_F HAS_F(h2) ".server=10.0.0.7 h1.status.addr=10.0.0.7", "outage",
-          "file server is h1" },
+          "file server is node h1" },
         { "an unknown file server", SHARE, "not known", "address of the file server nas" },
         { "one node knows it", SHARE SEES_NAS(h2, 2), "nothing", "" },
         { "only the next node reaches it", ON_H1 NOT_H3 SHARE SEES_NAS(h1, 0) SEES_NAS(h2, 2),
@@ -527,7 +530,7 @@ TEST(test_a_replacement_is_judged_on_each_node_that_it_may_try)
           "empty volume o" },
         { "the first of two paths is named",
           ON_H1 NOT_H3 READS_F "s2.mounts.1.type=bind .source=/g .target=/g .read_only",
-          "not known", "has /f" },
+          "not known", "can access /f" },
         { "a path needs no server", READS_F, "nothing", "" },
         { "a schedule needs a quorum", SCHEDULED "h3.state=down", "outage", "would start no run" },
         { "a global one needs a node", EVERYWHERE NOT_H3 "h2.availability=pause h4.state=down",

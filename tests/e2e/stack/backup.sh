@@ -108,6 +108,9 @@ expect_absent shop_ shoal 3 service ls
 cp intact "$pack"
 expect_success 'is restored without its placement rule `node.hostname == h2`' restore
 expect_one_instant 3 shop
+expect_settled
+run_command shoal 3 survival --format json
+expect_json '.Stacks[0] | [.Backups[].BackedUpAt] - [null] == [.AllMachines.BackedUpAt, .AllMachines.BackedUpAt]'
 expect_prints token inside 3 shop_db 'cat /run/secrets/token'
 expect_within 30 host client curl -sf -o /dev/null --noproxy '*' "http://$(address 3):8080/last"
 expect_exit 0 shoal 3 image inspect base:1

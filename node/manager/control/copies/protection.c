@@ -38,6 +38,7 @@ struct wish {
     struct requester backups, standby;
     struct backup_settings settings; /* borrows */
     bool is_saved_with_stack;
+    wall_ns stack_saved_at; /* the time of the stack's last good backup, or 0 */
     int64_t interval;
     bool has_mirror_label;
     struct wanted_volume mirror; /* the mount that asks for the largest size */
@@ -161,6 +162,7 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
 
     if (st != NULL) {
         add_stack_backups(w, s, st->backups.settings);
+        w->stack_saved_at = st->backups.good_at;
     } else if (protection_is_asked(&s->spec) &&
                labels_first_of(labels, LABEL_BACKUP_PREFIX) != NULL) {
         const struct backup_settings others = w->settings;
@@ -232,6 +234,7 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
 {
     struct volume_protection *own = &v->protection;
     const struct volume_backup *b = &v->backup;
+    const bool is_from_last_backup = b->restored_from == w->stack_saved_at;
     bool changes;
 
     /* Test a changed password, credentials or host key before backups use them. Skip the test for a
@@ -255,6 +258,9 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     }
     if (changes)
         earlier_backups_configure(p, v, w->backups.service != NULL ? &w->settings : NULL);
+    /* After a stack is restored, the backup that it came from is its volumes' last backup too. */
+    if (own->is_saved_with_stack && is_from_last_backup && b->good_at == 0)
+        v->backup.good_at = w->stack_saved_at;
     if (b->settings != NULL && p->err == 0)
         earlier_backups_list(p, v);
 }

@@ -172,9 +172,9 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
                      "now, run `shoal volume rm %s`\n",
                      volume, a.is_missing ? "being " : "", aside, aside);
     if (a.is_missing)
-        (void)fputs("shoal: `shoal volume ls --cluster` will list the set-aside data after the "
-                    "node has copied the files. Nothing is listed for an empty volume. If the "
-                    "node's disk is too full, copying waits for free space\n",
+        (void)fputs("shoal: the node must copy the volume's files before `shoal volume ls "
+                    "--cluster` lists the set-aside data. If the node's disk is too full, copying "
+                    "waits for free space. An empty volume will not appear in that list\n",
                     stderr);
 }
 

@@ -244,8 +244,8 @@ static int run_join(struct invocation *in)
                      text_at(info, "Swarm.NodeID"));
     if (only_votes && info != NULL && !json_is_true(at(info, "Swarm.ControlAvailable"))) {
         printable_printf(stderr,
-                         "shoal: join: this node joined as a worker and does not vote, because the "
-                         "token was for workers; run `shoal node promote %s` on a manager\n",
+                         "shoal: join: the token was for workers, so this node joined as a worker. "
+                         "To make it a voting manager, run `shoal node promote %s` on a manager\n",
                          text_at(info, "Swarm.NodeID"));
         return EXIT_ERROR;
     }

@@ -14,8 +14,8 @@ static const struct option_def recover_options[] = {
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },
     { .name = "take-over",
       .kind = OPTION_FLAG,
-      .help = "continue on this machine alone after the other machine of a two-node cluster is "
-              "lost; uses this machine's copies of the volumes" },
+      .help = "if a two-node cluster has lost its other machine, continue on this machine alone, "
+              "using its copies of the volumes" },
     OPTIONS_END,
 };
 
@@ -44,8 +44,11 @@ static void print_state(const struct state_summary *s, const char *self)
         "Changes that only those managers had are lost. If one of them still runs, `shoal recover` "
         "there\nshows its log index; recover the manager with the highest index.\n");
     if (s->nodes == 2)
-        (void)puts("`shoal recover --take-over` also removes the lost machine, and replaces the "
-                   "lost volumes with their copies on this machine.\n");
+        (void)puts("This command does not recover the volumes of the other machine. If that "
+                   "machine is permanently lost,\n"
+                   "run `shoal recover --take-over` instead. That also removes the lost machine "
+                   "from the cluster,\n"
+                   "and switches its volumes to the copies on this machine.\n");
 }
 
 static int recover_manager(struct invocation *in)

@@ -77,9 +77,9 @@ static int check_lost(struct invocation *in, const char *code)
     EACH_ITEM (probe, at(health, "NodeReports"))
         if (json_array_size(at(probe.value, "Report.RefusedLinks")) > 0 ||
             json_is_true(at(probe.value, "Report.RefusedByManagers")))
-            return refuse("cannot take over: the other machine is still running. It may have taken "
-                          "over already, because one of the two machines rejects the other's "
-                          "connections. Run `shoal doctor` for details");
+            return refuse("cannot take over: the other machine is still running. One of the two "
+                          "machines rejects the other's connections, which can mean that the other "
+                          "machine has already taken over. Run `shoal doctor` for details");
     return has_finding(health, code)
                ? EXIT_OK
                : refuse("cannot take over: the other machine is not reported as down. To move "
@@ -95,8 +95,8 @@ static bool is_other(const struct takeover *t, const json_t *node)
 static bool confirm(const struct takeover *t, const char *effect)
 {
     printable_printf(stdout,
-                     "%s will treat the other machine as permanently lost, and continue alone with "
-                     "its own copies of the volumes.\n",
+                     "This machine (%s) will treat the other machine as permanently lost, and "
+                     "continue alone with its own copies of the volumes.\n",
                      text_at(t->info, "Name"));
     (void)puts(effect);
     (void)puts("Data that only the other machine has will be missing.\n"
@@ -239,8 +239,9 @@ static int check_writable(struct invocation *in, const char *name)
     if (!json_is_true(at(v, "Mirror.Set.NeedsBoth")))
         return v == NULL ? EXIT_ERROR : EXIT_OK;
     printable_printf(stderr,
-                     "shoal: volume %s accepts no writes, because it requires two copies and only "
-                     "one is left; add a machine, or run `shoal volume mirror --min-copies 1 %s`\n",
+                     "shoal: volume %s cannot be used, because it is configured to require two "
+                     "copies and only one is left. Add a node for the second copy, or allow a "
+                     "single copy with `shoal volume mirror --min-copies 1 %s`\n",
                      name, name);
     return EXIT_ERROR;
 }
@@ -256,8 +257,8 @@ static int look_at_copies(struct waiter *w)
     EACH_ITEM (row, t->seen) {
         if (!text_is(row.value, "State", "pending"))
             continue;
-        wait_say(w, "waiting for this node to convert its copies of the old cluster's data into "
-                    "volumes; that starts after about 30 seconds");
+        wait_say(w, "waiting for this node to recover the old cluster's volumes from its local "
+                    "copies (recovery starts after about 30 seconds)");
         return WAIT_AGAIN;
     }
     return EXIT_OK;
@@ -302,10 +303,9 @@ static int take_volume(struct takeover *t, const json_t *rows, const json_t *row
     const char *name = text_at(row, "Name");
 
     if (text_is(row, "State", "failed")) {
-        printable_printf(stderr,
-                         "shoal: this node could not convert the data that it keeps under the name "
-                         "%s into a volume\n",
-                         name);
+        printable_printf(
+            stderr,
+            "shoal: this node could not recover volume %s from its local copy of the data\n", name);
         return EXIT_ERROR;
     }
     if (text_is(row, "State", "local") && kept_name_of(name).how == KEPT_COPIED)
@@ -345,7 +345,8 @@ int takeover_run(struct invocation *in)
     /* Refuse unless the node is active. Otherwise the code below would mistake a locked manager for
      * a worker and make it leave the cluster. Leaving would delete the cluster's state. */
     if (!text_is(info, "Swarm.LocalNodeState", "active"))
-        return refuse("this node is locked, has failed or is still starting; see `shoal doctor`");
+        return refuse("cannot take over, because this node is locked, has failed or is still "
+                      "starting. Run `shoal doctor` for details");
     status = is_manager ? keep_cluster(&t) : replace_cluster(&t);
     if (status == EXIT_OK) {
         status = take_volumes(&t);

@@ -63,8 +63,8 @@ void backup_notice_print(const json_t *wanted, const struct stack_status *before
         return;
     credentials = stack_label(spec, LABEL_BACKUP_CREDENTIALS_SECRET);
     printable_printf(stdout,
-                     "\nKeep these outside the cluster and the project's folder, such as in a "
-                     "password manager:\n"
+                     "\nKeep the following in a safe place outside the cluster and outside the "
+                     "project's folder, such as a password manager:\n"
                      "  - a file with the content of the secret %s (PASSWORD in the command "
                      "below); without it no backup can be read\n",
                      stack_label(spec, LABEL_BACKUP_PASSWORD_SECRET));
@@ -74,8 +74,8 @@ void backup_notice_print(const json_t *wanted, const struct stack_status *before
             "  - a file with the content of the secret %s (CREDENTIALS in the command below)\n",
             credentials);
     if (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '/')
-        (void)puts("  - the backups themselves: mount the repository's directory from a machine "
-                   "outside the cluster");
+        (void)puts("  - the backups themselves: store them on a machine outside the cluster, and "
+                   "mount that storage at the repository's path");
     printable_printf(
         stdout,
         "  - this command, which brings stack %s back on a new machine:\n\n    shoal stack restore",

@@ -86,7 +86,8 @@ static int rewind_as_asked(struct invocation *in, struct rewind_plan *plan, cons
     wall_ns time;
 
     if (undoes + returns + args_given(&in->args, "to") != 1) {
-        (void)stack_report("%s needs either --to TIME or --undo or --present", in->command->name);
+        (void)stack_report("%s needs exactly one of --to TIME, --undo and --present",
+                           in->command->name);
         return EXIT_USAGE;
     }
     if (!moment_of_option(&in->args, "to", &time))
@@ -145,7 +146,10 @@ static int free_points(struct invocation *in)
      * deleted. Send "FreePoints" only if the manager reports such points. This keeps the request
      * away from older managers, which never report any and would misread it. */
     if (!has_any) {
-        printable_printf(stdout, "volume %s has no points that are set aside\n", volume);
+        printable_printf(stdout,
+                         "nothing to delete: volume %s has no points left over from an earlier, "
+                         "longer retention period\n",
+                         volume);
         return EXIT_OK;
     }
     if (exit_of(call(in, "POST", body, NULL, "/volumes/%s/mirror", in_url(in, volume).text)) !=

@@ -56,7 +56,7 @@ static const struct option_def file_options[] = {
       .help = "build nothing; a service that has `build` and `image` runs that image" },
     { .name = "as-compose",
       .kind = OPTION_FLAG,
-      .help = "switch a running stack from Swarm's rules for its file to Compose's, and move its "
+      .help = "redeploy a running stack, reading its file as Docker Compose would, and move its "
               "bind-mounted files into volumes. Needs `survive: true`. Run it on the node that has "
               "those files" },
     { .name = "prune",
@@ -403,11 +403,11 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
 
     if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
         is_good = stack_report(
-            "cannot roll back with data: the rollback could reduce how many points service %s "
-            "keeps for its volumes. A manager older than 0.15.0 could then delete the point that "
-            "the rollback needs. Upgrade all managers and try again. To roll back by hand instead, "
-            "first run `shoal stack rewind %s --to TIME`. Then copy the service's current labels "
-            "into the older Compose file, and deploy that file",
+            "cannot use --with-data while a manager runs a version of Shoal older than 0.15.0. The "
+            "earlier revision of service %s may keep fewer points, so that manager could delete "
+            "the point that the rollback needs. Upgrade all managers and try again. To roll back "
+            "by hand instead, first run `shoal stack rewind %s --to TIME`. Then copy the service's "
+            "current labels into the older Compose file, and deploy that file",
             lowered, name);
     fields_deinit(&stack_content_type, &older);
     fields_deinit(&service_rows_type, &present);
@@ -518,10 +518,11 @@ static void warn_of_unkept(struct stack_api *api, const char *name)
     const struct str_list *unkept = &status.support.unkept_services;
 
     if (stack_status_read(api, name, &status) && unkept->count > 0)
-        (void)stack_report("warning: the definition of the removed stack %s was too large to keep "
-                           "in full, so `shoal stack clone` cannot recreate the latest version of "
-                           "%zu of its services, including service %s",
-                           name, unkept->count, unkept->items[0]);
+        (void)stack_report(
+            "warning: stack %s was removed, but its definition was too large to save in full. If "
+            "you clone the stack later, `shoal stack clone` cannot recreate the latest version of "
+            "%zu of its services, including service %s",
+            name, unkept->count, unkept->items[0]);
     stack_status_deinit(&status);
 }
 

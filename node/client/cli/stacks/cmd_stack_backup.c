@@ -266,7 +266,7 @@ static void print_overview(const struct catalog_row_list *all)
 static int follow(struct invocation *in, const struct catalog_answer *a)
 {
     print_overview(&a->backups);
-    printable_printf(stdout, "restoring stack %s from the backup of %s\n", a->stack,
+    printable_printf(stdout, "restoring stack %s from the backup made at %s\n", a->stack,
                      moment_show(a->time).text);
     (void)fflush(stdout);
     for (size_t i = 0; i < a->warnings.count; i++)

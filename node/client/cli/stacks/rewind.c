@@ -190,10 +190,12 @@ bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, cons
     }
     fields_deinit(&volume_rows_type, &rows);
     str_list_clear(&services);
-    return is_good && (plan->request.targets.count > 0 ||
-                       stack_report("no volume of stack %s keeps points; deploy the stack with "
-                                    "`x-shoal: {survive: true}`",
-                                    stack));
+    return is_good &&
+           (plan->request.targets.count > 0 ||
+            stack_report(
+                "no volume of stack %s keeps points (saved past states). To start saving points, "
+                "add `x-shoal: {survive: true}` to the Compose file and deploy the stack again",
+                stack));
 }
 
 /* --- Times */
@@ -221,9 +223,10 @@ static bool report_no_point(const struct rewind_target_list *targets, const stru
                                 targets->items[i].volume,
                                 moment_show(all[i].spans.items[0].since + (wall_ns)NS_PER_S).text);
     }
-    return stack_report("the volumes must all be rewound to the same time, but have no point in "
-                        "common at or before %s; choose a later time",
-                        moment_show(time).text);
+    return stack_report(
+        "there is no time at or before %s for which every volume has a saved point. All volumes "
+        "must be rewound to the same time, so choose a later one",
+        moment_show(time).text);
 }
 
 struct claim_times {
@@ -338,10 +341,11 @@ static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan 
         all[i] = times.last;
     }
     if (is_good && !undo_choose_volumes(all, targets->count))
-        is_good = stack_report(
-            "the last rewind has failed and changed no data. Because of that failure, Shoal no "
-            "longer knows which volumes were part of the last successful rewind. To undo the "
-            "successful rewind, run `shoal volume rewind --undo VOLUME` for each of its volumes");
+        is_good =
+            stack_report("cannot undo for the whole stack, because the last rewind has failed. The "
+                         "failed attempt changed no data, but it overwrote the record of which "
+                         "volumes were rewound before. To undo the earlier rewind, run `shoal "
+                         "volume rewind --undo VOLUME` for each volume that it changed");
     for (size_t i = targets->count; i-- > 0 && is_good;)
         if (all[i].is_earlier)
             is_good = leave_out(plan, i, "was not part of the last rewind");
@@ -383,11 +387,11 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
             return false;
         t->time = times.present;
         if (t->time == 0 && targets->count == 1)
-            return stack_report("--present has nothing to return to, because %s has no record of "
-                                "its state before a rewind. Such a record exists only after a "
-                                "rewind by Shoal 0.15.0 or later, until the rewind is undone or "
-                                "the saved point expires. Choose a time with --to instead",
-                                in->args.positional[0]);
+            return stack_report(
+                "--present has nothing to return to: Shoal has no record of a rewind of %s. A "
+                "rewind is forgotten when it is undone or when the data saved before it expires. "
+                "Versions before 0.15.0 did not keep this record. Choose a time with --to instead",
+                in->args.positional[0]);
         if (t->time == 0 && !leave_out(plan, i, "has no record of its state before a rewind"))
             return false;
     }
@@ -406,10 +410,10 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
         v.mirror != NULL &&
         points_undo_may_evict(&spans, marks_holder_time(&v.mirror->points, t->time),
                               v.mirror->set.size))
-        (void)stack_report("warning: the rewind saves the current data of volume %s so that you "
-                           "can undo it. This may leave node %s with less free space than its "
-                           "--disk-min-free setting, in which case Shoal deletes older points. To "
-                           "keep those points, free some space on that node first",
+        (void)stack_report("warning: the rewind saves the current data of volume %s for a later "
+                           "--undo. This may leave node %s with less free space than its "
+                           "--disk-min-free setting. Shoal would then delete older points to make "
+                           "room. To keep those points, free some space on that node first",
                            t->volume, v.node_name);
     fields_deinit(&point_spans_type, &spans);
     fields_deinit(&volume_type, &v);
@@ -427,9 +431,10 @@ static void warn_of_missing_mirror(struct invocation *in, const struct rewind_ta
          v.mirror->points.mirror_lacks_past))
         (void)stack_report(
             "warning: with --no-undo, volume %s may also lose points older than the target time. "
-            "Shoal normally copies such points back from the mirror, but the mirror is not up to "
-            "date. To keep them, wait until `shoal volume status %s` shows that the mirror is in "
-            "sync and is not missing older points",
+            "The rewind can delete those points on the volume's node, and the mirror may be unable "
+            "to restore them because it is disconnected or not up to date. To keep the points, do "
+            "not rewind until `shoal volume status %s` shows that the mirror is in sync and is not "
+            "missing older points",
             t->volume, t->volume);
     fields_deinit(&volume_type, &v);
 }

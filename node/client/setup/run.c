@@ -408,8 +408,8 @@ static void report_ends(struct run *r)
                 m->mirror_failure.text);
         if (m->phase == PHASE_READY && m->reserves_nothing)
             say(stderr, t,
-                "this machine's file system cannot reserve space for files, so a full disk would "
-                "stop its mirrored volumes; see `shoal doctor`");
+                "this machine's file system cannot reserve space for files, so mirrored volumes on "
+                "this machine would stop working if the disk filled up; see `shoal doctor`");
         if (m->phase == PHASE_FAILED)
             say(stderr, t, "%s", m->problem.text);
         else if (m->phase == PHASE_READY)

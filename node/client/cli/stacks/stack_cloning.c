@@ -38,10 +38,11 @@ static json_t *read_specs(struct stack_api *api, const char *stack,
             chosen = r->number;
     }
     if (chosen != 0)
-        (void)stack_report("warning: the clone's services are copied from revision %llu of the "
-                           "stack, and lack any later changes made by `shoal service update`. "
-                           "Including such changes needs Shoal 0.15.0 or later on all nodes",
-                           (unsigned long long)chosen);
+        (void)stack_report(
+            "warning: the clone's services are copied from revision %llu of the "
+            "stack, and lack any later changes made by `shoal service update`. "
+            "To include such changes in a clone, upgrade all nodes to Shoal 0.15.0 or later",
+            (unsigned long long)chosen);
     return chosen == 0 ? stack_api_fetch(api, stack) : stack_revision_read(api, stack, chosen);
 }
 

@@ -551,8 +551,8 @@ static bool report_end(const struct import *m, enum import_step end)
         return stack_report("%s has not moved to Shoal; it runs under Docker, with all its data",
                             m->name);
     if (end == IMPORT_NOT_MOVED_STOPPED)
-        return stack_report("%s has not moved to Shoal, and its data is unchanged; start it with "
-                            "`docker compose up -d`",
+        return stack_report("project %s has not moved to Shoal, and its data is unchanged. To "
+                            "start the project under Docker again, run `docker compose up -d`",
                             m->name);
     if (end == IMPORT_NOT_MOVED_OCCUPIED)
         return stack_report(
@@ -562,9 +562,10 @@ static bool report_end(const struct import *m, enum import_step end)
             "run `docker compose up -d`",
             m->name, m->name);
     if (end == IMPORT_MOVED_UNFINISHED)
-        (void)stack_report("%s now runs on Shoal, but the last step of the import failed; "
-                           "correct the cause, and run the `shoal stack deploy` command below",
-                           m->name);
+        (void)stack_report(
+            "project %s now runs on Shoal, but the last step of the import failed. Fix the cause "
+            "of that failure, and then run the `shoal stack deploy` command below",
+            m->name);
     print_next_steps(m);
     return end == IMPORT_MOVED;
 }

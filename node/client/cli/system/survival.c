@@ -79,7 +79,7 @@ static void add_total_loss(struct listing *t, const json_t *stack)
     }
     (void)snprintf(text, sizeof(text), "last backup: %s%s; last trial: %s%s",
                    ago(text_at(all, "BackedUpAt"), backup, sizeof(backup)),
-                   json_is_true(at(all, "BackupFailed")) ? ", and the last attempt has failed" : "",
+                   json_is_true(at(all, "BackupFailed")) ? " (a later attempt failed)" : "",
                    at(all, "TriedAt") == NULL             ? "none"
                    : json_is_true(at(all, "TrialFailed")) ? "failed "
                                                           : "passed ",

@@ -130,9 +130,10 @@ static int run_rebalance(struct invocation *in)
     if (result == EXIT_OK && !answer_read(&begun_moves_type, answer, &begun))
         result = EXIT_ERROR;
     else if (result == EXIT_OK && begun.moves.count == 0)
-        printable_printf(stdout,
-                         "no volume moves would even out the load. This command only considers "
-                         "moving a volume to its mirror's node, and only if the mirror is ready\n");
+        printable_printf(
+            stdout,
+            "no volume was moved, because no possible move would even out the load. This command "
+            "can move a volume only to its mirror's node, and only if the mirror is ready\n");
     for (size_t i = 0; i < begun.moves.count && (result == EXIT_OK || result == EXIT_ERROR); i++) {
         const struct begun_move *m = &begun.moves.items[i];
         const int waited = operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
@@ -416,9 +417,9 @@ static void print_points(const char *volume, const struct volume_mirror *m)
             "the volume's mirror is missing older points, and is copying them from the holder");
     if (points->aside.until != 0)
         printable_printf(stdout,
-                         "its points are set aside until %s and will then be deleted, because the "
-                         "service is no longer configured to keep them. They may be deleted sooner "
-                         "if disk space runs low. To keep them, deploy again with the previous "
+                         "its points are set aside until %s, because the service is no longer "
+                         "configured to keep them. They will be deleted at that time, or sooner if "
+                         "disk space runs low. To keep them, deploy again with the previous "
                          "settings. To delete them now, run `shoal volume points --free %s`\n",
                          moment_show(points->aside.until).text, volume);
     if (points->rewind.step != REWIND_NONE)
@@ -604,8 +605,8 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "replace a volume's data with data that was set aside earlier; the replaced data is "
-              "set aside",
+      .help =
+          "set a volume's current data aside, and replace it with data that was set aside earlier",
       .options = adopt_options,
       .min_args = 1,
       .max_args = 1,

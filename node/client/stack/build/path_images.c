@@ -186,7 +186,9 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
     struct errmsg why;
 
     if (context_read_path(source, at(root, "Hollow"), -1, &fingerprint, &why) < 0)
-        return stack_report("%s; deploy as a user who has permission to read that path", why.text);
+        return stack_report("%s. A service bind-mounts that path, so the user who deploys the "
+                            "stack must be able to read it",
+                            why.text);
     name = json_sprintf("%s:%s", repository, fingerprint.text);
     /* If the files are unchanged since the last deploy, look up that deploy's image by its digest.
      * A lookup by tag would fail on a node that fetched the image instead of building it. */
@@ -198,11 +200,14 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
     if (digest == NULL && !is_dry) {
         stack_say(text_at(root, "Path"), "sending");
         if (!build(api, source, root, text_at(name, "")))
-            return stack_report("cannot send %s; no service was changed", text_at(root, "Path"));
+            return stack_report(
+                "cannot send bind-mounted path %s to the cluster; no service was changed",
+                text_at(root, "Path"));
         if ((digest = stack_api_digest(api, text_at(name, ""))) == NULL)
-            return stack_report("bind-mounted path %s was uploaded as an image, but the cluster "
-                                "cannot find that image. Deploy again. %s",
-                                text_at(root, "Path"), api->why);
+            return stack_report(
+                "the files of bind-mounted path %s were sent to the cluster in an image, but "
+                "looking up that image afterwards failed. Deploy again. %s",
+                text_at(root, "Path"), api->why);
     }
     spec_put(root, "Image",
              digest == NULL ? json_incref(name)

@@ -535,9 +535,10 @@ static int find_files(struct loader *here, const struct compose_request *request
     /* An override file often has settings for development, so the user is told whether it is
      * read. */
     if (request->reading == COMPOSE_AS_SWARM)
-        (void)errmsg_set(
-            &text, 0, "%s is ignored, as with `docker stack deploy`; to use it, pass -c %s -c %s",
-            override, usual, override);
+        (void)errmsg_set(&text, 0,
+                         "%s is ignored, as it would be by `docker stack deploy`. To read both "
+                         "files, pass -c %s -c %s",
+                         override, usual, override);
     else
         (void)errmsg_set(&text, 0,
                          "%s is read too, as it would be by `docker compose`. To read only the "

@@ -50,8 +50,8 @@ static int put_variable(struct expansion *e, const char *name, size_t len)
 
     if (text == NULL && e->scope->hides_texts && name[-1] != '{') {
         compose_warn(e->c, e->value,
-                     "a variable in this value is not set and counts as empty; a literal dollar "
-                     "sign is written $$");
+                     "a variable in this value is not set, so an empty string replaces the "
+                     "variable. If you meant a literal dollar sign, write $$");
         return 0;
     }
     if (text == NULL) {

@@ -124,8 +124,8 @@ void stack_file_container_as_compose(struct stack_reader *r, const struct compos
         if (v->is_plain && is_respelled(v->text))
             compose_warn(
                 r->c, v,
-                "this unquoted value stays as it is written, whereas Compose would rewrite it "
-                "(1.10 as 1.1, True as true); put the value that you mean in quotes");
+                "Shoal keeps this unquoted value exactly as written, whereas Compose would change "
+                "it (for example, 1.10 to 1.1, or True to true). Put the intended value in quotes");
     }
     protect_templates(spec_at(container, "Env"));
     /* An empty `entrypoint` clears the image's entrypoint, so `command` (Args) becomes the program
@@ -201,8 +201,8 @@ static void read_link(struct stack_reader *r, const struct compose_value *servic
         reader_ignore(r, v, "the linked service does not exist, or is not in an active profile");
     else if (*alias != '\0' && means_another(r, alias, target))
         reader_ignore(r, v,
-                      "the link's alias also stands for another service; connect to the linked "
-                      "service by its own name");
+                      "this alias is also a name of another service. To reach the linked service, "
+                      "use its service name instead of the alias");
     else if (*alias != '\0' && !add_link(spec_of(r, service), spec_of(r, target), alias))
         reader_ignore(r, v, "the two services have no network in common");
 }
@@ -214,8 +214,8 @@ static void read_volumes_from(struct stack_reader *r, const json_t *spec, struct
 
     if (source == NULL || source == spec) {
         reader_ignore(r, v,
-                      "the entry must name another service that is in an active profile and is not "
-                      "a sidecar");
+                      "the entry must name another service of this stack. That service must not be "
+                      "a sidecar, or be disabled by `profiles`");
         return;
     }
     if (strcmp(after_colon(v), "ro") == 0)

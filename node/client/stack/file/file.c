@@ -116,7 +116,8 @@ static void read_volume(struct stack_reader *r, struct compose_value *v, json_t 
         has_foreign_label(v))
         compose_warn(r->c, compose_get(v, "labels"),
                      "a mirrored volume does not get these labels, so a tool that selects volumes "
-                     "by label will miss it; select the volume by name");
+                     "by label will not find the volume. Configure such tools with the volume's "
+                     "name instead");
     if (device != NULL &&
         strchr("/{", device->text[0]) == NULL && /* not empty, absolute or a template */
         strstr(compose_get_text(options, "o"), "bind") != NULL)

@@ -410,11 +410,12 @@ static void warn_of_replaced_volume(const struct planner *p, const json_t *bind,
         if (text_is(m.value, "Type", "volume") &&
             text_is(m.value, "Target", text_at(bind, "Target")) &&
             !text_is(m.value, "Source", text_at(root, "Volume")))
-            (void)stack_report("warning: service %s gets a new volume for %s, so the service no "
-                               "longer sees the files of volume %s at %s. To keep using those "
-                               "files, declare the old volume as external and mount it instead",
-                               text_at(bind, "Service"), text_at(bind, "Path"),
-                               text_at(m.value, "Source"), text_at(bind, "Target"));
+            (void)stack_report(
+                "warning: service %s gets a new volume for the path %s, and no longer sees the "
+                "files of volume %s, which was mounted at %s until now. To keep using those files, "
+                "declare the old volume as external and mount it instead",
+                text_at(bind, "Service"), text_at(bind, "Path"), text_at(m.value, "Source"),
+                text_at(bind, "Target"));
     }
 }
 
@@ -464,9 +465,10 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
 
     if (json_is_true(at(root, "Sends")) && facts->bytes > most)
         p->has_failed =
-            !stack_report("%s has more than %d GiB, which is too much to send with a deploy; "
-                          "import the running Compose project with `shoal stack import`, or put "
-                          "that path on each node and add `paths: {\"%s\": bind}` to x-shoal",
+            !stack_report("bind-mounted path %s has more than %d GiB, which is too much to send "
+                          "with a deploy. If the project runs under Docker Compose, use `shoal "
+                          "stack import` instead. Otherwise, copy the files to the same path on "
+                          "each node, and add `paths: {\"%s\": bind}` to x-shoal",
                           path, (int)(PATH_BYTES_MAX / GIB), path);
 }
 
@@ -690,13 +692,14 @@ json_t *stack_paths_describe(const json_t *root)
     if (text_is(root, "Use", "read-only"))
         return json_sprintf("%s is mounted read-only; each deploy sends your local changes", path);
     if (text_is(root, "Use", "settings"))
-        return json_sprintf("%s is stored as settings in the volume %s. Each deploy sends your "
-                            "local changes, but does not overwrite files that the application has "
-                            "changed. To download the cluster's copy, run `shoal cp %s .`",
-                            path, volume, at_task);
+        return json_sprintf(
+            "%s is treated as settings and stored in the volume %s. Each deploy sends your local "
+            "changes, but does not overwrite files that the application has changed. To download "
+            "the cluster's copy, run `shoal cp %s .`",
+            path, volume, at_task);
     return json_sprintf(
-        "%s is stored as data in the volume %s, which %s; later deploys do not update the volume. "
-        "To copy files in or out, use `shoal cp` with the path %s",
+        "%s is treated as application data and stored in the volume %s, which %s. Later deploys do "
+        "not update the volume. To copy files in or out, use `shoal cp` with the path %s",
         path, volume,
         json_is_true(at(root, "Sends")) ? "is filled with your local files when it is created"
                                         : "starts empty",

@@ -58,9 +58,9 @@ json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, co
             if (gets_volume(roots, bind.value)) {
                 (void)json_object_set(writers, s.key, s.value);
             } else if (other != NULL) {
-                (void)stack_report("service %s keeps its files in %s, but this command would fill "
-                                   "its new volume from a different path, %s. Run this command in "
-                                   "the folder from which the stack was deployed",
+                (void)stack_report("service %s keeps its files in %s, but this command would copy "
+                                   "a different path, %s, into the service's new volume. Run this "
+                                   "command in the folder from which the stack was deployed",
                                    s.key, text_at(bind.value, "Source"), other);
                 return NULL;
             }

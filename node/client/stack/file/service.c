@@ -202,10 +202,10 @@ static void warn_of_loopback(struct stack_reader *r, const struct compose_value 
         (strncmp(address, "127.", 4) == 0 || strcmp(address, "::1") == 0))
         compose_warn(
             r->c, v,
-            "a port on %s cannot be reached at the floating address (see `shoal address`). If "
-            "clients reach the port through your own proxy on the host, they lose access when that "
-            "machine fails, because Shoal cannot move the proxy. To open the port to the network, "
-            "remove the IP address from this entry",
+            "this port is published only on %s, so clients cannot reach it at an address created "
+            "by `shoal address`. If they connect through your own proxy on the host, they lose "
+            "access when that host fails, because Shoal cannot move the proxy. To open the port to "
+            "the network, remove the IP address from this entry",
             address);
 }
 

@@ -204,8 +204,8 @@ void stack_file_own_settings(struct stack_reader *r)
             read_paths(r, reader_take(r, own, "paths", COMPOSE_MAP));
         else if (strcmp(v->key, "paths") == 0)
             reader_ignore(r, v,
-                          "this stack handles bind mounts as Swarm does, so Shoal does not turn "
-                          "them into volumes");
+                          "`paths` applies only to stacks whose bind mounts Shoal turns into "
+                          "volumes. This stack keeps ordinary bind mounts, as in Swarm");
         else if (strcmp(v->key, "backup") == 0 && v->kind == COMPOSE_MAP)
             r->backup_key = reader_take(r, own, "backup", COMPOSE_MAP);
         else if (strcmp(v->key, "backup") == 0)
@@ -264,7 +264,8 @@ bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v
         return false;
     if (strncmp(v->key, "x-", 2) == 0) /* only warn, because Compose allows any x- key */
         reader_ignore(r, v,
-                      "did you mean " OWN_KEY "? Shoal's settings go inside that key: " RIGHT_FORM);
+                      "did you mean " OWN_KEY
+                      "? Shoal's settings go inside that key. For example, " RIGHT_FORM);
     else
         READER_REFUSE(r, v, "unknown key; " RIGHT_FORM);
     return true;

@@ -120,7 +120,7 @@ static const struct option_def settings[] = {
       .kind = OPTION_TEXT,
       .placeholder = "PATH",
       .help =
-          "program that makes your provider point a floating address or DNS name at this node" },
+          "program that tells your provider to point a floating address or DNS name at this node" },
     { .name = "address-hook-timeout",
       .placeholder = "DURATION",
       .help = "longest time that the provider may take to route an address (default " HOOK_TIMEOUT

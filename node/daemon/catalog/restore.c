@@ -64,8 +64,9 @@ static int warn_of_other_cluster(struct catalog_job *j, wall_ns last)
 
     time_format(last, time);
     errmsg_set(&text, 0,
-               "more than one cluster has backed up this stack to the repository. To restore an "
-               "earlier backup that a different cluster made, use `--at %.19sZ`",
+               "more than one cluster has backed up this stack to the repository, so the selected "
+               "backup may not be from the cluster that you want. To restore another cluster's "
+               "earlier backup instead, use `--at %.19sZ`",
                time);
     return last == 0 ? 0 : str_list_append(&j->answer.warnings, text.text);
 }

@@ -86,8 +86,8 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
         return rc;
     if ((s = entries_find(h, TAG_BACKUP, j->id.text)) == NULL)
         return errmsg_set(&j->bg.errmsg, ERR_NOT_FOUND,
-                          "the backup of volume %s is not visible to the manager in repository "
-                          "%.400s; all nodes must see the same storage at that location",
+                          "volume %s was backed up, but the manager cannot find that backup in "
+                          "repository %.400s; all nodes must see the same storage at that location",
                           v->name, j->request.repository);
     v->files = leading_uint(snapshot_tag(s, TAG_SIZE));
     return str_set(&v->snapshot, s->id);

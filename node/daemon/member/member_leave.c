@@ -227,10 +227,10 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
         member_list_count_others(&m->members, &m->identity.cert.node) > 1) {
         done(owner, ERR_INVALID,
              "--take-over is for two machines only, but this cluster has more. A takeover would "
-             "split the cluster in two if the manager came back. Start the manager again, or "
-             "restore a backup of the cluster with `shoal restore`. If the manager is lost for "
-             "good and you still want to take over, run `shoal leave --force` and `shoal init` "
-             "here, and then repeat this command");
+             "split the cluster in two if the lost manager came back. Start that manager again, or "
+             "restore a backup of the cluster with `shoal restore`. To take over anyway, make sure "
+             "that the manager will never return. Then run `shoal leave --force` and `shoal init` "
+             "on this node, and repeat this command");
         return;
     }
     m->takes_over = how == LEAVE_TO_TAKE_OVER;

@@ -74,13 +74,14 @@ static int check_variables(const struct import_pair *p, struct errmsg *why)
         const char *text = text_at(variable.value, "");
 
         if (strchr(text, '=') != NULL && !is_in_container(c, text))
-            return errmsg_set(why, ERR_CONFLICT,
-                              "service %s: the variable %.*s has different values in the Compose "
-                              "files and in the Docker container; %s" IMPORT_UP_TO_DATE,
-                              text_at(c, "Service"), (int)strcspn(text, "="), text,
-                              strspn(strchr(text, '=') + 1, "0123456789") > 0
-                                  ? "if the value is an unquoted number, quote it; then "
-                                  : "");
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "service %s: the variable %.*s has different values in the Compose files and in "
+                "the Docker container. %s" IMPORT_UP_TO_DATE,
+                text_at(c, "Service"), (int)strcspn(text, "="), text,
+                strspn(strchr(text, '=') + 1, "0123456789") > 0
+                    ? "If the value is an unquoted number in the files, put it in quotes. "
+                    : "");
     }
     EACH_ITEM (variable, at(c, "ImageConfig") == NULL ? NULL : at(c, "Config.Env")) {
         const char *text = text_at(variable.value, "");
@@ -101,7 +102,7 @@ static int refuse(const struct import_pair *p, const char *key, struct errmsg *w
 {
     return errmsg_set(why, ERR_CONFLICT,
                       "service %s: the setting `%s` differs between the Compose files and the "
-                      "Docker container; " IMPORT_UP_TO_DATE,
+                      "Docker container. " IMPORT_UP_TO_DATE,
                       text_at(p->container, "Service"), key);
 }
 

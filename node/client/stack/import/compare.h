@@ -10,7 +10,7 @@
 #include "node/client/stack/file/stack.h"
 
 #define IMPORT_UP_TO_DATE                                                                   \
-    "run `docker compose up -d` first to update the containers, then import with the same " \
+    "Run `docker compose up -d` first to update the containers, then import with the same " \
     "environment variables and profiles"
 
 struct import_pair {

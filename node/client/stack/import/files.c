@@ -179,9 +179,10 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
     buf_put_byte(out, '\0');
     buf_deinit(&ids);
     return (is_good && buf_error(out) == 0) ||
-           stack_report(
-               "cannot list the owners of the files in %s, or there are too many different owners",
-               path);
+           stack_report("cannot list the owners of the files in %s to undo the remapping of user "
+                        "IDs by Docker. Either the search for the owners failed, or the "
+                        "files have too many different owners",
+                        path);
 }
 
 /* Checks that the containers will still have access to a path that the import does not copy. Under

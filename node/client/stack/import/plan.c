@@ -145,10 +145,10 @@ static int compare_with_files(const struct planner *p, const json_t *c, const js
     EACH_ITEM (other, at(p->f->project, "Containers"))
         running += text_is(other.value, "Service", key) && docker_is_running(other.value);
     if (running > (replicas == NULL ? 1 : json_integer_value(replicas)))
-        note(p,
-             json_sprintf("service %s runs %lld containers under Docker, but the Compose files ask "
-                          "for fewer. To keep that many after the import, set `deploy.replicas`",
-                          key, (long long)running));
+        note(p, json_sprintf("service %s runs %lld containers under Docker, but the Compose files "
+                             "ask for fewer. To keep the current number of containers after the "
+                             "import, set `deploy.replicas` to that number",
+                             key, (long long)running));
     return import_compare_essentials(&pair, p->why);
 }
 
@@ -297,11 +297,11 @@ static int copy_unnamed_volume(const struct planner *p, const char *key, const j
     json_auto_t *name = NULL;
 
     if (number > MAX(slots, 1)) {
-        note(p, json_sprintf("some anonymous volumes of service %s at %s are not copied. Docker "
-                             "has one for each container, but the imported service will have fewer "
-                             "replicas, or one volume name for all of them. Only the volumes of "
-                             "the first containers are copied; the others stay in Docker",
-                             key, target));
+        note(p,
+             json_sprintf("each Docker container of service %s has its own anonymous volume at %s, "
+                          "but the imported service will have fewer such volumes. Only the volumes "
+                          "of the first containers are copied. The other volumes stay in Docker",
+                          key, target));
         return 0;
     }
     name = slot == NULL ? json_string(volume)
@@ -421,11 +421,10 @@ static void protect_written_settings(const struct planner *p, const char *source
                              text_at(json_array_get(at(p->f->project, "Files"), 0), "")))
         return;
     spec_put(root, "Use", json_string("data"));
-    note(p,
-         json_sprintf(
-             "the application may have written to %s, so deploys will not update it from your "
-             "local files; to have deploys update it, add `paths: {\"%s\": settings}` to x-shoal",
-             path, path));
+    note(p, json_sprintf("the application may have written to %s. To protect what it wrote, "
+                         "deploys will not copy your local changes to that path. If you want "
+                         "deploys to copy them, add `paths: {\"%s\": settings}` to x-shoal",
+                         path, path));
 }
 
 /* Adds the bind-mounted path `root` to the plan.
@@ -472,7 +471,7 @@ static int refuse_mount(const struct planner *p, const char *service, const char
 {
     return errmsg_set(p->why, ERR_CONFLICT,
                       "service %s: the mount at %s differs between the Compose files and the "
-                      "Docker container; " IMPORT_UP_TO_DATE,
+                      "Docker container. " IMPORT_UP_TO_DATE,
                       service, target);
 }
 

@@ -259,7 +259,7 @@ static int look_for_answers(struct waiter *waiter)
     if (silent == NULL)
         return EXIT_OK;
     if (waited >= w->p->timeout) {
-        (void)stack_report("%s: its port %s answered under Docker, but does not answer now; %s",
+        (void)stack_report("service %s: port %s answered under Docker, but does not answer now. %s",
                            text_at(silent, "Service"), name.text, w->advice);
         return EXIT_ERROR;
     }
@@ -283,7 +283,7 @@ bool import_ports_await_tasks(struct import_ports p)
         .p = &p,
         .answers = answers_in_task,
         .advice =
-            "check that the program listens on all addresses, and that the files it needs are in "
+            "Check that the program listens on all addresses, and that the files it needs are in "
             "volumes or bind mounts. If the program is only slow to start, raise --timeout" });
 }
 
@@ -291,5 +291,5 @@ bool import_ports_await_published(struct import_ports p)
 {
     return await(&(struct wait){ .p = &p,
                                  .answers = answers_on_node,
-                                 .advice = "run `shoal doctor`, and read the service's logs" });
+                                 .advice = "Run `shoal doctor`, and read the service's logs" });
 }

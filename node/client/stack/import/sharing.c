@@ -32,10 +32,10 @@ static int check_source(const struct source *s, const json_t *other, json_t *not
         if (!docker_is_running(other) || paths_below(mounted, s->path) == NULL)
             (void)json_array_append_new(
                 notes,
-                json_sprintf(
-                    "the container %s stays with Docker and mounts %s. The stack will use its own "
-                    "copy of the files that both use now, so changes will no longer be shared",
-                    name, mounted));
+                json_sprintf("the container %s stays with Docker and mounts %s, where it shares "
+                             "files with this project. The stack gets its own copy of those files, "
+                             "so the stack and that container will no longer share changes",
+                             name, mounted));
         else if (s->is_root)
             return errmsg_set(why, ERR_CONFLICT,
                               "the container %s also uses %s, but the stack will use a separate "

@@ -63,11 +63,10 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
             return false;
         is_here = true;
     }
-    return is_here ||
-           stack_report(
-               "%s has no running task, so Shoal cannot tell which machine has its bind-mounted "
-               "files; start the service with `shoal service scale`, and run this command again",
-               name);
+    return is_here || stack_report("service %s has no running task, so Shoal cannot tell which "
+                                   "machine has its bind-mounted files. Start the service with "
+                                   "`shoal service scale`, and run this command again",
+                                   name);
 }
 
 /* Checks that the volume that will replace `root`, a bind-mounted path of the project, does not
@@ -159,7 +158,9 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers)
 static void resume(struct stack_api *api, const char *name, const json_t *spec)
 {
     if (!scale(api, name, number_at(spec, REPLICAS)))
-        (void)stack_report("%s is still stopped; start it with `shoal service scale`", name);
+        (void)stack_report("service %s was stopped to copy its files, and could not be started "
+                           "again. Start it with `shoal service scale`",
+                           name);
 }
 
 void stack_convert_resume(struct stack_api *api, const json_t *writers)

@@ -501,8 +501,8 @@ static bool report_failure(const struct display *d, const struct stack_status *s
                             "again. Volumes that are already fully restored will be kept",
                             d->name);
     if (!str_is_empty(r->clone_of))
-        return stack_report("the clone has failed; to replace the incomplete clone, run `shoal "
-                            "stack clone` again with the name %s",
+        return stack_report("cloning has failed, so stack %s is incomplete. To replace that stack, "
+                            "run the same `shoal stack clone` command again",
                             d->name);
     if (r->data_at != 0 && r->state == OUTCOME_ROLLED_BACK)
         return stack_report(
@@ -525,9 +525,9 @@ static bool report(const struct display *d, const struct stack_status *status,
         return stack_report("stack %s was removed during the deploy", d->name);
     for (size_t i = 0; i < r->without_point.count; i++)
         (void)stack_report(
-            "warning: a point of volume %s could not be saved, because the volume's node was out "
-            "of disk space or did not answer. You may be unable to rewind to just before this "
-            "deploy, or to just before a job that the deploy ran; `shoal stack points %s` lists "
+            "warning: the deploy could not save a point of volume %s, because the volume's node "
+            "was out of disk space or did not answer. You may be unable to restore the data as it "
+            "was just before this deploy or one of its jobs. Run `shoal stack points %s` to see "
             "the times to which you can rewind",
             r->without_point.items[i], d->name);
     if (r->state == OUTCOME_DONE)
@@ -538,7 +538,7 @@ static bool report(const struct display *d, const struct stack_status *status,
         stack_say(d->name, r->reason);
         return r->cause != STACK_ROLLBACK || r->data_at == 0 ||
                stack_report("the data of stack %s has not been rewound yet, because the rollback "
-                            "still awaits promotion",
+                            "is waiting for you to promote its first new tasks (the canaries)",
                             d->name);
     }
     if (r->state == OUTCOME_REPLACED)

@@ -170,9 +170,10 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
          * user that it does not build images. */
         if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
             (void)stack_report(
-                "warning: %s: cannot find out which volumes the image %s declares. If the image "
-                "has a new VOLUME path, data written there will be lost when a task is replaced; "
-                "deploy again when the image can be read",
+                "warning: service %s: cannot find out which volumes the image %s declares. Shoal "
+                "cannot create a volume for a VOLUME path that is new in this image, so data at "
+                "such a path will be lost when a task is replaced. Check that the image can be "
+                "pulled, and then deploy again",
                 c.key, text_at(c.value, "Image"));
         (void)json_array_append_new(declared, paths == NULL ? json_null() : paths);
     }

@@ -132,9 +132,9 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     if (request->reading == COMPOSE_AS_COMPOSE &&
         !text_is(whole, "Name", text_at(outline, "Name"))) {
         (void)stack_report(
-            "the override file %s changes the stack's name to %s. The stack with that name follows "
-            "the rules of `docker stack deploy`, which does not read override files automatically. "
-            "Use -c to name each file that you want to deploy",
+            "the override file %s changes the stack's name to %s, but Shoal does not read override "
+            "files automatically for that stack, because it is deployed by the rules of `docker "
+            "stack deploy`. Use -c to name each file that you want to deploy",
             request->override_file, text_at(whole, "Name"));
         return NULL;
     }

@@ -155,9 +155,9 @@ static void on_watch(uv_timer_t *timer)
 
     if (job == NULL)
         give_up(o, EXIT_STOPPED, "the command was stopped",
-                "the temporary job that ran it was removed. Unless someone removed the job or the "
-                "service, the cause is a drain of the node, a move or replacement of a mounted "
-                "volume, or a lost connection to the managers");
+                "the temporary job that ran it was removed. This happens when a user removes the "
+                "job or the service, when the node is drained or loses its connection to the "
+                "managers, or when a mounted volume is moved or replaced");
     else if (cause != NULL)
         give_up(o, EXIT_NOT_STARTED, "the command cannot be started", cause);
     else if (!o->is_proposing &&

@@ -126,11 +126,12 @@ static void on_described(void *owner, UNUSED int err, UNUSED const char *why,
         len += strlen(paths->items[count]) + 1;
     }
     p->next_described++;
-    (void)snprintf(warning, sizeof(warning),
-                   "cannot find out which volumes the image %s declares. If the image has a new "
-                   "VOLUME path, data written there will be lost when a task is replaced; run "
-                   "`shoal stack deploy` when the image can be read",
-                   p->image);
+    (void)snprintf(
+        warning, sizeof(warning),
+        "cannot find out which volumes the image %s declares. Shoal cannot create a volume for a "
+        "VOLUME path that is new in this image, so data at such a path will be lost when a task is "
+        "replaced. Check that the image can be pulled, and then run `shoal stack deploy`",
+        p->image);
     if ((paths != NULL && count == paths->count) || request_warn(r, warning))
         request_ready(r);
     request_release(r);

@@ -341,8 +341,9 @@ static int remove_unsent(const struct level *l, const char *name)
         return 0;
     if (!l->w->is_pristine)
         return report_kept(
-            l->w, "it is no longer in the Compose project. Shoal has kept the file, since the "
-                  "application writes to this volume. Delete the file if it is not needed");
+            l->w,
+            "Shoal does not delete files from a volume that the application writes to. The file is "
+            "no longer in the Compose project, so delete it yourself if it is not needed");
     return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 

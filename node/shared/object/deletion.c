@@ -110,7 +110,9 @@ static const char *refusal_of_volume(const struct deletion *d)
     /* The data of a removed volume is kept only so that the removal can be undone. Once that data
      * expires it may be deleted, even if no newer copy exists. */
     if (kept_name_of(d->volume).how == KEPT_REMOVED && !need.may_be_last)
-        return d->cause == DELETION_EXPIRED ? NULL : "it is needed to undo a removal";
+        return d->cause == DELETION_EXPIRED
+                   ? NULL
+                   : "it holds the data of a removed volume, in case you want that data back";
     /* A prune may delete an ordinary volume as soon as it is unused. That test is too weak for data
      * that was set aside (such as NAME.moved-ID), which is always unused. Such data may be deleted
      * only if a newer copy exists. */

@@ -359,7 +359,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       LABEL_IS_MIRROR, LABEL_NEEDS_POINTS) \
     X(LABEL_VOLUME_WRITE_DELAY, LABEL_ON_SERVICE, "", "volume-write-delay", "TIME", \
       "how long unsynced writes to mirrored volumes may stay in memory, by default 1s; " \
-      "a longer delay reduces wear on SD cards, but a failover may lose those writes", \
+      "longer delays reduce SD card wear, but risk losing more writes in a failover", \
       LABEL_IS_TIME("a time from 1s to 1m", 1e9, 60e9), \
       LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_WRITE_DELAY) \
     \
@@ -382,7 +382,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
       .own_option = "sidecar", .is_sensitive = true) \
     X(LABEL_FILES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
-      "which files of the Compose project the container mounts, and which images store them", \
+      "the Compose project's files that the container mounts, and the images containing them", \
       LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
     X(LABEL_PRIVILEGED, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
       "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \

@@ -42,7 +42,7 @@ static const struct {
     { "it lacks the image", "the backup is saved, but lacks a container image" },
     { "it lacks the certificates", "the backup is saved, but lacks the HTTPS certificates" },
     { "all nodes must see the same", "the nodes do not see the same repository" },
-    { "were not frozen together", "the volumes were not frozen together" },
+    { "were not frozen together", "the volumes could not be captured at the same moment" },
     { "the hook ", "the hook has failed" },
     { "earlier backups are not found", "its earlier backups are not found" },
     { "create or mount it", "the directory of its repository is missing" },

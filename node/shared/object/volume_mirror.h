@@ -300,9 +300,9 @@ FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
     "both now have the holder's data"
 
 /* A printf format. Its arguments are the volume's name, and "holder" or "mirror". */
-#define MIRROR_UNREPAIRED                                                                     \
-    "one copy of volume %s has damaged blocks. Shoal rewrote them from the intact copy, but " \
-    "the disk of the volume's %s does not store them correctly"
+#define MIRROR_UNREPAIRED                                                                   \
+    "one copy of volume %s has damaged blocks. Repairing them from the other copy failed, " \
+    "because the disk on the %s node does not store data correctly"
 
 /* Returns which copy, "holder" or "mirror", has damaged blocks that rewriting did not repair, or
  * NULL if neither has. */
@@ -320,10 +320,10 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
     "before 0.14.0; upgrade that node"
 
 /* The message that users see while mirror_is_in_doubt() is true. */
-#define MIRROR_IN_DOUBT                                                                      \
-    "the cluster was restored, recovered or restarted, so both of the volume's nodes must "  \
-    "confirm which copy is newer. One has not answered yet; start it if it is down. If the " \
-    "mirror's node is lost, run `shoal node rm`. If the holder is lost, run "                \
+#define MIRROR_IN_DOUBT                                                                            \
+    "the cluster was restored, recovered or restarted, and is waiting for the volume's two nodes " \
+    "to confirm which copy is newer. If either node is down, start it. If the mirror's node is "   \
+    "lost for good, remove it with `shoal node rm`. If the holder is lost for good, run "          \
     "`shoal volume failover`"
 
 /* Makes the managers wait until the volume's nodes confirm which copies are in sync. Call it

@@ -59,7 +59,7 @@ static const char *obstacle_of(const struct floating *f, const struct entry *e,
     if (lan->is_reserved)
         return "it is the network or broadcast address of its subnet";
     if (e->has_hook && f->cfg.hook == NULL)
-        return "its daemon was started without --address-hook";
+        return "the node's daemon was started without --address-hook";
     if (lan->index == 0)
         return e->has_hook ? NULL : "it has no Ethernet interface on that subnet";
     return lan->has_carrier ? NULL : "its interface on that subnet has no carrier";
@@ -137,7 +137,8 @@ static void step_hook(struct floating *f, struct entry *e, bool has_leader, mono
  * conflict with another machine on the LAN. */
 static bool step_name(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
 {
-    const char *obstacle = f->cfg.hook == NULL ? "its daemon was started without --address-hook"
+    const char *obstacle = f->cfg.hook == NULL
+                               ? "the node's daemon was started without --address-hook"
                            : f->public_address[0] == '\0'
                                ? "no interface has a public address, and the daemon was started "
                                  "without --public-address"

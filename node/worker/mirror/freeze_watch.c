@@ -91,7 +91,8 @@ void freeze_watch_release(int image, const char *target)
      * goes to syslog, because this process outlives the daemon and has no other log. */
     if (dir_each("/proc", visit_process, &s) == 0 && s.has_found && ioctl(image, FITHAW, 0) == 0)
         syslog(LOG_DAEMON | LOG_WARNING,
-               "another program is freezing or unfreezing the volume mounted at %s. To keep that "
-               "program from hanging, Shoal unfroze the host file system that stores the volume",
+               "Shoal unfroze the host file system that stores the volume mounted at %s. Another "
+               "program is freezing or unfreezing that volume, and would hang if the host file "
+               "system stayed frozen",
                target);
 }

@@ -258,7 +258,7 @@ int write_back_run(const char *dir, const char *target, struct errmsg *why)
     w.mounts = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC);
     w.alarm = w.mounts < 0 ? -1 : timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
     if (w.alarm < 0 || timerfd_settime(w.alarm, 0, &alarm, NULL) < 0)
-        return errmsg_system(why, -errno, "cannot watch the mount on %s", target);
+        return errmsg_system(why, -errno, "cannot monitor the volume mounted at %s", target);
     rc = -pthread_create(&watcher, NULL, watch_rounds, &w);
     if (rc < 0)
         return errmsg_system(why, rc, "cannot start a thread");

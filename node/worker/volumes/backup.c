@@ -242,13 +242,12 @@ static int save(struct copy *c, const struct restic *r)
     int rc = RESTIC_PROBE(r, "unlock");
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
-        return errmsg_prefix(
-            &c->job.errmsg, rc,
-            "the volume's earlier backups are not found. If their disk is not mounted, mount it. "
-            "To start over without them, %s",
-            backup_is_part(c->report.command.backup)
-                ? "deploy the stack with `repository` set to a new folder"
-                : "run `shoal volume backup --off` and set up backups again");
+        return errmsg_prefix(&c->job.errmsg, rc,
+                             "the volume's earlier backups are not found. Check that the backup "
+                             "storage is mounted. To start over without those backups, %s",
+                             backup_is_part(c->report.command.backup)
+                                 ? "deploy the stack with `repository` set to a new folder"
+                                 : "run `shoal volume backup --off` and set up backups again");
     if (rc == ERR_NOT_FOUND)
         rc = restic_init(r);
     if (rc == 0) {

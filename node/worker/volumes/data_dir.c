@@ -187,8 +187,8 @@ int data_dir_refuse_as_too_small(struct background_job *bg, const char *from, co
         size_of(bg, from), data_dir,
         path_of("%s/" MIRRORS_DIR "/%s/image", c->copier->volumes_dir.text, c->image.text).text);
     return errmsg_set(&bg->errmsg, -ENOSPC,
-                      "the mirrored volume has too little space or too few inodes for the files; "
-                      "grow it with `shoal "
+                      "the files do not fit into the mirrored volume, which has too little space "
+                      "or too few inodes. Enlarge the volume with `shoal "
                       "volume mirror --size %" PRIu64 "M %s`",
                       c->needed_size / MIB, c->report.command.volume);
 }
@@ -237,6 +237,7 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
     if (!reserve_has_room(data_dir, coming.bytes - MIN(coming.bytes, present.bytes), NULL))
         return refuse_disk(bg, data_dir, "no space left");
     if (!reserve_has_inodes(data_dir, coming.inodes - MIN(coming.inodes, present.inodes)))
-        return refuse_disk(bg, data_dir, "too few inodes are free for the new files");
+        return refuse_disk(bg, data_dir,
+                           "the new files do not fit, because too few inodes are free");
     return 0;
 }

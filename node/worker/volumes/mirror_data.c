@@ -86,7 +86,7 @@ static int check_fits(struct copy *c, const char *inner)
 
     if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
         return refuse_as_too_small(
-            c, inner, " (there are too many: the limit is one file per 8 KiB of volume size)");
+            c, inner, " (a mirrored volume can hold only one file per 8 KiB of its size)");
     if (rc == 0 && !reserve_has_room(inner, size.block_bytes, NULL))
         return refuse_as_too_small(c, inner, "");
     return rc;

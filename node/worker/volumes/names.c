@@ -171,10 +171,9 @@ static int retire(void *job)
      * image could be unmounted while we are moving files out of it. Refusing loses no data:
      * after the unmount, the image's files are saved as a volume with another name. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
-        return errmsg_set(
-            &bg->errmsg, ERR_IN_USE,
-            "cannot set aside the volume's data yet: this node has not unmounted the disk image "
-            "that the volume used while it was mirrored");
+        return errmsg_set(&bg->errmsg, ERR_IN_USE,
+                          "cannot set aside the volume's data yet. The volume used to be mirrored, "
+                          "and its disk image is still mounted on this node");
     rc = names_set_aside(bg, data_dir.text, command->action);
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
@@ -492,7 +491,8 @@ static int put_former_back(void *job)
         return data_dir_refuse_as_too_small(bg, former.text, data_dir.text);
     if (rc < 0)
         return errmsg_system(&bg->errmsg, rc,
-                             "cannot put the data of volume %s back into the directory %s",
+                             "cannot move the previous data, which was set aside as volume %s, "
+                             "back to the directory %s",
                              aside.text, data_dir.text);
     /* The data may have been moved back by renaming its directory, which leaves the volume
      * `aside` without a data directory. Create a new one. If `aside` does not exist, mkdir()

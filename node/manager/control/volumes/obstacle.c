@@ -23,7 +23,7 @@ static void advise_cancel(const struct volume *v, enum activity a, struct obstac
 static void advise_repair(const char *node, struct obstacle *out)
 {
     errmsg_set(&out->way_out, 0,
-               "repair node %.64s, and the operation continues by itself; if that node is "
+               "repair node %.64s so that the operation can continue. If that node is "
                "lost for good, remove it with `shoal node rm %.64s`",
                node, node);
 }
@@ -52,7 +52,8 @@ static void examine_installation(const struct store *s, const struct volume *v, 
                "to continue, enlarge the volume with `shoal volume mirror --size %" PRIu64
                "M %.200s`%s%.220s%s",
                i->needed_size / MIB, v->name,
-               i->is_cancelled ? "" : "; or undo the operation with `shoal operation cancel ",
+               i->is_cancelled ? ""
+                               : ". To undo the operation instead, run `shoal operation cancel ",
                i->is_cancelled ? "" : activity_id(v, a).text, i->is_cancelled ? "" : "`");
 }
 
@@ -74,15 +75,14 @@ static void examine_rewind(const struct store *s, const struct volume *v, struct
                str_or_empty(stuck->mirror->of_holder.error));
     if (r->is_returning && rewind_may_leave_holder(stuck))
         errmsg_set(&out->way_out, 0,
-                   "fix the cause, or run `shoal operation cancel %s` to let the volume's mirror "
-                   "take over and undo the rewind",
+                   "fix the cause, or run `shoal operation cancel %s`. That command switches the "
+                   "volume to its mirror, where the rewind is then undone",
                    activity_id(v, ACTIVITY_REWIND).text);
     else if (r->is_returning || (r->has_no_undo && r->step == REWIND_WRITING))
-        errmsg_set(
-            &out->way_out, 0,
-            "repair node %.64s, and the operation continues by itself. If you cannot repair the "
-            "node, abandon the data with `shoal volume unbind %.200s`, and restore a backup",
-            stuck->node_name, stuck->name);
+        errmsg_set(&out->way_out, 0,
+                   "repair node %.64s so that the operation can continue. If you cannot repair the "
+                   "node, abandon the data with `shoal volume unbind %.200s`, and restore a backup",
+                   stuck->node_name, stuck->name);
 }
 
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a)
@@ -122,8 +122,8 @@ struct obstacle removal_obstacle(const struct volume *v)
     if (volume_stuck_leftover(v) != NULL)
         errmsg_set(&out.error, 0, "%s", v->leftover_obstacle.error);
     errmsg_set(&out.way_out, 0,
-               "fix the cause, or leave the old data where it is with `shoal operation cancel "
-               "removal:%s`",
+               "fix the cause, or run `shoal operation cancel removal:%s` to leave the volume's "
+               "old data on the node",
                v->name);
     return out;
 }

@@ -58,11 +58,12 @@ struct errmsg stray_copy_advice(const struct stray_copy *c)
 {
     struct errmsg text;
 
-    errmsg_set(&text, 0,
-               "%s has what may be the last copy of the volume; %srun `shoal volume adopt %s` to "
-               "use that copy, or `shoal volume create %s` to start with an empty volume",
-               node_name(c->node),
-               c->is_pending ? "once `shoal volume ls` on that node lists the copy, " : "", c->name,
-               kept_name_of(c->name).of);
+    errmsg_set(
+        &text, 0,
+        "node %s has what may be the last copy of the volume. To use that copy, %srun `shoal "
+        "volume adopt %s`. To start with an empty volume instead, run `shoal volume create %s`",
+        node_name(c->node),
+        c->is_pending ? "wait until `shoal volume ls` on that node lists it, then " : "", c->name,
+        kept_name_of(c->name).of);
     return text;
 }

@@ -30,7 +30,7 @@
 
 #define FSCK_LOG_LEN_MAX    MIB
 #define ZEROS_WORTH_A_MOUNT (16 * MIB)
-#define NOT_SERVED          "cannot access the volume's data through its shoal-mirror process"
+#define NOT_SERVED          "cannot access the volume's disk image, which shoal-mirror serves"
 
 enum { OF_RUNTIME, OF_HOST, NAMESPACES };
 
@@ -97,9 +97,9 @@ static int prove_flush(int file, int device, const char *name, struct errmsg *wh
         ext4_drop_flushes(name);
     else if (after.st_mtime <= before.st_mtime)
         return errmsg_set(why, -EIO,
-                          "the device %s ignores flushes, so writes could be lost; "
-                          "remove the udev rule or script that changes the device's "
-                          "queue/write_cache setting in /sys",
+                          "the device %s ignores requests to flush data to disk, so writes could "
+                          "be lost. Check whether a udev rule or script changes the device's "
+                          "queue/write_cache setting in /sys, and remove that rule or script",
                           name);
     return 0;
 }
@@ -260,14 +260,15 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
         rc = count_writes(dir, s, &counted, why);
     if (rc < 0 || counted.written <= most)
         return rc;
-    return errmsg_set(why, ERR_FULL,
-                      "there is not enough space to save the %.0f MB needed to undo this rewind. "
-                      "Either %s, or rewind with --no-undo, which gives up the present data "
-                      "and all points after the target time",
-                      (double)counted.written / 1e6,
-                      counted.written > order->budget
-                          ? "raise the label " LABEL_VOLUME_REWIND_SPACE " above that size"
-                          : "free that much space on the volume's holder");
+    return errmsg_set(
+        why, ERR_FULL,
+        "making this rewind reversible takes %.0f MB, which is more space than is available. "
+        "Either %s, or rewind with --no-undo, which gives up the present data "
+        "and all points after the target time",
+        (double)counted.written / 1e6,
+        counted.written > order->budget ? "raise the label " LABEL_VOLUME_REWIND_SPACE
+                                          " above that size"
+                                        : "free that much space on the volume's holder");
 }
 
 /* Restores the image to its content at the target point. The writes go through the FUSE file, so

@@ -119,11 +119,10 @@ int past_copy(struct past *p, int target, struct errmsg *why)
     while ((rc = next_record(p, &record)) > 0) {
         rc = copy_record(p, target, &record);
         if (p->written > p->written_max)
-            return errmsg_set(
-                why, rc,
-                "the volume's holder has too little disk space to read this point. Free some "
-                "space there: a temporary file must fit in addition to the space that the "
-                "daemon's --disk-min-free reserves");
+            return errmsg_set(why, rc,
+                              "the volume's holder has too little disk space for the temporary "
+                              "file needed to read this point. Free some space on that node. Space "
+                              "reserved by the daemon's --disk-min-free option cannot be used");
         if (rc < 0)
             return errmsg_system(why, rc, "cannot write the blocks of the point");
     }

@@ -170,8 +170,8 @@ static void check_kernel(struct checkup *c, const struct node *n)
                     problems->mirror_failure);
     if (problems->reserves_nothing)
         finding_add(c->out, FINDING_RESERVES_NOTHING, &n->id,
-                    "node %s: the file system of its state directory cannot preallocate disk space "
-                    "for mirrored volumes",
+                    "node %s cannot reserve disk space for mirrored volumes, because the file "
+                    "system of its state directory does not support preallocation",
                     node_name(n));
 }
 

@@ -63,8 +63,8 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
             v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3);
     else if (m->points.damaged > 0)
         finding_add_with(out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
-                         "points of volume %s were damaged, and were replaced with the points "
-                         "from the volume's other copy",
+                         "some saved points of volume %s were damaged in one of its two copies. "
+                         "Shoal has replaced them from the other copy",
                          v->name);
     /* While a holder that has gone back waits for a decision, its error says so. */
     if (!id_is_none(&m->went_back_on) && !m->of_holder.went_back)
@@ -108,8 +108,8 @@ static void check_space(const struct store *s, const struct volume *v, struct cl
 
     if (cramped != NULL)
         finding_add_with(out, FINDING_MIRROR_CRAMPED, &v->id, PARTICULARS(node_name(cramped)),
-                         "volume %s has used %u%% of its %.0f MiB, and the disk of %s has no room "
-                         "to let it grow",
+                         "volume %s has used %u%% of its %.0f MiB and cannot grow, because node %s "
+                         "has too little free disk space",
                          v->name, m->used_percent, (double)m->set.size / MIB, node_name(cramped));
     else if (m->used_percent > FULL_PERCENT)
         finding_add_with(
@@ -143,9 +143,8 @@ static void check_points_aside(const struct volume *v, struct cluster_health *ou
     if (aside->keep != 0)
         finding_add_with(
             out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
-            "the points of volume %s are set aside until %s, because its services now ask for "
-            "fewer points or none. The points will be deleted at that time, or "
-            "sooner if the disk fills up",
+            "the points of volume %s will be deleted at %s, or sooner if the disk fills up. The "
+            "services that use the volume are now configured to keep fewer points, or none",
             v->name, until);
 }
 
@@ -218,8 +217,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
     if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
         finding_add(out, FINDING_MAYBE_TAKEN_OVER, &v->id,
-                    "volume %s waits for node %s, which may have newer data. This manager has not "
-                    "heard from that node since starting up",
+                    "volume %s waits for node %s, which may have newer data. That node has not "
+                    "been in contact since this manager started",
                     v->name, node_name(worker));
     else if (mirror_is_in_doubt(m))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
@@ -251,8 +250,8 @@ static void advise_swaps(struct plan *p, struct cluster_health *out)
             first++;
         if (first == i)
             finding_add(out, FINDING_MIRROR_UNBALANCED, &s->from->id,
-                        "node %s holds %zu of the mirrored volumes and %s holds %zu; %s would be a "
-                        "better holder of volume %s",
+                        "node %s holds %zu of the mirrored volumes and node %s holds %zu. The "
+                        "volumes would be better placed if node %s held volume %s",
                         node_name(s->from), pairs_held_by(all, s->from), node_name(s->to),
                         pairs_held_by(all, s->to), node_name(s->to),
                         plan_get_volume(p, &s->volumes.volumes[0])->name);

@@ -30,7 +30,8 @@ static void add_stuck(const struct volume *v, const char *id, const char *cause,
     errmsg_set(&way_out, 0, "%.600s; ", o->way_out.text);
     finding_add_with(out, FINDING_OPERATION_STUCK, &v->id, PARTICULARS(way_out.text, id),
                      "operation %s makes no progress%s: %.600s", id,
-                     volume_is_paused(v) ? " (the volume's tasks are waiting for it)" : "", cause);
+                     volume_is_paused(v) ? " and is blocking the tasks that use the volume" : "",
+                     cause);
 }
 
 void health_check_activities(const struct store *s, const struct volume *v, wall_ns now,
@@ -47,8 +48,7 @@ void health_check_activities(const struct store *s, const struct volume *v, wall
             continue;
         o = activity_obstacle(s, v, a);
         duration_format(silence_max(v), time);
-        errmsg_set(&text, 0, "the nodes have reported no change to the volume for more than %s",
-                   time);
+        errmsg_set(&text, 0, "the status of the volume has not changed for more than %s", time);
         if (o.error.text[0] != '\0' || silence > silence_max(v))
             add_stuck(v, activity_id(v, a).text, str_or(o.error.text, text.text), &o, out);
     }

@@ -252,18 +252,19 @@ static bool is_untried(const struct plan *p, const struct service *s)
 static void check_service(struct plan *p, const struct service *s, struct stack_survival *stack)
 {
     if (is_idle(p, s))
-        survival_note_unknown(p, stack,
-                              "service %s is not running; `shoal service why %s` has the cause",
-                              s->spec.name, s->spec.name);
+        survival_note_unknown(
+            p, stack, "service %s is not running; run `shoal service why %s` to see the cause",
+            s->spec.name, s->spec.name);
     else if (s->schedule != NULL && periodic_summarize(s->schedule).has_failed)
-        survival_note_unknown(p, stack,
-                              "the last run of %s has failed; `shoal service why %s` has the cause",
-                              s->spec.name, s->spec.name);
-    else if (is_untried(p, s))
         survival_note_unknown(
             p, stack,
-            "the newest version of service %s is not running; `shoal service why %s` has the cause",
+            "the last run of scheduled job %s failed; run `shoal service why %s` to see the cause",
             s->spec.name, s->spec.name);
+    else if (is_untried(p, s))
+        survival_note_unknown(p, stack,
+                              "the newest version of service %s is not running; run `shoal service "
+                              "why %s` to see the cause",
+                              s->spec.name, s->spec.name);
 }
 
 /* Notes a mirrored volume that is full or cannot grow. A failover would not help it, because writes
@@ -282,8 +283,8 @@ static void check_room(struct plan *p, const struct service *s, const struct vol
     cramped = grows ? mirror_size_blocker(p, v) : NULL;
     if (cramped != NULL)
         survival_note_unknown(p, stack,
-                              "volume %s is %u %% full, and the disk of %s has no room to let it "
-                              "grow; free space there, or drain that node",
+                              "volume %s is %u %% full and cannot grow, because node %s has too "
+                              "little free disk space; make room on that disk, or drain the node",
                               v->name, v->mirror->used_percent, node_name(cramped));
     else if (v->mirror->used_percent >= FULL_PERCENT)
         survival_note_unknown(p, stack,
@@ -294,10 +295,10 @@ static void check_room(struct plan *p, const struct service *s, const struct vol
 static void check_writes(struct plan *p, const struct volume *v, struct stack_survival *stack)
 {
     if (volume_is_mirrored(v) && v->mirror->set.needs_both && !v->mirror->set.is_in_sync)
-        survival_note_unknown(
-            p, stack,
-            "writes to volume %s wait for its mirror; `shoal volume status %s` has the details",
-            v->name, v->name);
+        survival_note_unknown(p, stack,
+                              "writes to volume %s are blocked until the volume has a mirror that "
+                              "is in sync; `shoal volume status %s` has the details",
+                              v->name, v->name);
 }
 
 /* --- The answer */

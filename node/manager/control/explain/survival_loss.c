@@ -99,8 +99,8 @@ static struct verdict on_node(const struct rehearsal *r, const struct id *node, 
     if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
         return v;
     return verdict_costing(COST_OUTAGE, TO_LINK_MANAGERS,
-                           "node %s reaches the managers only through %s, so it would be "
-                           "cut off. That would cause an outage, because %.400s",
+                           "node %s reaches the managers only through node %s. Losing that "
+                           "connection would cause an outage, because %.400s",
                            node_name(store_node(r->p.store, node)), node_name(r->lost),
                            v.reason.text);
 }
@@ -185,7 +185,8 @@ static struct verdict lose_mirror(const struct rehearsal *r, const struct volume
     if (!mirror_rehearse_going_alone(v))
         return waits_for_new_mirror(v);
     if (!has_quorum(r))
-        return without_quorum(r, "writes to volume", v->name, "would wait for its mirror");
+        return without_quorum(r, "writes to volume", v->name,
+                              "would be blocked until the mirror returned");
     return verdict_costing(
         COST_SECONDS, "", "writes to volume %s pause until the holder continues without the mirror",
         v->name);
@@ -403,8 +404,8 @@ static struct verdict try_nodes(struct rehearsal *r, const struct service *s, co
     }
     if (risk.cost == COST_NOTHING || best.cost >= COST_OUTAGE)
         return risk.cost > best.cost ? risk : best;
-    return verdict_not_known("in the worst case, %.400s. The scheduler might choose that node, "
-                             "so exclude the node with a placement constraint",
+    return verdict_not_known("the scheduler might choose an unsuitable node: %.400s. Exclude that "
+                             "node with a placement constraint",
                              risk.reason.text);
 }
 
@@ -571,12 +572,12 @@ static void lose_surroundings(struct rehearsal *r, const struct service *s)
     record(r, s, needs_from_lost_server(r, s));
     record(r, s, way_in_on_lost_node(r, s));
     if (relayed != NULL)
-        record(r, s,
-               verdict_not_known("the containers on %s reach other nodes through a relay, which "
-                                 "may be the lost node. The managers would have no quorum, so "
-                                 "they could not choose another node to forward that traffic. To "
-                                 "avoid this, " TO_HAVE_QUORUM,
-                                 node_name(relayed)));
+        record(
+            r, s,
+            verdict_not_known("node %s needs another node to relay its container traffic. If the "
+                              "lost node were that relay, the managers could not choose a new one, "
+                              "because they would have no quorum. To avoid this, " TO_HAVE_QUORUM,
+                              node_name(relayed)));
 }
 
 /* --- The loss */

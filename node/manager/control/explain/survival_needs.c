@@ -79,9 +79,10 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
     if ((here->state > SOURCE_EMPTY && there->state != here->state) ||
         (source->keeps_data &&
          strcmp(str_or_empty(here->server), str_or_empty(there->server)) != 0))
-        return verdict_costing(COST_DATA, remedy,
-                               "service %s would start on %s without its files in %.300s", service,
-                               to, source->name);
+        return verdict_costing(
+            COST_DATA, remedy,
+            "service %s would start on %s without the files that it now has in %.300s", service, to,
+            source->name);
     return (struct verdict){ .cost = COST_NOTHING };
 }
 
@@ -94,8 +95,8 @@ static void judge_on_node(void *judgement, const struct source *source)
 
     if (source->kind == SOURCE_IS_OTHER)
         add(j, verdict_not_known("service %s mounts %.300s, and Shoal cannot check whether that "
-                                 "mount would work on node %s. Use a named volume, an absolute "
-                                 "path without a template, or an NFS or CIFS share instead",
+                                 "mount would work on node %s. Use a named volume, an NFS or CIFS "
+                                 "share, or an absolute path that has no {{...}} placeholder",
                                  j->s->spec.name, source->name, node_name(j->to)));
     else if (here == NULL || there == NULL)
         add(j, verdict_not_known("node %s has not reported whether it can access %.300s; try again "
@@ -143,12 +144,11 @@ static void judge_volumes_with_options(struct judgement *j)
                                 "the volume's driver options are not set on that node",
                                 j->s->spec.name, node_name(j->to), m->source));
         else
-            add(j,
-                verdict_not_known("volume %s may have different data on another node, because "
-                                  "`volume create` set its driver options on each node separately. "
-                                  "Set those options in the mount of service %s, so that Shoal can "
-                                  "check them",
-                                  m->source, j->s->spec.name));
+            add(j, verdict_not_known(
+                       "volume %s may have different data on another node, because each node has "
+                       "its own driver options for the volume (from `volume create`). Set the "
+                       "options in the mount of service %s instead, so that Shoal can check them",
+                       m->source, j->s->spec.name));
     }
 }
 
@@ -240,10 +240,12 @@ static void judge_server(void *judgement, const struct source *source)
                    "node %s",
                    j->s->spec.name, shown_name(source), node_name(j->r->lost)));
     else if (!is_known && source->kind == SOURCE_IS_SERVER)
-        add(j, verdict_not_known("service %s mounts a share, but no node has reported the address "
-                                 "of the file server %.255s. Try again in a moment, or upgrade "
-                                 "the nodes that run an older Shoal",
-                                 j->s->spec.name, shown_name(source)));
+        add(j,
+            verdict_not_known(
+                "service %s mounts a share from the file server %.255s. Shoal cannot tell whether "
+                "that server is one of the nodes, because no node has reported the server's "
+                "address. Try again in a moment, or upgrade the nodes that run an older Shoal",
+                j->s->spec.name, shown_name(source)));
 }
 
 struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s)

@@ -94,8 +94,8 @@ static void add_narrow_entrance(const struct describer *d, const char *name, con
     struct errmsg obstacle;
 
     errmsg_set(&obstacle, 0,
-               "service %s %s, so Shoal cannot redirect its clients to another "
-               "node when one fails; " TO_DECLARE_WAY_IN,
+               "service %s %s, so Shoal cannot redirect the service's clients after a node "
+               "failure; " TO_DECLARE_WAY_IN,
                d->s->spec.name, how);
     add_without_address(d, name, obstacle.text);
 }
@@ -171,10 +171,9 @@ static void add_unowned_entrance(const struct describer *d, const char *name, co
     struct errmsg obstacle;
 
     errmsg_set(&obstacle, 0,
-               "service %s has a port only on %.64s, an address that may belong "
-               "to a single machine. If that machine failed, the port would be "
-               "unreachable. Publish the port on all addresses, or on a floating "
-               "address",
+               "service %s binds a port only to %.64s, an address that may belong to a single "
+               "machine. If that machine failed, the port would be unreachable. Publish the port "
+               "on all addresses, or on a floating address",
                d->s->spec.name, address);
     add_unknown(d, name, obstacle.text);
 }
@@ -210,12 +209,12 @@ static void describe_port(const struct describer *d, const struct port *port)
                    is_any_address(address) ? "" : ":",
                    port->published_port != 0 ? port->published_port : port->target_port,
                    enum_text(&port_protocol_names, (int)port->protocol));
-    (void)snprintf(how, sizeof(how), "has a port only on %.64s", address);
+    (void)snprintf(how, sizeof(how), "binds a port only to %.64s", address);
     if (is_loopback(address) && has_outer_entrance(d))
         add_row(d, name, "any node, from localhost only");
     else if (port->publish_mode == PUBLISH_HOST &&
              !(runs_everywhere(d, d->s) && port->published_port != 0))
-        add_narrow_entrance(d, name, "has a port in host mode");
+        add_narrow_entrance(d, name, "publishes a port in host mode");
     else if (is_any_address(address) || is_floating(d->cluster, address))
         add_common_entrance(d, name, is_any_address(address) ? "" : address);
     else if (is_literal(address) && !is_loopback(address) && !is_of_a_node(d->p->store, address))

@@ -118,8 +118,8 @@ static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen
         return -ENOMEM;
     if (!node_has(&store_node(a->store, &v->node_id)->description, CAPABILITY_LEAN_POINTS))
         return refuse(a, ERR_CONFLICT,
-                      "volume %.100s: the version of Shoal on node %s is too old for --no-undo (a "
-                      "rewind without an undo); upgrade that node",
+                      "volume %.100s: the version of Shoal on node %s is too old to rewind with "
+                      "--no-undo; upgrade that node",
                       v->name, v->node_name);
     v->mirror->points.rewind.has_no_undo = true;
     return check_managers_have(a, CAPABILITY_LEAN_POINTS, "rewinds without an undo");

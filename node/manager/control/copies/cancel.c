@@ -132,8 +132,8 @@ int removal_cancel(struct plan *p, const struct volume *seen, struct errmsg *why
 
     if (stuck == NULL)
         return errmsg_set(why, ERR_CONFLICT,
-                          "nothing to cancel: the volume has no old copy whose removal is stuck. A "
-                          "removal that is proceeding normally cannot be cancelled");
+                          "a removal can be cancelled only if it is stuck, and no removal of this "
+                          "volume's copies is stuck");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
     v->leftovers.items[stuck - seen->leftovers.items] = v->leftovers.items[v->leftovers.count - 1];

@@ -97,7 +97,8 @@ int group_check_begin(const struct plan *p, const struct group *g, enum activity
         if (volume_check_begin(p->store, v, wanted, why) < 0)
             return i == 0 ? ERR_CONFLICT
                           : errmsg_prefix(why, ERR_CONFLICT,
-                                          "a task that uses this volume also mounts volume %.100s",
+                                          "a task that uses this volume also mounts volume %.100s, "
+                                          "which is busy",
                                           v->name);
     }
     return 0;

@@ -127,12 +127,13 @@ const struct node *image_next_keeper(const struct store *s, const struct needed_
         if (c.best[i].node != NULL && !id_equal(&c.best[i].node->id, &source->id))
             return c.best[i].node;
     if (c.failed != NULL)
-        errmsg_set(why, 0, "%.64s cannot fetch it: %s", node_name(c.failed),
+        errmsg_set(why, 0, "node %.64s cannot fetch the image: %s", node_name(c.failed),
                    image_failure_find(&c.failed->description.images, need->key)->message);
     else
-        errmsg_set(why, 0,
-                   "no other node can store the image. That takes a ready node that is not drained "
-                   "and has the image's architecture, enough disk space and Shoal 0.15.0 or later");
+        errmsg_set(
+            why, 0,
+            "no other node can store the image. A suitable node is ready, is not drained, matches "
+            "the image's architecture, has enough disk space and runs Shoal 0.15.0 or later");
     return NULL;
 }
 

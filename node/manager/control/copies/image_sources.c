@@ -185,32 +185,33 @@ static enum image_standing judge_missing(const struct store *s, const struct ima
 
     if (f->cut_off != NULL) {
         errmsg_set(why, 0,
-                   "is on %.64s, but %.64s would be unable to reach that node; push the image to a "
-                   "registry",
+                   "is on node %.64s, but node %.64s would be unable to reach that node; push the "
+                   "image to a registry",
                    node_name(f->cut_off), node_name(q->target));
     } else if (f->unsuited != NULL) {
         errmsg_set(why, 0,
-                   "is on %.64s, but built for another architecture; push an image for the needed "
-                   "architecture to a registry",
+                   "is on node %.64s, but that copy was built for another architecture; push an "
+                   "image for the needed architecture to a registry",
                    node_name(f->unsuited));
     } else if (q->lost == NULL || !node_has_image(s, q->lost, key)) {
         const bool is_built = image_name_is_built(q->image);
 
         errmsg_set(why, 0, "is on no other node%s",
-                   is_built ? "; build it again with `shoal stack deploy --build`"
-                            : ", and no registry is known to have it; pull or load it on a node");
+                   is_built
+                       ? "; build the image again with `shoal stack deploy --build`"
+                       : ", and no registry is known to have it; pull or load the image on a node");
         return is_built ? IMAGE_MISSING : IMAGE_NOT_KNOWN;
     } else if (f->fetching != NULL) {
-        errmsg_set(why, 0, "is only on %.64s so far; wait until %.64s has fetched it",
+        errmsg_set(why, 0, "is only on node %.64s so far; wait until node %.64s has fetched a copy",
                    node_name(q->lost), node_name(f->fetching));
     } else if (f->failing != NULL) {
-        errmsg_set(why, 0, "is only on %.64s, because %.64s cannot fetch it: %s",
+        errmsg_set(why, 0, "is only on node %.64s, because node %.64s cannot fetch a copy: %s",
                    node_name(q->lost), node_name(f->failing),
                    image_failure_find(&f->failing->description.images, key)->message);
     } else {
         errmsg_set(why, 0,
-                   "is only on %.64s; push it to a registry, or wait until another node with the "
-                   "same architecture is ready and has room for a copy",
+                   "is only on node %.64s; push the image to a registry, or wait until another "
+                   "node with the same architecture is ready and has room for a copy",
                    node_name(q->lost));
     }
     return IMAGE_MISSING;
@@ -220,7 +221,7 @@ static enum image_standing judge(const struct store *s, const struct image_quest
                                  const struct findings *f, struct errmsg *why)
 {
     if (f->source != NULL) {
-        errmsg_set(why, 0, "is on %.64s", node_name(f->source));
+        errmsg_set(why, 0, "is on node %.64s", node_name(f->source));
         return IMAGE_AVAILABLE;
     }
     if (image_is_in_registry(s, q->image)) {
@@ -228,16 +229,17 @@ static enum image_standing judge(const struct store *s, const struct image_quest
         return IMAGE_AVAILABLE;
     }
     if (f->absent != NULL) {
-        errmsg_set(why, 0, "is on %.64s, which is down; bring that node back",
+        errmsg_set(why, 0, "is on node %.64s, which is down; bring that node back",
                    node_name(f->absent));
         return IMAGE_NOT_KNOWN;
     }
     if (f->unlisted == NULL)
         return judge_missing(s, q, f, why);
-    errmsg_set(why, 0, "may be on %.64s, which has %s", node_name(f->unlisted),
+    errmsg_set(why, 0, "may be on node %.64s, which %s", node_name(f->unlisted),
                f->unlisted->description.images.listing == IMAGES_PARTIAL
-                   ? "too many images to list them; run `shoal image prune` there"
-                   : "not listed its images; upgrade that node, or wait until it has started");
+                   ? "has too many images to list them all; run `shoal image prune` on that node"
+                   : "has not listed its images; wait if that node is still starting, or upgrade "
+                     "it if it runs an older version of Shoal");
     return IMAGE_NOT_KNOWN;
 }
 

@@ -21,8 +21,9 @@ int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why
         n = manager_lacking(p->store, CAPABILITY_UNDO);
     return n == NULL ? 0
                      : errmsg_set(why, ERR_CONFLICT,
-                                  "node %s needs Shoal 0.15.0 or later to undo a restore or `shoal "
-                                  "volume adopt`; upgrade that node first",
+                                  "the volume's data is already being replaced, and the version of "
+                                  "Shoal on node %s is too old to undo that. To cancel the "
+                                  "operation, first upgrade that node to 0.15.0 or later",
                                   node_name(n));
 }
 
@@ -71,10 +72,11 @@ int installation_check_room(const struct volume *v, struct errmsg *why)
         return 1;
     if (installation_gets_room(v))
         return 0;
-    return errmsg_set(
-        why, ERR_CONFLICT,
-        "the volume cannot grow to the %.0f MiB needed for the files being copied into it: %.500s",
-        (double)needed / MIB, str_or(v->mirror->failure, "its mirror is being removed"));
+    return errmsg_set(why, ERR_CONFLICT,
+                      "the files being copied need a volume of %.0f MiB, but the volume cannot "
+                      "grow to that size: %.500s",
+                      (double)needed / MIB,
+                      str_or(v->mirror->failure, "the volume's mirror is being removed"));
 }
 
 bool installation_may_remount(const struct plan *p, const struct volume *v)

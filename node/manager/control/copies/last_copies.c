@@ -107,8 +107,8 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
     if (node_is_down(n))
         way_out = "bring the node back and drain it";
     else if (!id_equal(&v->node_id, &n->id))
-        way_out = "the node that holds the volume's main copy is down or leaving. Bring that node "
-                  "back, or run `shoal volume failover`";
+        way_out = "the volume's holder is down or is leaving the cluster. Bring the holder back, "
+                  "or run `shoal volume failover`";
     else if (out->is_being_copied)
         way_out = "wait until the volume has moved";
     else if (n->spec.availability == AVAILABILITY_DRAIN)

@@ -228,10 +228,10 @@ static int request_free_points(const struct plan *p, struct volume *v,
     if (volume_check_begin(p->store, v, ACTIVITY_POINTS_FREEING, why) < 0)
         return ERR_CONFLICT;
     if (v->mirror->points.aside.keep == 0)
-        return errmsg_set(why, ERR_CONFLICT,
-                          "only points that are set aside can be deleted, and the volume has no "
-                          "such points. Older points are set aside when you shorten the retention "
-                          "time in the label " LABEL_VOLUME_REWIND);
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "only points that are set aside can be deleted, and the volume has none set aside. To "
+            "set older points aside, shorten the retention time in the label " LABEL_VOLUME_REWIND);
     /* If a deploy still needs the points, mark them as expired instead of deleting them.
      * protection.c deletes them once nothing needs them. */
     if (activity_meets(p->store, v, ACTIVITY_POINTS_FREEING, ACTIVITY_PIN) == ENCOUNTER_QUEUED)

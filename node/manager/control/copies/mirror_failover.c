@@ -409,8 +409,8 @@ static int check_quorum(const struct plan *p, const struct volume *v, struct err
         return 0;
     if (reach_without(p->store, holder, REACH_AT_BEST).quorum == QUORUM_UNLINKED)
         return errmsg_set(why, ERR_CONFLICT,
-                          "the other managers reach each other only through the volume's holder "
-                          "%s, so they would have no quorum if that node failed",
+                          "the other managers reach each other only through node %s, which holds "
+                          "the volume. If that node failed, they would have no quorum",
                           v->node_name);
     return errmsg_set(
         why, ERR_CONFLICT,

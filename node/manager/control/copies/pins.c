@@ -209,8 +209,10 @@ int clone_await_install(struct plan *p, const struct clone_target *to, struct er
     struct volume *v;
 
     if (holder == NULL || !id_equal(&seen->clone.owner, to->owner))
-        return errmsg_set(why, ERR_CONFLICT, "the cloned volume %s or its node was removed",
-                          to->volume);
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "the cloned volume %s was removed, or its node was removed from the cluster",
+            to->volume);
     if (check_copies(holder, why) < 0)
         return ERR_UNAVAILABLE;
     if (seen->clone.action != COPY_POINT)

@@ -179,12 +179,11 @@ static void follow_check(struct plan *p, struct volume *v, const struct mirror_s
     else if (!s->points.has_target)
         errmsg_set(&why, 0, POINT_IS_MISSING, time);
     else if (s->points.lacks_room && !rewind_of(v)->has_no_undo)
-        errmsg_set(
-            &why, 0,
-            "node %.64s needs %.0f MB of free space to make the rewind reversible; free some "
-            "space, or rewind with --no-undo, which gives up the present data and the points "
-            "after the target time",
-            v->node_name, (double)s->points.rewind_len / 1e6);
+        errmsg_set(&why, 0,
+                   "node %.64s needs %.0f MB of free space to make the rewind reversible. Free "
+                   "some space, or rewind with --no-undo, which discards the present data and the "
+                   "points after the target time",
+                   v->node_name, (double)s->points.rewind_len / 1e6);
     if (why.text[0] != '\0')
         note_error(p, v, why.text);
     rewind_of(v)->is_done = true;
@@ -253,8 +252,8 @@ int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
         if (!rewind_may_leave_holder(v))
             return errmsg_set(
                 why, ERR_CONFLICT,
-                "the rewind is already being undone, but the holder of volume %.100s fails to put "
-                "the data back. No mirror can take over from that node; %.400s",
+                "the rewind is already being undone. The undo is stuck, because it fails on the "
+                "node that holds volume %.100s and no mirror can take over; %.400s",
                 v->name, activity_obstacle(p->store, v, ACTIVITY_REWIND).way_out.text);
         rewind_of(v)->leaves_holder = v->mirror->resigns = true;
     }

@@ -17,10 +17,10 @@ static int check_version(const struct node *n, struct errmsg *why)
 {
     return n == NULL || node_has(&n->description, CAPABILITY_STACK_BACKUPS)
                ? 0
-               : errmsg_set(
-                     why, ERR_CONFLICT,
-                     "node %s runs a version that is too old for backups of stacks; upgrade it",
-                     node_name(n));
+               : errmsg_set(why, ERR_CONFLICT,
+                            "the version of Shoal on node %s is too old for stack backups; upgrade "
+                            "that node",
+                            node_name(n));
 }
 
 /* Whether the stack's backup includes the volume. A volume is omitted if `volume unbind` has given

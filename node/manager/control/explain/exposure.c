@@ -150,9 +150,9 @@ static bool describe_declared_volume(const struct service *s, const struct task 
                    s->spec.name);
     else
         return false;
-    errmsg_set(
-        remedy, 0,
-        "mount a named volume at exactly that path, or a tmpfs if losing its data is acceptable");
+    errmsg_set(remedy, 0,
+               "mount a named volume at the exact path that the image declares, or a tmpfs if "
+               "losing the data is acceptable");
     return true;
 }
 
@@ -336,8 +336,8 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
         return;
     duration_format(v->mirror->points.keep, keep);
     warn(p, out,
-         "after this change, volume %s %s, unless another service's labels still request them. The "
-         "points are set aside for %s and then deleted (sooner if the disk fills up). To keep "
+         "after this change, volume %s %s, unless another service's labels keep the old settings. "
+         "The points are set aside for %s and then deleted (sooner if the disk fills up). To keep "
          "them, revert the change. To delete them now, run `shoal volume points --free %s`%s",
          w->name, ends_mirror ? "loses its mirror and its points" : "loses points", keep, w->name,
          ends_mirror ? ". After the points are deleted, Shoal removes the mirror and restarts the "

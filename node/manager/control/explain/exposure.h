@@ -24,11 +24,11 @@ bool exposure_is_public(const struct service_spec *spec);
 const char *exposure_own_way_in(const struct store *s);
 
 #define TO_DECLARE_WAY_IN                                                                    \
-    "if your own load balancer, tunnel or DNS redirects clients, tell Shoal so with `shoal " \
-    "update --way-in`"
+    "if your own load balancer, tunnel or DNS already redirects clients, declare that with " \
+    "`shoal update --way-in`"
 #define EXPOSURE_NO_ADDRESS                                                                   \
     "the cluster has no floating address, so clients of a failed machine are not redirected " \
-    "to another. Add one with `shoal address create`. Or, " TO_DECLARE_WAY_IN
+    "to another. Add one with `shoal address create`. Alternatively, " TO_DECLARE_WAY_IN
 
 /* Appends warnings about a spec that is about to be stored: that its replicas get a directory on each node, and,
  * if the service is to survive, each thing of its own that would not.  -ENOMEM */

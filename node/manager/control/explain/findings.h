@@ -68,7 +68,8 @@
       "If one more manager fails, the cluster loses its quorum.", \
       "bring the unreachable managers back, or replace them") \
     F(FINDING_EVEN_MANAGERS, "even_managers", SEVERITY_NOTE, "The number of managers is even.", \
-      "promote one node, or demote one; `shoal node add --voter` adds a machine that only counts towards the quorum") \
+      "promote a worker or demote a manager. Or use `shoal node add --voter` to add a machine " \
+      "whose only job is to vote in the quorum") \
     F(FINDING_LOG_LAGS, "log_lags", SEVERITY_WARNING, \
       "A manager's log is over 100 entries behind.", \
       "if this lasts, check its disk and its connection to the leader") \
@@ -88,7 +89,7 @@
       "it must reach the leader's advertised address (default port 2377/tcp); `shoal node " \
       "inspect` shows that address") \
     F(FINDING_TAKEN_OVER, "node_down", SEVERITY_ERROR, "In a two-machine cluster, the other node has taken over.", \
-      "run `shoal leave --force` here, and join that machine's cluster") \
+      "run `shoal leave --force` on this node, then join the cluster of the node that took over") \
     F(FINDING_NO_MANAGER, "no_manager", SEVERITY_ERROR, "A node has no connection to a leader.", \
       "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377). " \
       "In a two-machine cluster whose manager is lost for good, run `shoal recover --take-over` " \
@@ -167,7 +168,8 @@
     F(FINDING_NAME_HIDDEN, "subnet_overlap", SEVERITY_WARNING, \
       "A container cannot reach an external host, because the host's address is in the " \
       "container's subnet.", \
-      "move that network's services to a new network, with a `--subnet` not used elsewhere") \
+      "create a network whose `--subnet` is not used elsewhere, and move the services from the " \
+      "container's network to the new one") \
     F(FINDING_SUBNET_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
       "Another network lies within a wider route of a host.", TO_LEAVE_SUBNET) \
     F(FINDING_NAME_COLLISION, "name_collision", SEVERITY_NOTE, \
@@ -307,8 +309,8 @@
       "A stack has `survive: true`, but its clients may not be redirected when a machine fails.", \
       "`shoal survival` shows how clients reach each port and host name") \
     F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
-      "A node has an untracked copy of a volume, for example from a former cluster. " \
-      "The copy is unusable until the node has converted it to a local volume.", \
+      "A node has a volume copy that the cluster does not know, such as one from a former " \
+      "cluster. The copy is unusable until the node has converted it to a local volume.", \
       "wait until `shoal volume ls` on that node lists the volume, then recover the data with `shoal volume adopt {VOLUME}`") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
@@ -360,9 +362,11 @@
     F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
       "Swapping the holder and mirror of some volumes would improve their placement. " \
       "This is common after a failover.", \
-      "run `shoal volume rebalance`, which restarts the volumes' tasks once, or schedule the rebalance with `shoal update --rebalance-window`") \
+      "run `shoal volume rebalance` now, or schedule it with `shoal update --rebalance-window`. " \
+      "Rebalancing restarts the tasks that use those volumes") \
     F(FINDING_MAYBE_TAKEN_OVER, "volume_mirror", SEVERITY_ERROR, \
-      "In a two-machine cluster, a volume waits for the other node, which may have newer data.", \
+      "In a two-machine cluster, a volume cannot be used until the other node answers, because " \
+      "that node may have newer data.", \
       "start the other node. If it has taken over, run `shoal leave --force` here and join its " \
       "cluster. If that node is lost for good, run `shoal recover --take-over` here") \
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
@@ -389,8 +393,8 @@
       "A volume has no points, because it has not been remounted since the upgrade from 0.13.1.", \
       "`shoal volume move {VOLUME} {NODE}` remounts the volume, and restarts its tasks once") \
     F(FINDING_POINTS_ASIDE, "volume_points", SEVERITY_NOTE, \
-      "A volume's points are due to be deleted, because its services now ask for fewer points " \
-      "or none.", \
+      "A volume's points are due to be deleted, because its services' settings now keep less " \
+      "history, or none.", \
       "to keep the points, deploy again with `survive: true` or the previous labels. " \
       "To delete the points now, run `shoal volume points --free {VOLUME}`") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
@@ -398,7 +402,8 @@
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \
     F(FINDING_MIRROR_UNREPAIRED, "volume_mirror", SEVERITY_ERROR, \
       "Damaged blocks in one copy of a volume were rewritten from the other copy, but the disk failed to store them.", \
-      "move that copy away with `shoal volume move` or `shoal volume mirror {VOLUME} NODE`, and replace the disk") \
+      "move the damaged copy to another node with `shoal volume move` or " \
+      "`shoal volume mirror {VOLUME} NODE`, and replace the disk") \
     F(FINDING_MIRROR_UNDECIDED, "volume_mirror", SEVERITY_ERROR, \
       "Blocks of the two copies differed, and no checksum showed which was right.", \
       "check the data with the application's own tools; `shoal volume verify {VOLUME}` ends this finding") \
@@ -433,7 +438,7 @@
       "The backups of a stack fail or are overdue.", \
       "`shoal stack backup {STACK}` tries again, and shows the whole error") \
     F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
-      "A stack's new backup repository or keys do not work.", \
+      "A stack's new backup settings (repository, password or credentials) do not work.", \
       "correct the backup settings and deploy the stack again; the deploy shows the whole error") \
     F(FINDING_STACK_TRIAL_FAILED, "stack_trial", SEVERITY_WARNING, \
       "The backup of a stack has failed its trial restore.", \

@@ -84,8 +84,8 @@ static int check_revision(const struct stack *st, const struct operation *op, st
     if (str_is_empty(op->instance) || parse_uint(op->instance, present, present, &named))
         return 0;
     return errmsg_set(why, ERR_CONFLICT,
-                      "operation %.200s is not in progress; the stack's current deploy is "
-                      "deploy:%s:%" PRIu64,
+                      "operation %.200s is not in progress. The stack's latest deploy has the "
+                      "operation ID deploy:%s:%" PRIu64,
                       op->id, st->name, present);
 }
 

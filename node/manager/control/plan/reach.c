@@ -115,8 +115,8 @@ void reach_describe_doubt(const struct store *s, const struct node *lost, struct
             if (is_direct(n, best.voters[i], REACH_AT_BEST) &&
                 !is_direct(n, best.voters[i], REACH_AT_WORST)) {
                 errmsg_set(out, 0,
-                           "%s has not reported whether it reaches %s directly; try again in a "
-                           "moment, or upgrade the nodes that run an older Shoal",
+                           "node %s has not reported if it reaches manager %s directly; try "
+                           "again in a moment, or upgrade the nodes that run an older Shoal",
                            node_name(n), node_name(best.voters[i]));
                 return;
             }

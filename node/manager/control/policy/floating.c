@@ -187,7 +187,7 @@ const struct node *floating_rehearse_move(const struct plan *p, const struct flo
     if (!floating_has_spare(p->store, a, why))
         return NULL;
     errmsg_set(why, 0,
-               "the address could move only to nodes that would be cut off from the managers");
+               "every other node that can hold the address would be cut off from the managers");
     return choose(p, NULL, a);
 }
 
@@ -201,8 +201,8 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
 
     if (rival != NULL) {
         errmsg_set(out, 0,
-                   "this manager does not assign the address, because %s may have taken over the "
-                   "cluster; see `shoal doctor`",
+                   "this manager does not assign the address to any node, because node %s may have "
+                   "taken over the cluster; see `shoal doctor`",
                    node_name(rival));
         return OUTCOME_FAILED;
     }

@@ -258,8 +258,8 @@ int scope_check_image_name(const struct scope_check *sc, const char *image, enum
         use = IMAGE_TO_BUILD;
     if (owns(sc, claim_to_image, name))
         return errmsg_set(sc->why, ERR_FORBIDDEN,
-                          "you need explicit permission for this image, because service %s uses it "
-                          "and is not in your stacks. Your " SCOPE_LACKS,
+                          "a service outside your stacks (%s) uses this image, so you need "
+                          "explicit permission for the image. Your " SCOPE_LACKS,
                           str_map_get(&sc->taken, name), sc->grant->name, "build", name);
     return scope_refuse_unlisted(sc, use == IMAGE_TO_RUN ? "image" : "build",
                                  reference_familiar(name));

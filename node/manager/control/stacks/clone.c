@@ -36,8 +36,8 @@ int check_stack_is_new(struct admit *a, const char *name)
 
     if (st != NULL && stack_is_deploying(st))
         return refuse(a, ERR_CONFLICT,
-                      "stack %s exists, and is being deployed; `shoal operation wait "
-                      "deploy:%s` waits for that deploy to finish",
+                      "stack %s exists and is being deployed. To wait for that deploy to "
+                      "finish, run `shoal operation wait deploy:%s`",
                       name, name);
     if (st != NULL && st->good == 0 &&
         !str_is_empty(str_or(stack_last(st)->clone_of, stack_last(st)->backup_of)) &&
@@ -117,8 +117,8 @@ static int choose_data(struct cloning *k, const char *service, unsigned kind, ch
     }
     return live != NULL ? 0
                         : refuse(k->a, ERR_INVALID,
-                                 "%s %.64s not found; the clone needs it for service %s. "
-                                 "Create what is missing, or choose another time with --at",
+                                 "%s %.64s not found, but the cloned service %s needs it. Create "
+                                 "it again, or choose another time with --at",
                                  object_kind_text(kind), *name, service);
 }
 
@@ -168,9 +168,9 @@ static int add_uncopied(const struct cloning *k, const struct volume *v, const c
                       "for the clone",
                       name);
     errmsg_set(&text, 0, "volume %s %s, so its clone %s", v->name, reason,
-               taken == NULL
-                   ? "starts empty"
-                   : "keeps whatever data is left from an earlier `shoal stack clone` that failed");
+               taken == NULL ? "starts empty"
+                             : "gets no data from it, and may still contain data from an earlier, "
+                               "failed `shoal stack clone`");
     return str_list_append(&k->answer->warnings, text.text);
 }
 

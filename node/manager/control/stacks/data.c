@@ -70,8 +70,8 @@ static int await_rewind(const struct plan *p, const struct stack_data *d, const 
 
     if (r == NULL || !id_equal(&r->id, &d->id))
         return errmsg_set(why, ERR_CONFLICT,
-                          "another command removed the volume, rewound it or unbound it from its "
-                          "node while the rollback was running");
+                          "the rollback was interrupted by another command, which removed the "
+                          "volume, rewound it, or unbound it from its node");
     errmsg_set(why, 0, "%s", str_or(r->error, enum_text(&rewind_step_names, (int)r->step)));
     if (r->step != REWIND_NONE)
         return 0;

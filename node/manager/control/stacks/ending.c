@@ -42,8 +42,8 @@ static struct errmsg warning_of(const struct run *r)
     time_format(stack_last(&r->st)->data_at, time);
     if (r->st.deploy.data.was_early)
         errmsg_set(&warning, 0,
-                   "the data was rewound before all services were rolled back, so a service may "
-                   "have changed it while still running its newer version. To discard all writes "
+                   "some services had not been rolled back yet when the volumes were rewound, so "
+                   "their newer version may have changed the rewound data. To discard all writes "
                    "since the rewind, run `shoal stack rewind %s --to %s`",
                    r->st.name, time);
     for (size_t i = 0; i < r->st.deploy.steps.count && warning.text[0] == '\0'; i++) {

@@ -58,7 +58,8 @@ static int check_request(struct admit *a, const char *name, const struct stack *
         rc = check_managers_have(a, CAPABILITY_STACKS, "deploys of stacks");
     if (rc == 0 && r->rewind.count > 0 && (r->rollback_to == NULL || r->settings.detaches))
         rc = refuse(a, ERR_INVALID,
-                    "Rewind: this field needs RollbackTo, and cannot be combined with Detach");
+                    "a request that sets the field Rewind must also set RollbackTo, and must not "
+                    "set Detach");
     if (rc == 0 && r->rewind.count > 0)
         rc = check_managers_have(a, CAPABILITY_PINS, "rollbacks with data");
     if (rc == 0 && stored != NULL && stored->sequence != r->sequence)
@@ -278,8 +279,9 @@ int admit_stack_cancel(struct admit *a, const struct stack *st)
 
     if (st->deploy.data.phase == DATA_NONE || st->deploy.data.phase == DATA_REWINDING)
         return refuse(a, ERR_CONFLICT,
-                      "stack %s has no operation that can be cancelled now. You can cancel one "
-                      "only while it waits for volumes to be copied or for a rewind to begin",
+                      "stack %s has no operation that can be cancelled now. A clone or restore can "
+                      "be cancelled only while its volumes are being copied. A rollback that "
+                      "rewinds volumes can be cancelled only before the rewind begins",
                       st->name);
     next.deploy.data.is_cancelled = true;
     return history_write(a, st, &next);

@@ -162,8 +162,8 @@ static int keep_reading(const struct store *s, const struct service *live,
         return 0;
     if (live == NULL || find_loss(&live->spec.task, &spec->task, &loss))
         return errmsg_set(why, ERR_INVALID,
-                          "the files of stack %s must be read as Docker Compose reads them, but "
-                          "this client reads them as Swarm does. As a result, service %s would "
+                          "stack %s was deployed using Docker Compose's rules for Compose files, "
+                          "but this client follows Swarm's rules. As a result, service %s would "
                           "lose %.250s; deploy with shoal 0.15.0 or later",
                           stack_of(spec), spec->name, loss.text);
     rc = str_map_set(&spec->labels, LABEL_STACK_READING,
@@ -200,11 +200,10 @@ static int keep_key(const struct store *s, const struct service *live, struct se
     return rc < 0
                ? rc
                : str_list_append(
-                     warnings,
-                     "the stack keeps `survive: true`. This deploy did not include that setting, "
-                     "but your client may be unable to read it from the Compose file. To turn "
-                     "`survive` off, deploy with shoal 0.15.0 or later, or give "
-                     "each service the label " LABEL_SURVIVE "=false");
+                     warnings, "the stack keeps `survive: true` although this deploy did not "
+                               "include that setting. Your client may have ignored the setting in "
+                               "the Compose file. To turn `survive` off, deploy with shoal 0.15.0 "
+                               "or later, or give each service the label " LABEL_SURVIVE "=false");
 }
 
 /* Puts the stack's backup labels back into `spec` if it has none. They are taken from `live`, the
@@ -228,8 +227,8 @@ static int keep_backups(const struct store *s, const struct service *live,
             return -ENOMEM;
     }
     return str_list_append(warnings,
-                           "backups of the stack stay enabled. This deploy did not include the "
-                           "setting `backup`, but your client may be unable to read it from the "
+                           "backups of the stack stay enabled although this deploy did not include "
+                           "the `backup` setting. Your client may have ignored the setting in the "
                            "Compose file. To disable backups, deploy with shoal 0.15.0 or later");
 }
 

@@ -83,7 +83,7 @@ static const struct {
     [ACTIVITY_REWIND] = { "is being rewound", "mirror", "rewind" },
     [ACTIVITY_VERIFICATION] = { "is being verified", "mirror", "verify" },
     [ACTIVITY_PIN] = { .doing = "is in use by a stack clone or rollback" },
-    [ACTIVITY_CLONE] = { .doing = "is still being filled by `shoal stack clone`" },
+    [ACTIVITY_CLONE] = { .doing = "is still receiving its data from `shoal stack clone`" },
 };
 
 static bool has_job(const struct volume *v, enum backup_step step)
@@ -218,17 +218,19 @@ static int explain(const struct store *s, const struct volume *v, enum activity 
         return 0;
     /* `blocker` is below ACTIVITY_LASTING_COUNT here, so it is a valid index into names[]. */
     if (blocker >= ACTIVITY_OPERATION_COUNT)
-        return errmsg_set(why, ERR_CONFLICT, "it %s; see `shoal operation ls`",
-                          names[blocker].doing); /* cppcheck-suppress arrayIndexOutOfBoundsCond */
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "the volume %s. Wait for that operation to finish (see `shoal operation ls`)",
+            names[blocker].doing); /* cppcheck-suppress arrayIndexOutOfBoundsCond */
     if (n != NULL && node_is_down(n))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the volume is being restored on %.64s, which is down; wait for that "
-                          "node, or remove it with `shoal node rm %.64s`",
+                          "the volume is being restored on node %.64s, which is down; wait for "
+                          "that node, or remove it with `shoal node rm %.64s`",
                           node_name(n), node_name(n));
-    return errmsg_set(
-        why, ERR_CONFLICT,
-        "it %s; see `shoal operation ls`, or stop the operation with `shoal operation cancel %s`",
-        names[blocker].doing, activity_id(v, blocker).text);
+    return errmsg_set(why, ERR_CONFLICT,
+                      "the volume %s. Wait for that operation to finish (see `shoal operation "
+                      "ls`), or stop it with `shoal operation cancel %s`",
+                      names[blocker].doing, activity_id(v, blocker).text);
 }
 
 bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted)

@@ -92,7 +92,7 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted);
 
 /* Fails with ERR_CONFLICT if activity `wanted` may not begin now. `why` then says what the volume
- * is busy with, such as "it is being moved". */
+ * is busy with, such as "the volume is being moved". */
 NODISCARD int volume_check_begin(const struct store *s, const struct volume *v,
                                  enum activity wanted, struct errmsg *why);
 

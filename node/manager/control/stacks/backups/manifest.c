@@ -121,10 +121,9 @@ static const char *why_volume_is_omitted(const struct plan *p, const struct serv
     if (w->is_cache)
         return NULL;
     if (w->is_read_only && v == NULL)
-        return is_on_any_node(p->store, w->name)
-                   ? "no service writes to that volume; to include it, remove `ro` "
-                     "from one of its mounts"
-                   : NULL;
+        return is_on_any_node(p->store, w->name) ? "no service writes to that volume. To back up "
+                                                   "the volume, remove `ro` from one of its mounts"
+                                                 : NULL;
     if (!protection_is_of_stack(&s->spec))
         return "that service is not in the stack's Compose file";
     if (w->is_shared && !w->is_read_only)
@@ -323,8 +322,8 @@ int manifest_capture(const struct store *s, const struct stack *st, struct stack
     *out = (struct stack_manifest){ 0 };
     if (content == NULL)
         return errmsg_set(why, ERR_NOT_FOUND,
-                          "the cluster no longer has the service definitions that this backup was "
-                          "going to save; start a new backup");
+                          "the stack revision that was being backed up is no longer stored in the "
+                          "cluster; start a new backup");
     rc = fields_copy(&stack_manifest_type,
                      &(struct stack_manifest){ .format = MANIFEST_FORMAT,
                                                .stack = st->name,

@@ -62,8 +62,8 @@ static int check_volumes(struct admit *a, const struct restore *r)
         rc = check_name_up_to(a, "volume", v->name, VOLUME_NAME_LEN_MAX);
         if (rc == 0 && str_map_get(&names, v->name) != NULL)
             rc = refuse(a, ERR_INVALID,
-                        "volumes %s and %s would get the same name in a copy of the stack; restore "
-                        "the stack under its original name",
+                        "--as renames the stack's volumes, and volumes %s and %s would both get "
+                        "the same new name. Restore the stack without --as",
                         v->source, str_map_get(&names, v->name));
         if (rc == 0)
             rc = part_check_target(&p, v->name, r->answer->stack, a->err);
@@ -98,10 +98,11 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     if (o == NULL ||
         (is_same(part, o) && (!is_own || is_of_stack(part_labels(part->kind, o), stack))))
         return 0;
-    errmsg_set(&text, 0, "%s %s exists, and differs from the one in the backup; %s",
+    errmsg_set(&text, 0,
+               "%s %s already exists in the cluster and differs from the one in the backup; %s",
                object_kind_text(part->kind), *part->name,
                is_own ? "remove it, or choose another name for the stack with --as"
-                      : "the restored stack uses the existing one");
+                      : "the restored stack will use the one in the cluster");
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
@@ -186,8 +187,9 @@ static int warn_of_other_repository(struct restore *r)
     if (place == NULL || strcmp(place, r->request->repository) == 0)
         return 0;
     errmsg_set(&text, 0,
-               "new backups go to %.400s, which is not the repository that you restored from; to "
-               "change that, edit `repository` under `x-shoal` in the Compose file, and deploy",
+               "the restored stack is configured to back up to %.400s, not to the repository that "
+               "you restored from. To back up elsewhere, change `x-shoal.backup.repository` in the "
+               "Compose file and deploy the stack",
                place);
     utf8_repair(text.text);
     return warn(r, &text);
@@ -231,8 +233,8 @@ int admit_restore_begin(struct admit *a, struct restore *r)
         return begun->state == OUTCOME_DONE
                    ? warn(r,
                           &(struct errmsg){
-                              "nothing to do: an earlier command has restored this stack "
-                              "successfully, and the stack keeps its current data" })
+                              "this stack was already restored within the last hour, so the "
+                              "restore was not repeated and no data was changed" })
                    : 0;
     }
     r->answer->time = r->manifest->taken_at;

@@ -13,7 +13,7 @@
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-#define NOT_WANTED "the settings of the stack's backups were changed"
+#define NOT_WANTED "it was interrupted by a change to the stack's backup settings"
 
 static bool has_settings(const struct service *s, const struct stack *st)
 {
@@ -59,9 +59,9 @@ struct errmsg stack_keys_problem(const struct stack *st)
     if (is_same_repository(all->settings, all->new_keys.settings))
         errmsg_set(&text, 0, "stack %s: " KEYS_FAIL, st->name, outline);
     else
-        errmsg_set(&text, 0, "stack %s cannot use its repository (%.200s)%s", st->name, outline,
-                   all->settings == NULL ? ""
-                                         : ", so its backups still go to the previous repository");
+        errmsg_set(
+            &text, 0, "stack %s cannot use its backup repository (%.200s)%s", st->name, outline,
+            all->settings == NULL ? "" : ", so its backups still go to the previous repository");
     return text;
 }
 

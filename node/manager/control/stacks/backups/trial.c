@@ -170,8 +170,8 @@ static int watch(struct backup_pass *b)
 
     if (last == NULL || !last->is_trial)
         return id_is_none(&t->job)
-                   ? stack_trial_end(
-                         b, "a user removed or redeployed the trial restore's temporary stack")
+                   ? stack_trial_end(b, "the backup was being tested in a temporary stack, and a "
+                                        "user removed or redeployed that stack")
                    : 0;
     t->job = (struct id){ "" };
     if (stack_is_deploying(copy))

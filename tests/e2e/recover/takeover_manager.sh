@@ -24,7 +24,7 @@ expect_exit 0 shoal 2 recover --take-over --yes
 say "-- the other machine returns"
 host_boot 1
 expect_match_within 60 'shoal leave --force' shoal 1 doctor
-expect_error 'may have taken over' shoal 1 recover --take-over --yes
+expect_error 'can mean that the other machine has already taken over' shoal 1 recover --take-over --yes
 expect_exit 1 test -e "$(mounted_on 1)/row"
 expect_rejoin
 expect_row 2 second

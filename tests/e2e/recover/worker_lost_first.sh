@@ -24,7 +24,7 @@ host_unplug 1
 host_boot 1
 expect_match_within 60 'volume data waits for node h2' shoal 1 doctor
 expect_exit 1 test -e "$(mounted_on 1)/row"
-expect_match_within 60 'does not assign the address, because h2 may have taken over' shoal 1 doctor
+expect_match_within 60 'does not assign the address to any node, because node h2 may have taken over' shoal 1 doctor
 expect_within 60 prints_no 10.99.0.50 host 1 ip addr
 
 say "-- the worker's return ends the wait"

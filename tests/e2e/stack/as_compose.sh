@@ -40,7 +40,7 @@ say "-- only the machine and the folder with the files will do"
 expect_error 'shop_db has its bind-mounted files on node h1, but this machine is h2' on_machine 2 stack deploy --as-compose
 cp compose.yaml ../copy/shop
 (cd ../copy/shop && expect_error "keeps its files in $WORK/shop/data" on_machine 1 stack deploy --as-compose)
-expect_success '^\+ path \./data is stored as data' on_machine 1 stack diff --as-compose
+expect_success '^\+ path \./data is treated as application data' on_machine 1 stack diff --as-compose
 expect_absent 'nothing is copied' echo "$OUT$ERR"
 expect_running 1 shop_db 1
 

@@ -114,7 +114,7 @@ expect_json '.Stacks[0] | [.Backups[].BackedUpAt] - [null] == [.AllMachines.Back
 expect_prints token inside 3 shop_db 'cat /run/secrets/token'
 expect_within 30 host client curl -sf -o /dev/null --noproxy '*' "http://$(address 3):8080/last"
 expect_exit 0 shoal 3 image inspect base:1
-expect_success 'an earlier command has restored' restore
+expect_success 'this stack was already restored' restore
 expect_absent restore-key shoal 3 secret ls
 expect_exit 0 shoal 3 stack backup shop
 expect_success 'another cluster' restore

@@ -19,6 +19,6 @@ touch compose.override.yaml
 expect_error 'base image localhost/base:1: .*shoal image send --input' by_shoal stack deploy
 expect_success '^sending 1 of 1 layers' by_shoal image send -i ../base.tar
 expect_success '^app_job: completed' by_shoal stack deploy
-expect_match 'compose.override.yaml is ignored, .*; to use it, pass -c'
+expect_match 'compose.override.yaml is ignored, .* To read both files, pass -c'
 expect_prints 'no changes' by_shoal stack deploy
 say "ok"

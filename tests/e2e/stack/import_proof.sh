@@ -78,7 +78,7 @@ for fault in silent inward; do
     say "-- a port that is $fault in the stack"
     echo $fault >"$WWW/fault"
     expect_within 90 prints_no site shoal 1 volume ls --cluster
-    expect_error 'site_web: its port 8000/tcp answered under Docker, but does not answer now' import --timeout 30s
+    expect_error 'site_web: port 8000/tcp answered under Docker, but does not answer now' import --timeout 30s
     expect_success 'site has not moved to Shoal; it runs under Docker' echo "$ERR"
     expect_match_within 30 old page
 done

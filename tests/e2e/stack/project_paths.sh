@@ -41,7 +41,7 @@ inside() { shoal "$at" exec "${STACK:-shop}_$1.1" sh -c "$2"; } # SERVICE COMMAN
 expect_app_has() { expect_match_within 90 "^$1\$" inside app 'echo $(cat /data/seed /fresh/note /etc/app.conf /etc/own.conf)'; }
 
 say "-- the plan says what becomes of each path, and a diff sends nothing"
-expect_success '^\+ path \./data is stored as data in the volume shop_data_dir' shoal 1 stack diff
+expect_success '^\+ path \./data is treated as application data and stored in the volume shop_data_dir' shoal 1 stack diff
 expect_match '^\+ path \./site is mounted read-only'
 expect_absent project-files shoal 1 image ls
 expect_exit 0 shoal 1 stack deploy

@@ -32,7 +32,7 @@ expect_error 'h2 holds it' shoal 1 volume mirror --size 64M data h2
 expect_error 'disk-min-free' shoal 1 volume mirror --size 8T data
 mkdir "$(data_on 2)/many"
 (cd "$(data_on 2)/many" && seq 4200 | xargs touch)
-expect_error 'size chosen for the mirrored volume is too small for the existing files .there are too many: the limit is one file per 8 KiB' shoal 1 volume mirror --size 32M data
+expect_error 'size chosen for the mirrored volume is too small for the existing files .a mirrored volume can hold only one file per 8 KiB' shoal 1 volume mirror --size 32M data
 expect_prints "$task" shoal 1 service ps -q db
 expect_whole_on 2
 

@@ -36,9 +36,9 @@ expect_within 60 avoids_small shop_db
 
 say "-- one command gives the load back, and a window does so unasked"
 expect_exit 0 shoal 1 update --rebalance-delay 1s
-expect_success 'no volume moves' shoal 1 volume rebalance
+expect_success 'no volume was moved' shoal 1 volume rebalance
 for volume in blog_db shop_db; do expect_exit 0 shoal 1 volume move $volume h1; done
-expect_match_within 60 'note: node h1 holds 2 of the mirrored volumes and h2 holds 0' shoal 1 doctor
+expect_match_within 60 'note: node h1 holds 2 of the mirrored volumes and node h2 holds 0' shoal 1 doctor
 expect_exit 0 shoal 1 volume rebalance
 expect_prints '1 2' holders
 for volume in blog_db shop_db; do expect_exit 0 shoal 1 volume move $volume h1; done

@@ -68,7 +68,7 @@ say "-- what is refused changes nothing"
 expect_error 'can go back only to' shoal 1 stack rewind --yes --to 2h blog
 expect_error 'lies in the future' shoal 1 stack rewind --yes --to 2099-01-01T00:00:00Z blog
 expect_error 'must be a time such as' shoal 1 stack rewind --to noon blog
-expect_error 'either --to TIME or --undo' shoal 1 volume rewind blog_db
+expect_error 'exactly one of --to TIME, --undo and --present' shoal 1 volume rewind blog_db
 expect_error 'stack shop not found' shoal 1 stack rewind --to 1m shop
 expect_success 'ID' api 1 POST /volumes/rewind '{"Volumes":[{"Name":"blog_db","Time":"2020-01-01T00:00:00Z"}]}'
 expect_match_within 30 'last rewind failed: volume blog_db: the volume has no saved state from 2020' shoal 1 volume status blog_db
@@ -106,7 +106,7 @@ write_large 14
 sync -f "$disk"
 # The 14 MB would just fit above the reserve of 10 MB, but the next writes would then cost the points.
 fallocate -l $(($(df -m --output=avail "$disk" | tail -n 1) - 30))M "$disk/filler"
-expect_error 'less free disk space than .* --disk-min-free' shoal 1 volume extract --at "$undone" blog_db /table
+expect_error 'too little disk space for the temporary file .* --disk-min-free' shoal 1 volume extract --at "$undone" blog_db /table
 rm "$disk/filler"
 sync -f "$disk"
 expect_prints two shoal 1 volume extract --at "$undone" blog_db /table

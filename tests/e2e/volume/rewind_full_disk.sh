@@ -69,7 +69,7 @@ expect_match 'warning: the rewind saves the current data of volume blog_db .* ma
 
 say "-- the undo does not fit at all"
 leave_free 50
-expect_error 'rewind with --no-undo, which gives up the present data' shoal 1 volume rewind --yes --to "$second" blog_db
+expect_error 'rewind with --no-undo, which discards the present data' shoal 1 volume rewind --yes --to "$second" blog_db
 expect_success 'all points after the target time are lost' shoal 1 volume rewind --yes --no-undo --to "$second" blog_db
 expect_prints "$bad" sums
 expect_error 'nothing to undo' shoal 1 volume rewind --yes --undo blog_db

@@ -133,7 +133,7 @@ make_on_h2() { # NAME
 make_on_h2 far
 remove far
 expect_exit 1 shoal 2 volume inspect far
-expect_match_within 30 'needed to undo a removal' shoal 2 volume prune --all
+expect_match_within 30 'holds the data of a removed volume' shoal 2 volume prune --all
 expect_exit 0 shoal 1 volume adopt "$aside"
 expect_prints rows cat "$(volumes_of 2)/far/_data/rows"
 expect_exit 0 shoal 2 volume inspect far

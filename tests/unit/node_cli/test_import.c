@@ -271,9 +271,10 @@ TEST(test_other_users_of_the_files_are_refused_or_named)
 #define DB    WEB("volumes: ['db:/db']"), VOLUME("s_db", "/db")
 #define DATA  WEB("volumes: ['./data:/d']"), BIND("/app/data", "/d")
 #define CERTS WEB("volumes: ['./certs:/c:ro']"), BIND("/app/certs", "/c")
-#define NAMED(path)                                                                            \
-    "Notes", "['the container cron stays with Docker and mounts " path ". The stack will use " \
-             "its own copy of the files that both use now, so changes will no longer be shared']"
+#define NAMED(path)                                                                         \
+    "Notes", "['the container cron stays with Docker and mounts " path ", where it shares " \
+             "files with this project. The stack gets its own copy of those files, so the " \
+             "stack and that container will no longer share changes']"
     static const struct {
         const char *other;
         struct row row;
@@ -417,13 +418,13 @@ TEST(test_images_with_the_same_layers_differ_by_their_settings)
 
 TEST(test_a_container_is_compared_setting_by_setting)
 {
-#define QUOTE_IT "container; if the value is an unquoted number"
+#define QUOTE_IT "container. If the value is an unquoted number"
     static const struct {
         const char *members;
         struct row row;
     } rows[] = {
         { "", { "a number", WEB("environment: [A=2]"), "", NULL, QUOTE_IT } },
-        { "", { "a word", WEB("environment: [A=x2]"), "", NULL, "container; " IMPORT_UP_TO_DATE } },
+        { "", { "a word", WEB("environment: [A=x2]"), "", NULL, "container. " IMPORT_UP_TO_DATE } },
         { "'Config':{'Env':['K']},", { "a variable without a value", WEB(""), "", PASSES } },
         { "'Config':{'Env':['K={x']},",
           { "one brace", WEB("environment: ['K={{']"), "", NULL, "K has different" } },
@@ -585,7 +586,7 @@ TEST(test_a_project_of_several_containers_is_planned_as_a_whole)
           WEB("volumes: [/db]"),
           ON("a") "," ON("b"),
           "Notes",
-          "at /db are not copied" },
+          "at /db, but the imported service will have fewer such volumes" },
         { .why = "a service that is gone",
           WEB(""),
           RUNS("old", "") "," PLAIN,
@@ -607,7 +608,7 @@ TEST(test_a_project_of_several_containers_is_planned_as_a_whole)
               "web", KEYS SINCE(2022)) "," OF("old", false, WITH(BIND("/srv", "/s")) SINCE(2019)),
           "Notes.0",
           "may have written to ./keys" },
-        { .why = "each path is described", TWO, "", "Paths.0", "./keys is stored as settings" },
+        { .why = "each path is described", TWO, "", "Paths.0", "./keys is treated as settings" },
         { .why = "a sidecar ties its main service",
           SIDECAR("volumes: ['/srv:/s']"),
           RUNS("side", WITH(BIND("/srv", "/s"))),

@@ -350,10 +350,14 @@ TEST(test_a_root_is_described_by_its_use)
         const char *use;
         bool sends;
         const char *text;
-    } rows[] = { { "read-only", true, "p is mounted read-only" },
-                 { "settings", true, "p is stored as settings in the volume v" },
-                 { "data", true, "p is stored as data in the volume v, which is filled" },
-                 { "data", false, "p is stored as data in the volume v, which starts empty" } };
+    } rows[] = {
+        { "read-only", true, "p is mounted read-only" },
+        { "settings", true, "p is treated as settings and stored in the volume v" },
+        { "data", true,
+          "p is treated as application data and stored in the volume v, which is filled" },
+        { "data", false,
+          "p is treated as application data and stored in the volume v, which starts empty" }
+    };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *root = json_pack("{s:s, s:s, s:s, s:b}", "Path", "p", "Volume", "v", "Use",
@@ -423,7 +427,8 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
         { "also one of a parent", .earlier = WEB("'./data:/a'"), WEB("'..:/all:ro'"),
           "/all=image,read-only! /all/app/data=s_data_dir,data,ro " },
         { "a new path gets no old volume", .earlier = WEB("'./a/b:/a'"), WEB("'./a-b:/a'"),
-          "/a=s_a-b-fb4f2a_dir,settings! ", "no longer sees the files of volume s_a-b_dir at /a" },
+          "/a=s_a-b-fb4f2a_dir,settings! ",
+          "no longer sees the files of volume s_a-b_dir, which was mounted at /a" },
         { "the project is not the parent's child", .earlier = WEB("'../../data:/a', '..:/b'"),
           WEB("'../../data:/a', '..:/b'"),
           "/a=s_data-7dd201_dir,data /b=s_path-2cc3ff_dir,settings! " },

@@ -191,9 +191,9 @@ TEST(test_the_container)
 
 TEST(test_values_that_compose_spells_in_another_way_are_named)
 {
-#define RESPELLED(value)                                                             \
-    {                                                                                \
-        WEB("environment: {A: " value "}"), WARNS("stays as it is written"), COMPOSE \
+#define RESPELLED(value)                                                         \
+    {                                                                            \
+        WEB("environment: {A: " value "}"), WARNS("exactly as written"), COMPOSE \
     }
 #define SAME(value)                                           \
     {                                                         \
@@ -360,10 +360,10 @@ TEST(test_links_and_volumes_from)
         { WEB("links: [db]\n    depends_on: {db: {condition: service_healthy}}") DB(""),
           AFTER("{'s_db':true}"), COMPOSE },
         { WEB("links: [no]"), WARNS("linked service does not exist"), COMPOSE },
-        { WEB("links: ['db:web']") DB(""), WARNS("also stands for another"), COMPOSE },
-        { WEB("links: ['db:c']\n    container_name: c") DB(""), WARNS("also stands for another"),
+        { WEB("links: ['db:web']") DB(""), WARNS("also a name of another"), COMPOSE },
+        { WEB("links: ['db:c']\n    container_name: c") DB(""), WARNS("also a name of another"),
           COMPOSE },
-        { WEB("links: ['db:x', 'web:x']") DB(""), WARNS("also stands for another"), COMPOSE },
+        { WEB("links: ['db:x', 'web:x']") DB(""), WARNS("also a name of another"), COMPOSE },
         { WEB("links: ['db:x']") DB("networks: [n]") "networks: {n: }",
           WARNS("no network in common"), COMPOSE },
         { WEB("links: ['db:x']\n    network_mode: host") DB("network_mode: host"),
@@ -425,7 +425,7 @@ TEST(test_settings_of_shoal_and_their_near_misses)
         { WEB("x-shoal: {canary: }"), IS_QUIET },
         { WEB("x-shoal: {survive: ''}"), IS_QUIET },
         { WEB("x-shoal: {https: {}, cache: 1}"), REFUSED("has no setting cache") },
-        { "x-shoal: {paths: {a: data}}\n" WEB(""), WARNS("not turn them into volumes") },
+        { "x-shoal: {paths: {a: data}}\n" WEB(""), WARNS("keeps ordinary bind mounts") },
         { BACKS_UP WEB("x-shoal: {backup: {hook: a}}"), IS_QUIET },
         { BACKS_UP WEB("x-shoal: {backup: {keep-last: 1}}"), REFUSED("remove backup.keep-last") },
         { "x-shoal: {backup: {repository: /b}}\n" WEB(""), REFUSED("`password-secret`") },

@@ -124,7 +124,7 @@ static void test_a_backup_that_waits_long_for_a_move_has_failed(UNUSED void **st
     wait_minutes(&w, 2);
     assert_true(volume_backups_work(claim_of(&w, "data")));
     wait_minutes(&w, 6);
-    assert_finding(&w, SEVERITY_WARNING, "it is being moved");
+    assert_finding(&w, SEVERITY_WARNING, "the volume is being moved");
     world_deinit(&w);
 }
 

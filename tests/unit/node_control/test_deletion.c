@@ -182,7 +182,7 @@ TEST(test_a_node_deletes_a_volume_unasked_only_if_the_cluster_cannot_need_it)
         { "unless a service mounts it", OTHER, REMOVED, DELETION_EXPIRED, HAS_SERVICE,
           "a service mounts it" },
         { "a prune spares it", OTHER, REMOVED, DELETION_PRUNED, 0,
-          "it is needed to undo a removal" },
+          "it holds the data of a removed volume, in case you want that data back" },
         { "other diverged data stays", OTHER, "a.diverged-11111111", DELETION_EXPIRED, 0, LAST },
         { "a prune spares that as a last copy", OTHER, DIVERGED, DELETION_PRUNED, IS_UNRELATED,
           LAST },

@@ -101,7 +101,7 @@ TEST(test_damage_and_a_lack_of_space_are_named)
 #define GROWS IN_USE ASKS "v1.services.0=s1 v1.used_percent=51 "
     static const struct row rows[] = {
         SAYS("v1.lost_files=/a", MIRROR_DAMAGED, "in /a"),
-        SAYS("v1.unmended_on=h2", MIRROR_UNREPAIRED, "disk of the volume's mirror"),
+        SAYS("v1.unmended_on=h2", MIRROR_UNREPAIRED, "disk on the mirror node"),
         SAYS("v1.undecided=4000 .mended=8000", MIRROR_UNDECIDED, "in 4 kB"),
         SAYS("v1.mended=4000", MIRROR_MENDED, " 4 kB on its mirror"),
         SAYS("v1.repaired=4000", MIRROR_MENDED, " 4 kB were repaired"),
@@ -115,7 +115,7 @@ TEST(test_damage_and_a_lack_of_space_are_named)
         SILENT("v1.set.size=104857600 v1.size=78643200"),
         SAYS("v1.set.size=104857600 v1.size=78643201", MIRROR_FULL, "75 of its 100 MiB"),
         SILENT("v1.set.size=0 v1.size=1"),
-        SAYS(GROWS "h2.disk_room=1", MIRROR_CRAMPED, "64 MiB, and the disk of h2"),
+        SAYS(GROWS "h2.disk_room=1", MIRROR_CRAMPED, "64 MiB and cannot grow, because node h2"),
         SILENT(GROWS "h2.disk_room=1" MOVE),
         SILENT(GROWS "h2.disk_room=1 s1.mounts.0.labels[" LABEL_VOLUME_MIRROR "]=64M"),
         SILENT(GROWS "v1.refused_size=" LARGER),
@@ -140,7 +140,7 @@ TEST(test_points_that_fall_short_are_named_with_the_cause)
         SILENT("v1.is_short .holder_lacks_past"),
         SAYS("v1.is_short .holder_lacks_past v1.of_holder.is_connected=", POINTS_SHORT,
              "no points"),
-        SAYS("v1.aside.keep=1h .until=1200000000", POINTS_ASIDE, "until 1970-01-01T00:00:01Z"),
+        SAYS("v1.aside.keep=1h .until=1200000000", POINTS_ASIDE, "deleted at 1970-01-01T00:00:01Z"),
     };
 
     check(MIRRORED "v1.points.keep=24h", rows, ARRAY_LEN(rows), examine_mirror);

@@ -119,9 +119,9 @@ static void ask(struct plan *p)
         { __VA_ARGS__ }, { #__VA_ARGS__ " " change, change, effect }, true \
     }
 #define BLOCKED        ALONE "v1.needs_both"
-#define MOVED          "it is being moved; see `"
-#define BEING_RESTORED "it is being restored; se"
-#define ENDING         "it is being converted to"
+#define MOVED          "the volume is being move"
+#define BEING_RESTORED "the volume is being rest"
+#define ENDING         "the volume is being conv"
 #define DOUBTED        "the cluster was restored"
 
 TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
@@ -231,7 +231,7 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         REFUSES("", "FreePoints cannot be com", .frees_points = true, .runs_fsck = true),
         REFUSES("", "FreePoints cannot be com", .frees_points = true, .is_forced = true),
         REFUSES(PLAIN, "the volume is not mirror", .frees_points = true),
-        REFUSES("v1.rewind.step=checking", "it is being rewound; see", .frees_points = true),
+        REFUSES("v1.rewind.step=checking", "the volume is being rewo", .frees_points = true),
     };
     size_t failures = 0;
 
@@ -394,7 +394,7 @@ TEST(test_a_rewind_begins_only_at_rest)
         { "the mirror ends", "v1.mirror.size=0", ENDING },
         { "in doubt", IN_DOUBT, DOUBTED },
         { "writes wait", BLOCKED, "its writes are blocked u" },
-        { "another rewind", STEP("checking"), "it is being rewound; see" },
+        { "another rewind", STEP("checking"), "the volume is being rewo" },
     };
     static const struct sketch_case undoes[] = {
         { "the holder's clock has dated the undo", "v1.undo_to=+1m1ns", "" },
@@ -539,7 +539,7 @@ TEST(test_the_holder_s_report_ends_a_step)
           { "no room", STEP("checking"),
             "v1.rewind.is_done .error='volume v1: node h1 needs 3 MB of free space to make the "
             "rewind "
-            "reversible; free some space, or rewind with --no-undo, which gives up the present "
+            "reversible. Free some space, or rewind with --no-undo, which discards the present "
             "data and "
             "the points after the target time'" } },
         { { SERVES, .is_mounted = true },
@@ -564,7 +564,7 @@ TEST(test_the_holder_s_report_ends_a_step)
             "v1.rewind.is_done .undo_point=-2m .error='volume v1: node h1 needs 0 MB of free space "
             "to "
             "make "
-            "the rewind reversible; free some space, or rewind with --no-undo, which gives up the "
+            "the rewind reversible. Free some space, or rewind with --no-undo, which discards the "
             "present data and the points after the target time'" } },
         { { SERVES }, "a", { "it writes", WRITING, "" } },
 #define NO_UNDO " v1.rewind.has_no_undo "

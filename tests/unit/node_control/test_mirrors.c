@@ -507,7 +507,7 @@ static void test_a_disk_that_refuses_repairs_is_reported_until_it_takes_them(UNU
     begin_with_generations();
     t.says[t.holder].unrepaired = 4 * KIB;
     run(2);
-    assert_true(doctor_says("of the volume's holder does not store"));
+    assert_true(doctor_says("on the holder node does not store"));
     t.says[t.holder].unrepaired = 0;
     run(2);
     assert_false(doctor_says("does not store"));
@@ -515,7 +515,7 @@ static void test_a_disk_that_refuses_repairs_is_reported_until_it_takes_them(UNU
         t.says[t.holder].unmended = is_mended ? 0 : 32 * KIB;
         assert_int_equal(ask("a", (struct mirror_request){ .verifies = true }), 0);
         run(3);
-        assert_int_equal(doctor_says("of the volume's mirror does not store"), !is_mended);
+        assert_int_equal(doctor_says("on the mirror node does not store"), !is_mended);
     }
 }
 

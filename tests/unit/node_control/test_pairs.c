@@ -315,13 +315,13 @@ TEST(test_doctor_names_the_small_disk_and_the_node_that_carries_everything)
 {
     static const struct sketch_case cases[] = {
         { "one note for a node", MORE,
-          "node h1 holds 4 of the mirrored volumes and h2 holds 0; h2 would be a better "
-          "holder "
-          "of volume v1" },
+          "node h1 holds 4 of the mirrored volumes and node h2 holds 0. The volumes would be "
+          "better placed if node h2 held volume v1" },
         { "not while the other has just returned", "h2.since=-1m", "" },
         { "nor if rebalancing is off", "z1.labels[" LABEL_REBALANCE "]=false", "" },
         { "a small disk", "-v2 v1.used_percent=80" FULL(h2),
-          "volume v1 has used 80% of its 1024 MiB, and the disk of h2 has no room to let it grow" },
+          "volume v1 has used 80% of its 1024 MiB and cannot grow, because node h2 has too little "
+          "free disk space" },
     };
 
     check_answers(TWO, cases, say_findings);

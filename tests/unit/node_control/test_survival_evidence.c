@@ -82,7 +82,7 @@ TEST(test_the_quorum_needs_a_link_between_the_other_managers)
         { "d-d", "---", "seconds: " },
         { "d-r", "dr-", "outage: the other managers reach each other only through h1" },
         { "d--", "dr-", "outage: the other managers reach each other only through h1" },
-        { "d--", "d--", "not known: h3 has not reported whether it reaches h2" },
+        { "d--", "d--", "not known: node h3 has not reported if it reaches manager h2" },
         { "d-d", "dr-", "not known: " },
     };
 
@@ -142,7 +142,7 @@ TEST(test_another_node_must_have_the_sources)
         { MOUNTS(BIND("/f", RO)) ",'RestartPolicy':{'Condition':'none'}",
           "/f",
           { SOURCE_FILE, SOURCE_MISSING, SOURCE_FILE },
-          "not known: in the worst case, service s needs /f, which h2 "
+          "not known: the scheduler might choose an unsuitable node: service s needs /f, which h2 "
           "lacks" },
         { MOUNTS(BIND("/f", RO)),
           "/f",
@@ -184,11 +184,11 @@ TEST(test_another_node_must_have_the_sources)
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_SERVER, SOURCE_MISSING, SOURCE_SERVER },
-          "not known: in the worst case" },
+          "not known: the scheduler might choose an unsuitable node" },
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_SERVER, SOURCE_SERVER, SOURCE_MISSING },
-          "not known: in the worst case" },
+          "not known: the scheduler might choose an unsuitable node" },
         { MOUNTS(NFS),
           "2049 nas",
           { SOURCE_MISSING, SOURCE_MISSING, SOURCE_MISSING },
@@ -234,10 +234,11 @@ TEST(test_a_share_is_lost_with_the_node_that_serves_it)
     expect_loss(2,
                 "data: service s mounts a network share (/mnt/nas) whose file server is node h3");
     report_source(1, "/mnt/nas", SOURCE_FOLDER, "");
-    expect_loss(0, "not known: in the worst case, service s would start "
-                   "on h2 without its files");
+    expect_loss(0,
+                "not known: the scheduler might choose an unsuitable node: service s would start "
+                "on h2 without the files");
     report_source(2, "/mnt/nas", SOURCE_FOLDER, "");
-    expect_loss(0, "data: service s would start on h3 without its files");
+    expect_loss(0, "data: service s would start on h3 without the files");
 }
 
 /* --- Containers and images */
@@ -367,7 +368,7 @@ TEST(test_a_volume_that_cannot_grow_is_not_known)
     t.says[holder_of("a")].used_percent = 60;
     stack_run(3);
     (void)snprintf(expected, sizeof(expected),
-                   "not known: volume a is 60 %% full, and the disk of h%zu ",
+                   "not known: volume a is 60 %% full and cannot grow, because node h%zu ",
                    mirror_node("a") + 1);
     expect_verdict(expected);
 }
@@ -441,7 +442,7 @@ TEST(test_clients_need_a_way_past_the_lost_node)
           true,
           "none",
           "80/tcp: not known",
-          "not known: service s has a port in host mode" },
+          "not known: service s publishes a port in host mode" },
         { { "s", .more = IN_HOST_MODE },
           true,
           "balancer",
@@ -456,7 +457,7 @@ TEST(test_clients_need_a_way_past_the_lost_node)
           true,
           "none",
           "127.0.0.1:80/tcp: not known",
-          "not known: service s has a port only on 127.0.0.1" },
+          "not known: service s binds a port only to 127.0.0.1" },
         { { "s", .task = ONLY_ON("127.0.0.1"), .more = PUBLISHES },
           false,
           "tunnel",
@@ -476,7 +477,7 @@ TEST(test_clients_need_a_way_past_the_lost_node)
           true,
           "dns",
           "2001:db8::1:80/tcp: not known",
-          "not known: service s has a port only on 2001:db8::1, an address that may" },
+          "not known: service s binds a port only to 2001:db8::1, an address that may" },
         { { "s", .task = "'Networks':[{'Target':'host'}]", .more = GLOBAL },
           false,
           "none",
@@ -525,7 +526,7 @@ TEST(test_an_address_may_move_to_a_paused_node_that_has_no_global_task)
     hold_address(0);
     set_availability(2, AVAILABILITY_PAUSE);
     (void)stack_add((struct part){ "s", .more = IN_HOST_MODE GLOBAL });
-    expect_verdict("not known: service s has a port in host mode");
+    expect_verdict("not known: service s publishes a port in host mode");
     set_availability(2, AVAILABILITY_ACTIVE);
     expect_verdict("survives");
 }

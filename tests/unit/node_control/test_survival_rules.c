@@ -122,7 +122,7 @@ TEST(test_what_is_known_of_a_stack_before_any_loss)
         { "an earlier task has failed", "t1.state=failed t2.running_since=+0s .updated_at=+0s",
           IDLE },
         { "the last run has failed", "s1.schedule.runs.0.state=failed",
-          "a (the last run of s1 has failed);" },
+          "a (the last run of scheduled job s1 failed);" },
         { "a server has no work to finish",
           "-t2 t1.state=complete s1.spec.endpoint.ports.0.target_port=1", IDLE },
         { "no run yet", "s1.schedule", "a;" },
@@ -148,11 +148,12 @@ TEST(test_what_is_known_of_a_stack_before_any_loss)
         { "they wait, which is said once",
           USES(0, v1) MIRRORED "v1.needs_both .is_in_sync= v1.services.1=s2 s2.replicas=0" OF_STACK(
               s2, "a") MOUNTS(s2, 0, v1),
-          "a v1 (writes to volume v1 wait for its mirror);" },
+          "a v1 (writes to volume v1 are blocked until the volume has a mirror that is in sync);" },
 #define CRAMPED USES(0, v1) MIRRORED "v1.used_percent=60 h2.disk_room=1 "
 #define ASKS    " s1.spec.labels[" LABEL_SURVIVE "]=true "
         { "it cannot grow", CRAMPED ASKS,
-          "a! v1 (volume v1 is 60 % full, and the disk of h2 has no room to let it grow);" },
+          "a! v1 (volume v1 is 60 % full and cannot grow, because node h2 has too little free disk "
+          "space);" },
         { "it has a fixed size", CRAMPED ASKS "s1.mounts.0.labels[" LABEL_VOLUME_MIRROR "]=64M",
           "a! v1;" },
         { "nearly full", USES(0, v1) MIRRORED "v1.used_percent=94", "a v1;" },
@@ -184,8 +185,8 @@ TEST(test_each_entrance_has_its_way_and_the_first_obstacle_is_the_caveat)
 #define IN_HOST_MODE   " .publish_mode=host "
 #define GLOBAL         " s1.replicated= s1.global "
 #define NO_ADDRESS     "the cluster has no floating"
-#define HOST_MODE      "service s1 has a port in ho"
-#define ONLY_ON        "service s1 has a port only "
+#define HOST_MODE      "service s1 publishes a port"
+#define ONLY_ON        "service s1 binds a port onl"
 #define PROXY                                                                    \
     " s1.spec.labels[" LABEL_HTTPS_HOSTS "]=a.example s2.spec.name=" HTTPS_PROXY \
     " .labels[" LABEL_HTTPS_ACME                                                 \
@@ -294,10 +295,10 @@ TEST(test_what_a_volume_adds_to_a_loss)
           "h2 outage: the managers would have no quorum, so writes to vo; " },
         { "a holder that is cut off keeps its data",
           WITH_V1 "v1.node_id=h4 h4.direct.0=h1 h4.relayed.0=h2 .1=h3",
-          "h1 outage: node h4 reaches the managers only through h1, so i; "
+          "h1 outage: node h4 reaches the managers only through node h1.; "
           "h4 data: volume v1 has no mirror, and no backup; " },
         { "one that may be", WITH_V1 "v1.node_id=h4 h4.direct.0=h1",
-          "h1 not known: h4 has not reported whether it reaches h2 directly; "
+          "h1 not known: node h4 has not reported if it reaches manager h2 ; "
           "h4 data: volume v1 has no mirror, and no backup; " },
     };
 
@@ -309,7 +310,7 @@ TEST(test_traffic_through_a_relay_needs_a_quorum)
 #define RELAYED " h3.state=down t2.attachments.0.network_id=x1 h2.needs_relay "
     static const struct sketch_case cases[] = {
         { "without one", RELAYED,
-          "h1 not known: the containers on h2 reach other nodes through a r; " },
+          "h1 not known: node h2 needs another node to relay its container ; " },
         { "with one", RELAYED "h3.state=ready", "" },
         { "no network", RELAYED "t2.attachments=", "" },
         { "no relay", RELAYED "h2.needs_relay=", "" },
@@ -335,7 +336,7 @@ TEST(test_what_a_service_needs_from_other_nodes)
         { "that is cut off",
           ON_H1 NOT_H3
           "-t2 t3.node_id=h4 h4.direct.0=h1 h4.relayed.0=h2 .1=h3 h4.availability=pause",
-          "h1 not known: image web may be on h3, which has not listed its i; " },
+          "h1 not known: image web may be on node h3, which has not listed ; " },
         { "its own node", ON_H1 "s2.constraints.0=node.hostname==h1",
           "h1 outage: service s2 could run nowhere else: no suitable nod; " },
         { "a global service", ON_H1 "s2.replicated= s2.global",
@@ -359,11 +360,11 @@ TEST(test_what_a_service_needs_from_other_nodes)
         { "all nodes have its files", SCHEDULED READS_F HAS_F(h1) HAS_F(h2) HAS_F(h3), "" },
         { "the other has an empty folder",
           SCHEDULED NOT_H3 READS_F HAS_F(h2) LACKS_F(h1) ".state=1",
-          "h2 data: service s2 would start on h1 without its files in ; h3 data: service s2 would "
-          "start on h1 without its files in ; " },
+          "h2 data: service s2 would start on h1 without the files tha; h3 data: service s2 would "
+          "start on h1 without the files tha; " },
         { "or none", SCHEDULED NOT_H3 READS_F HAS_F(h1) LACKS_F(h2),
-          "h1 outage: service s2 needs /f, which h2 lacks; h3 not known: in the worst case, "
-          "service s2 needs /f, which h2 l; " },
+          "h1 outage: service s2 needs /f, which h2 lacks; h3 not known: "
+          "the scheduler might choose an unsuitable node: ser; " },
     };
 
     check_answers(SERVED "t3.node_id=h3 .slot=3" OF_STACK(s2, "a"), cases, tell_losses);

@@ -305,9 +305,9 @@
     F(FINDING_WOULD_NOT_SURVIVE, "survival", SEVERITY_WARNING, \
       "A stack is set to survive the loss of any machine, but would not survive it.", \
       "{REMEDY}; `shoal survival` shows the cost for each machine") \
-    F(FINDING_NO_WAY_IN, "survival", SEVERITY_NOTE, \
-      "A stack has `survive: true`, but its clients may not be redirected when a machine fails.", \
-      "`shoal survival` shows how clients reach each port and host name") \
+    F(FINDING_SURVIVAL_UNKNOWN, "survival", SEVERITY_NOTE, \
+      "A stack has `survive: true`, but Shoal cannot tell whether it would keep serving.", \
+      "`shoal survival` has the details") \
     F(FINDING_PENDING_COPY, "volume_copy", SEVERITY_WARNING, \
       "A node has a volume copy that the cluster does not know, such as one from a former " \
       "cluster. The copy is unusable until the node has converted it to a local volume.", \

@@ -37,6 +37,8 @@ FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
     X(S, 6, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)
 FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
 
+#define WAY_NOT_KNOWN "not known" /* a value of stack_entrance.way */
+
 /* A published port or host name of a stack, and how clients reach it after a node is lost. */
 #define STACK_ENTRANCE_FIELDS(X, S)                                                   \
     X(S, 1, STR, ANY, service, "Service", ALWAYS)                                     \

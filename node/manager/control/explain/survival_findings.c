@@ -28,6 +28,14 @@ static const struct id *subject_of(const struct store *s, const struct stack_sur
     return NULL;
 }
 
+static bool has_unknown_entrance(const struct stack_survival *stack)
+{
+    for (size_t i = 0; i < stack->entrances.count; i++)
+        if (strcmp(stack->entrances.items[i].way, WAY_NOT_KNOWN) == 0)
+            return true;
+    return false;
+}
+
 static void check_stack(const struct store *s, const struct stack_survival *stack,
                         struct cluster_health *out)
 {
@@ -50,10 +58,14 @@ static void check_stack(const struct store *s, const struct stack_survival *stac
                          PARTICULARS(str_or_empty(worst->remedy)),
                          "%s %s would not survive the loss of %s: %s", kind, stack->name,
                          worst->node, worst->reason);
-    else if (!str_is_empty(stack->caveat))
-        finding_add(out, FINDING_NO_WAY_IN, subject,
+    else if (has_unknown_entrance(stack))
+        finding_add(out, FINDING_SURVIVAL_UNKNOWN, subject,
                     "%s %s may be unreachable after the loss of a machine: %s", kind, stack->name,
                     stack->caveat);
+    else if (!str_is_empty(stack->caveat))
+        finding_add(out, FINDING_SURVIVAL_UNKNOWN, subject,
+                    "it is not known whether %s %s would survive the loss of a machine: %s", kind,
+                    stack->name, stack->caveat);
 }
 
 static bool has_second_copy(const struct volume *v)

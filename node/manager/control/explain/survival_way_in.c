@@ -43,7 +43,7 @@ static void add_row(const struct describer *d, const char *name, const char *way
 
 static void add_unknown(const struct describer *d, const char *name, const char *obstacle)
 {
-    add_row(d, name, "not known");
+    add_row(d, name, WAY_NOT_KNOWN);
     survival_note_unknown(d->p, d->stack, "%s", obstacle);
     if (str_is_empty(d->stack->caveat) && str_set(&d->stack->caveat, obstacle) < 0)
         d->p->err = -ENOMEM;

@@ -11,7 +11,9 @@
 
 #include "base/units.h"
 
-/* Initialise with zeros. Each offset is a wall time minus the monotonic time. */
+/* Initialise with zeros. An offset describes one setting of the wall clock: it is the wall time
+ * minus the monotonic time. This clock uses `offset`, and used `former_offset` before it last
+ * adopted a jump. `other_offset` is a new setting that it has not adopted yet. */
 struct point_clock {
     wall_ns now; /* this clock's time; 0 before the first point_clock_advance() */
     int64_t offset, former_offset, other_offset;
@@ -21,9 +23,11 @@ struct point_clock {
 
 void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now);
 
-/* Returns whether a jump of the wall clock should be adopted now. The wall clock must have kept its
- * new setting for `patience`, or for as long as it had kept the previous setting, whichever is
- * shorter. A jump that reverts the previous jump is adopted at once. */
+/* Returns whether the wall clock has jumped, and this clock should now adopt the new time. One of
+ * these conditions is enough:
+ *   - The new setting has lasted for the duration `patience`.
+ *   - The new setting has lasted as long as the old one did.
+ *   - The jump reverts the previous jump. */
 bool point_clock_has_lasting_step(const struct point_clock *c, mono_ns now, mono_ns patience);
 
 /* Adopts the wall clock's time after a step. Returns whether this reverts the previous step. */

@@ -69,12 +69,12 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Deletes the oldest point if a rewind with --no-undo has made it unusable. Returns whether it was
+/* Deletes the oldest point if a rewind with --no-undo has discarded it. Returns whether it was
  * deleted.
  *
- * Such a rewind keeps an older point only if that point's chain of files leads through the target.
- * If the target was fetched from the other replica, the chains of older local points bypass it, so
- * those points are discarded. They can be fetched again from the other replica. */
+ * A rewind can discard even points that are older than its target. That happens if the target was
+ * fetched from the other node, because no older local file then links to the target. The discarded
+ * points can be fetched again later. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

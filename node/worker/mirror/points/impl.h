@@ -20,11 +20,11 @@ struct record_writer {
 struct files_syncs {
     uint64_t begun, ended, awaited;
     uint64_t first_file; /* the lowest file number in the running sync; 0: no sync is running */
-    /* The newest point's number and file length, as of the start of the last sync. */
+    /* When a sync starts, it records here which point is the newest, and how long its file is. */
     uint64_t newest, newest_len;
     uint64_t newest_synced; /* the value of `newest` for the last completed sync */
-    /* Identifies the newest confirmed point, as of the start of the last sync. A point is confirmed
-     * once all writes before it are on disk. */
+    /* When a sync starts, it records here the file number of the newest confirmed point. A point is
+     * confirmed once all writes before it are on disk. */
     uint64_t confirmed;
     uint64_t confirmed_on_disk; /* the value of `confirmed` for the last completed sync */
 };
@@ -41,8 +41,8 @@ struct job {
         syncing_stage;
     /* A sync is in progress. The job that started it may have been cancelled since. */
     bool is_syncing;
-    /* Identifies the point that the job is merging or reading. For a fetch, it is the local point
-     * just after the missing one. */
+    /* The file number of the point that the job is merging or reading. If the job fetches a missing
+     * point, it will insert that point just before `subject`. */
     uint64_t subject;
     struct point draft; /* the file to which the job appends records */
     /* The job syncs the files numbered from `syncs_from` to `draft.number`. */
@@ -68,13 +68,15 @@ struct forgoing {
 
 struct survey {
     bool is_valid;
-    uint64_t recorded; /* the log's `recorded` when the survey began */
-    int64_t span;      /* the age of the oldest point when the survey began */
-    uint64_t len;      /* the length that the files read so far would have if merged */
+    /* The value of `recorded` in struct point_log when the survey began. */
+    uint64_t recorded;
+    int64_t span; /* the age of the oldest point when the survey began */
+    uint64_t len; /* the length that the files read so far would have if merged */
 };
 
-/* survey.c measures the oldest point twice, to estimate how fast the log grows. `oldest` identifies
- * that point. Its age at least doubles between the two samples. */
+/* Two measurements from which retention.c estimates how fast the log grows. Each gives the size
+ * that the log would have if its points were merged. `later` covers at least twice as much history
+ * as `earlier`. Both are valid only while the log starts with the file number `oldest`. */
 struct growth {
     uint64_t oldest;
     struct growth_sample {
@@ -87,12 +89,12 @@ struct fetching {
     /* The points being fetched belong just before the local point with this number. 0 if no points
      * are missing. */
     uint64_t lacking;
-    /* A fetch request must name a reference point that both copies have (`shared` in struct
-     * point_request). This is the lowest point number to try as that reference. It is raised when
-     * the other copy rejects a reference. */
+    /* A fetch request must name a point that both nodes have (see `shared` in struct
+     * point_request). The search for such a point starts at this file number. If the other node
+     * rejects the point, the number is raised so that a later point is tried. */
     uint64_t least_shared;
-    /* Set if the other copy has sent a point that this copy already has. The next request then asks
-     * for the point before that one. All zeros otherwise. */
+    /* If a fetch returns a point that this node already has, the point's name is stored here. The
+     * next request then asks for an older point. Otherwise this field is all zeros. */
     struct point_name passed;
     /* How often the other copy has refused a request because no common point was found. */
     unsigned refusals;
@@ -132,8 +134,9 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* When a sync of the image starts, `newest_in_image_sync` is set to the newest point's number.
-     * When the sync completes, that value is copied to `newest_on_image`. */
+    /* A point can be confirmed only after the image has been synced. These fields hold the file
+     * number of the newest point that is covered by the running image sync, and by the last
+     * completed one. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */

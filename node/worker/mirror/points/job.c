@@ -102,8 +102,8 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Handles a damaged file that the job has found. The job is cancelled here because, during a
- * rewind, log_drop_damaged() drops nothing and would leave the job running. */
+/* Cancels the job, which has found damage in the file `number`, and drops the affected points.
+ * Dropping them is not enough to stop the job, because nothing is dropped during a rewind. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

@@ -35,8 +35,9 @@ static bool is_worth_asking(const struct point_log *l, const struct point *p)
                               p->crowded_at <= l->policy.budget / 4 * 3);
 }
 
-/* Returns whether there is room to fetch points that were earlier removed by merging. Merging
- * starts when half of the budget is used, so fetching stops safely below that, at 3/8. */
+/* Returns whether there is room to fetch back points that a merge has removed. The log must use
+ * less than 3/8 of its budget. Merging starts at 1/2, so the margin keeps the fetched points from
+ * being merged away again at once. */
 static bool has_ample_room(const struct point_log *l)
 {
     return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;

@@ -293,9 +293,10 @@ static void remove_padding(struct point_log *l)
         l->writer.padded_len = 0;
 }
 
-/* Returns whether the wall-clock time from `previous` to a new point at `since` is reliable.
- * Returns false if that time exceeds the elapsed monotonic time by more than 2 * `cfg.interval`.
- * Also returns false if this process has not taken a point yet. */
+/* Returns whether `since - previous->since` can be trusted as the time between two points. It
+ * cannot in these cases:
+ *   - An earlier process took `previous`, so there is no monotonic time to compare with.
+ *   - The wall clock has gained more than two intervals on the monotonic clock. */
 static bool is_measured(const struct point_log *l, const struct point *previous, wall_ns since)
 {
     return l->has_taken &&
@@ -498,9 +499,9 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* Counts the bytes that a write puts into previously all-zero sectors, and adds them to the newest
- * point's `added` field. The count cannot be derived from the records: an all-zero sector may be
- * recorded in advance and then never be written. */
+/* Adds to `added` of the newest point how many bytes this write puts into all-zero sectors.
+ * Counting the log's records of zeros would give too much, because the log saves some sectors in
+ * anticipation of writes that never come. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;

@@ -90,20 +90,20 @@ int64_t point_log_interval(const struct point_log *l);
 
 /* Takes a point of the image's present state. Returns false if there is no room for the point. */
 bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now);
-/* These two functions act on the point that point_log_current() returns, and do nothing if there is
- * none. point_log_mark() flags the point as explicitly requested. point_log_end_current() records
- * that the image kept the point's state up to the time `until`. */
+/* point_log_mark() records that the current point was explicitly requested, for example by a
+ * deploy. point_log_end_current() records that the image stayed unchanged from that point up to the
+ * time `until`. Both do nothing if point_log_current() returns NULL. */
 NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* Adds `step` to the times of a point that was taken while the clock was wrong. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
-/* Prepares a rewind that cannot be undone (see forgo.c). Keeps the point at `time` and the older
- * points that depend on it, and discards all others.
+/* Prepares a rewind to `time` that cannot be undone (see forgo.c). Discards all points except the
+ * target point and the older points that depend on it.
  *
- * point_log_step() then searches for the sectors that the kept points have already saved. Those
- * sectors are not saved again until the next point is taken. Writes should wait until the search is
- * over, which is when point_log_is_learning() returns false. */
+ * Until the next point is taken, a write need not save a sector's old content if the remaining
+ * points already have it. point_log_step() finds such sectors in the background. Delay writes until
+ * that search is over and point_log_is_learning() returns false. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 
@@ -120,9 +120,9 @@ NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask
  * first. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
-/* Returns the sequence number of the log sync that a new write must wait for, or 0 if the write
- * need not wait. A write may go to the image only once the data that it overwrites is durable in
- * the log. Pass the number to point_log_has_synced() to learn when that is so. */
+/* Call this before writing to the image. The write must wait until the data that it overwrites is
+ * durable in the log. Returns 0 if the write may proceed now. Otherwise returns a ticket, and the
+ * write may proceed once point_log_has_synced() returns true for that ticket. */
 uint64_t point_log_hold(struct point_log *l);
 bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 

@@ -8,10 +8,10 @@
 
 #define REWIND_MARKER_LEN 25
 
-/* Encodes the marker that flags a rewind as being in progress. `undo_point` is the time of the
- * point to restore if the rewind is interrupted. Normally that is the point taken just before the
- * rewind. A rewind with `has_no_undo` takes no such point and can only be finished, so its caller
- * passes the time of the rewind's target instead. */
+/* Encodes the marker that says that a rewind is in progress. If the rewind is interrupted, recovery
+ * restores the point with the time `undo_point`:
+ *   - Normally, pass the point taken just before the rewind. Recovery then undoes the rewind.
+ *   - With `has_no_undo`, pass the rewind's target. Recovery then finishes the rewind. */
 void rewind_marker_write(uint8_t out[REWIND_MARKER_LEN], wall_ns undo_point, bool has_no_undo);
 
 /* Returns the time of the point to return to, or 0 if the sector has no marker. */

@@ -39,9 +39,9 @@ void merge_begin(struct point_log *l, const struct point *victim)
     j->draft.synced_len = j->draft.len;
     j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
-        /* No file links to the victim, so there is nothing to copy. The chain already bypasses the
-         * victim, through a link in the header of an older file. Sync that header: the process that
-         * wrote it may have been killed before the header reached the disk. */
+        /* No file links to the victim, so there are no records to copy. The header of an older file
+         * already links past the victim. Sync that header before the victim is deleted, in case an
+         * earlier process wrote it and was killed before syncing it. */
         j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {

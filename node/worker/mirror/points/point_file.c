@@ -183,9 +183,9 @@ int points_list(const struct point_store *s, struct point_list *out)
     return rc;
 }
 
-/* Finds the point that covers `time`. If the wall clock was set back, the same time can occur twice
- * in the list. The list is therefore split into sections at each clock change, and only the newest
- * section that includes `time` is searched. */
+/* Finds the point that covers `time`, searching from the newest point backwards. For example, if
+ * the wall clock was set back from 11:00 to 10:00, then 10:30 may have occurred twice. Only the
+ * second 10:30 counts, even if no point covers it. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
     wall_ns run_until = INT64_MAX, later_since = INT64_MAX;
@@ -315,9 +315,10 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* Moves the reader to the next file of the chain. That file may have been deleted since the reader
- * saw the link, and another point may have taken its number. The link always changes before a
- * number is reused, so this function reads the link again after the move. */
+/* Moves the reader to the next file of the chain. Meanwhile, a merge may have deleted that file,
+ * and a different point may have reused its number. Such a merge always changes the header of the
+ * file that the reader is leaving. So this function reads that header again, and returns -ENOENT if
+ * it has changed. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

@@ -45,8 +45,8 @@ struct point {
     uint64_t next;       /* the number of the next file in the chain; 0: this file is still open */
     uint64_t len;        /* the file's length; stored in the header only once the file is closed */
     uint64_t synced_len; /* how many bytes of the file are known to be on disk */
-    /* The bytes written to all-zero sectors between this point and the next. `len` does not reflect
-     * these writes, because a record of zeros stores no data. */
+    /* How many bytes were written into empty (all-zero) sectors between this point and the next.
+     * Such writes hardly enlarge the point's file, because there is no old data to save. */
     uint64_t added;
     bool is_marked;    /* the point was requested explicitly, so routine merging keeps it */
     bool is_confirmed; /* all writes before the point are on disk, so users may read it */
@@ -62,8 +62,8 @@ struct point {
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    /* Protects the point from being merged away. Set if the point was taken for a rewind or a
-     * recent deploy, or if it may be the oldest point. */
+    /* The point must not be removed by a merge. This applies to a point that was taken for a rewind
+     * or a recent deploy, and to the oldest point (see spare_earliest()). */
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
@@ -71,9 +71,9 @@ struct point {
     bool is_given_up;
     /* The other copy need not be asked again for points just before this one. */
     bool is_compared;
-    /* Set when the previous point is removed to stay within the space budget. Holds the budget of
-     * that moment, in bytes, or else 0. The removed point is not fetched back from the other copy
-     * until the budget has grown. */
+    /* If the preceding point was removed because the space budget was tight, this is the size of
+     * that budget in bytes. Otherwise it is 0. The removed point is fetched back from the other
+     * node only after the budget has grown. */
     uint64_t crowded_at;
     /* The point's age. Periods in which the wall clock may have jumped are not counted. */
     int64_t age;
@@ -154,9 +154,9 @@ static inline size_t point_record_len_max(size_t sector_len)
 size_t point_record_encode(const struct point_record *r, size_t sector_len, const struct point *p,
                            uint8_t *out);
 
-/* Writes the first POINT_RECORD_HEAD_LEN bytes of the padding that follows an open file's records.
- * These bytes look like the head of a record of the maximum size. The padding is shorter than such
- * a record, so readers of every Shoal version ignore it as an incomplete record. */
+/* Writes a dummy record head (POINT_RECORD_HEAD_LEN bytes) to `out`. It marks the start of the
+ * padding in an open file. The head announces more data than the padding contains. Readers of every
+ * Shoal version therefore see an incomplete record, and ignore it. */
 void point_padding_begin(uint8_t *out);
 
 struct point_reader {

@@ -26,17 +26,17 @@
  * lets other processes finish reading the file. */
 #define READERS_PER_INTERVAL 16
 
-/* How old points are thinned out. Of the points older than `age` intervals, one is kept every
- * `spacing` intervals. The kept points are those whose time is a multiple of `spacing`, so all
- * volumes of a stack keep the same times. */
+/* The rules for thinning out old points. `age` and `spacing` are in intervals, normally minutes.
+ * For example, the first rule keeps one point per 60 minutes among those older than 360 minutes. It
+ * keeps the points at full hours, so all volumes of a stack keep the same times. */
 static const struct tier {
     int64_t age, spacing;
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* The points of the last hour (LAST_HOUR intervals) should all be kept if they fit into half of the
- * budget. merit_of_merging() multiplies their weight by WORTH_OF_LAST_HOUR, so that they are merged
- * last. */
+/* The points of the last hour are merged last, provided that they fit into half of the budget. To
+ * achieve that, merit_of_merging() divides their score by WORTH_OF_LAST_HOUR. LAST_HOUR is in
+ * intervals, normally minutes. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -47,9 +47,9 @@ static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
     return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
 }
 
-/* Returns the time from `p` to its neighbour in the list, p[1]. The neighbour may have been fetched
- * from the other copy, and dated by a different clock. So the result is capped at the time from `p`
- * to `next`, its successor in the chain of files. */
+/* Returns the time from `p` to the following list entry, p[1]. `next` is the point to which the
+ * file of `p` links, and is usually p[1] too. The two differ if p[1] was fetched from the other
+ * node, whose clock may have been ahead. The earlier of their times is therefore used. */
 static int64_t time_to_neighbour(const struct point *p, const struct point *next)
 {
     return measured(p, p->since, next == NULL ? p[1].since : MIN(p[1].since, next->since));
@@ -114,9 +114,9 @@ static void spare_earliest(struct point_log *l)
     }
 }
 
-/* Returns whether the oldest point has expired. A rewind to any time before the second point
- * goes to the oldest one. So the oldest point expires only when the second point is older than
- * `keep`. */
+/* Returns whether the oldest point has expired. That point serves rewinds to all times up to the
+ * second-oldest point. It is therefore needed until the second-oldest point has reached the
+ * retention time, `keep`. */
 static bool has_oldest_expired(const struct point_log *l)
 {
     const struct point *p = l->all.items;
@@ -180,10 +180,11 @@ static double mean_rate(uint64_t len, int64_t span)
     return (double)len / (double)MAX(span, 1);
 }
 
-/* Estimates how fast the points' size would grow if they were all merged, in bytes per nanosecond.
- * Returns the lower of the overall mean rate and the rate since an earlier measurement. A workload
- * that keeps rewriting the same sectors needs much new space at first and little later, so the mean
- * alone would be too high. */
+/* Estimates how fast the log would grow if all its points were merged, in bytes per nanosecond. The
+ * merged log has reached `len` bytes in the time `span`, which gives a mean rate.
+ *
+ * If recent growth was slower, the recent rate is returned instead. That happens when an
+ * application keeps rewriting the same sectors, because each sector takes space only once. */
 static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
 {
     const struct growth_sample *s = &l->growth.earlier;
@@ -193,10 +194,11 @@ static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t spa
     return MIN(mean_rate(len, span), mean_rate(len - MIN(len, s->len), span - s->span));
 }
 
-/* Returns the budget needed to keep points for the whole retention time. So far the points cover
- * the time `span`, and would take `len` bytes if merged. That size is extrapolated at `rate`, but
- * grows by at most the volume's size, because a merged point has one record per sector. The result
- * leaves a quarter of the budget for points that are not merged. */
+/* Returns the budget, in bytes, that is needed to keep points for the whole retention time.
+ *
+ * The log now covers the duration `span`, and would take `len` bytes if fully merged. It is assumed
+ * to keep growing at `rate`. The growth is capped at the volume's size, because a merged point
+ * stores each sector only once. A third is added on top for unmerged points. */
 static double budget_for(const struct point_log *l, uint64_t len, int64_t span, double rate)
 {
     const double at_this_rate = (double)len + rate * (double)(l->policy.keep - span);
@@ -259,19 +261,19 @@ static bool can_be_merged(const struct point *p)
     return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
 }
 
-/* Returns whether it is already safe to merge `p` into its predecessor in the chain. The next
- * point must be confirmed on disk; otherwise, if a crash brought the deleted file of `p` back,
- * recovery would mistake it for the newest point. Readers must also have had time to finish reading
- * the file. */
+/* Returns whether `p` can safely be merged away now. That requires two things:
+ *   - The point after `p` is confirmed on disk. Without that, a crash could bring back the deleted
+ *     file of `p`, and recovery would mistake it for the newest point.
+ *   - Other processes have had time to finish reading the file of `p`. */
 static bool is_ripe(const struct point_log *l, const struct point *p)
 {
     return p->next != 0 && p->next <= l->syncs.confirmed_on_disk && !forgo_may_return(l, p) &&
            p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
 }
 
-/* Returns the oldest point that should be merged away under the thinning rule `t`, or NULL. The
- * rule keeps certain points, such as one for each full hour. The points between two of those are
- * merged only once both are older than `t->age` intervals. */
+/* Returns the oldest point that the thinning rule `t` removes, or NULL. For example, a rule may
+ * keep the points of 9:00 and 10:00. The points in between are then removed, but only once the
+ * point of 10:00 is older than `t->age` intervals. */
 static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
 {
     const struct point *items = l->all.items, *first = NULL;
@@ -337,9 +339,9 @@ static const struct point *find_victim(const struct point_log *l, bool *out_wait
     return best != NULL && unripe_len / 8 > MIN(best->len, best[-1].len) ? NULL : best;
 }
 
-/* Returns whether dropping the oldest point is worthwhile. The point must not be protected by
- * `is_precious`, and must use at least half as many bytes per minute of history as the points do on
- * average. */
+/* Returns whether the oldest point takes enough space to be worth dropping. Its cost is its size
+ * divided by the time that it covers. That cost must be at least half the average for the whole
+ * log. Always returns false for a point with `is_precious`. */
 static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 {
     const struct point *p = l->all.items;
@@ -361,9 +363,9 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Call it before removing the point `leaving` to save space. It stores the current budget in the
- * next point, so that `leaving` is not fetched again until the budget grows. It stores 0 if the
- * limit is the free disk space and not the budget. */
+/* Call this before removing the point `leaving` to save space. It prevents that point from being
+ * fetched back from the other node until the budget grows. The restriction does not apply if the
+ * point is removed because the disk is nearly full. */
 static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
     const size_t next = (size_t)(leaving - l->all.items) + 1;
@@ -384,13 +386,12 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* Returns a point to merge as a last resort, or NULL. The candidates are the points that follow a
- * gap in the history (`lacks_past`). They are normally kept, but frequent disconnections can leave
- * too many of them. The point after the chosen one gets `lacks_past`, so that the gap is
- * remembered.
+/* Returns a point to merge as a last resort, or NULL. It chooses a point that follows a gap in the
+ * history (`lacks_past`), and sets that flag on the next point. Points after a gap are normally
+ * kept, but frequent disconnections can create too many of them.
  *
- * The most recently fetched point is chosen only if disk space is low. Without that rule, it would
- * be removed and fetched again endlessly. */
+ * A point that has just been fetched is spared unless disk space is low. Otherwise the log would
+ * remove it and fetch it again endlessly. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
@@ -406,12 +407,12 @@ static const struct point *find_lacking_victim(struct point_log *l)
     return NULL;
 }
 
-/* Frees space, preferably by merging one point. Drops the oldest point instead if merging cannot
- * free enough.
+/* Frees space, normally by merging one point. Drops the oldest point instead in these cases:
+ *   - Merging cannot bring the log below its limit.
+ *   - The fully merged log would still exceed 3/4 of the limit, and is_oldest_costly() is true.
  *
- * Under a steady write load, merging frees little and ends in a single large point. Dropping that
- * point later would lose the whole history at once. So the oldest point is also dropped if
- * is_oldest_costly() is true and merging everything would still fill over 3/4 of the limit. */
+ * The second case is typical of steady writes. Merging would then free little and produce one huge
+ * point. Dropping that point later would lose the whole history at once. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {
     const uint64_t least = least_len(l, s);
@@ -470,9 +471,10 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* Merging is suspended for a while after a job has failed. It is also suspended while `pin` is
-     * set, because an operation may be reading the files. A log that is over its limit then drops
-     * its oldest point instead. If `pin` is set, the log does so only when disk space is low. */
+    /* There are two cases in which no merge may start:
+     *   - A job has failed recently. If the log is over its limit, drop the oldest point instead.
+     *   - `pin` is set, so an operation may be reading the files. Drop the oldest point only if the
+     *     log is over its limit and disk space is low as well. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

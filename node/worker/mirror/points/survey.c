@@ -75,8 +75,8 @@ uint32_t point_log_take_damage_count(struct point_log *l)
     return count;
 }
 
-/* Checks one file. Each file is a job of its own, so that merges need not wait for the whole
- * check. */
+/* Starts a job that checks the next point file for damage. Each job checks only one file, so that
+ * merges can run in between. */
 void check_next_file(struct point_log *l)
 {
     size_t count = l->all.count;

@@ -58,8 +58,9 @@ static struct point_sync begin_records_sync(struct point_log *l)
     const struct point *newest = newest_point(l);
     struct files_syncs *s = &l->syncs;
 
-    /* Pad the newest file only if it is growing slowly. Padding speeds up later syncs (see
-     * writer_pad()), but a file that grows fast would use it up too soon to benefit. */
+    /* Padding reserves space for future records, which speeds up later syncs (see writer_pad()).
+     * Add it only if the newest file has grown a little since the last sync. A file that grows fast
+     * would fill the padding at once. */
     if (newest != NULL && newest->number == s->newest && newest->len > s->newest_len &&
         newest->len - s->newest_len <= l->cfg.padding_len / 4)
         writer_pad(l, &l->writer, newest);

@@ -10,14 +10,16 @@
 #include "node/worker/mirror/points/impl.h"
 
 #define RETRIES_PER_INTERVAL 60
-/* The maximum number of times that the retry delay doubles. It doubles whenever the other copy
- * refuses a request because the copies have no point in common. The delays add up to twice the
- * interval between points, which is long enough for the holder to announce a new point. */
+/* The other node refuses a fetch if the two nodes have no point in common. Each refusal doubles the
+ * retry delay, up to this many times. Together the delays last about two intervals (normally two
+ * minutes). By then the holder can have announced a new point, which both nodes will have. */
 #define REFUSALS_MAX 7u
 
-/* Returns whether point `a` may be earlier than point `b`, judging by epoch and time. Use it where
- * file numbers do not give the order. If the times differ by more than the retention time, they may
- * come from different clocks. Either point may then be the earlier one, so the result is true. */
+/* Returns whether point `a` may be older than point `b`. Use it where file numbers do not give the
+ * order. It compares the epochs first, and then the timestamps.
+ *
+ * If the timestamps are further apart than the retention time, a clock may have been wrong. The
+ * order is then unknown, and the result is true. */
 bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b)
 {
     if (a.epoch != b.epoch)
@@ -145,9 +147,9 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* `is_needed` is true if the requested point is one that this copy has missed, or is older than
-     * all local points. Otherwise the fetch only brings back a point that a merge has removed. That
-     * is optional, so it does not justify further requests or filling the disk. */
+    /* A fetch is needed if this node has missed the point, or if the point extends the history
+     * further back. Any other fetch only restores a point that was merged away here. Such a fetch
+     * is optional, and is not worth further requests or a full disk. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* This copy may already have the point that was sent, because the two copies can order points
@@ -211,17 +213,17 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 /* Finds the newest point between `request->after` and `request->before`, and prepares to send the
  * records from that point up to `shared`.
  *
- * Each of the two bounds names a point that the requester has. If this copy has that point too, the
- * order of the local list shows which points are earlier. If not, epochs and times are compared. */
+ * The two bounds are points on the requesting node, and may not exist here. A bound that exists
+ * here is compared by its position in the list. Any other is compared by epoch and time. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
-    /* The requester has proposed `shared` as a point that both copies have. Reject that point if it
-     * is older than the request's upper bound (`before`). Also reject it if a crash has left it
-     * unconfirmed, because it may then lack some writes. */
+    /* The transfer cannot end at `shared` in these cases:
+     *   - `shared` is older than `before`, the upper bound of the request.
+     *   - A crash has left `shared` unconfirmed, so it may lack some writes. */
     if ((before != NULL && before > shared) ||
         (!shared->is_confirmed &&
          (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))

@@ -37,8 +37,9 @@ enum point_answer {
 
 /* --- The receiver */
 
-/* Records whether the other copy may have taken points that this copy has missed. If so, the next
- * point that this copy takes is flagged with `lacks_past` (points are missing before it). */
+/* Pass true if this node may have missed points that the other node has taken, for example while
+ * they were disconnected. The next local point then gets the flag `lacks_past`, which causes the
+ * missed points to be fetched. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
 /* Returns whether this copy is still waiting to fetch missing points from the other copy. Returns
@@ -59,8 +60,8 @@ void point_fetch_cancel(struct point_log *l);
 
 /* --- The sender, of one point at a time */
 
-/* Finds the requested point. POINT_PAUSED means success: `*out` is the point, and point_send_next()
- * reads its records. */
+/* Finds the requested point and stores it in `*out`. On success, returns POINT_PAUSED, which here
+ * means "records follow". Read them with point_send_next(). */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out);
 /* Returns POINT_PAUSED with the next record in `*out`, which is valid until the next call, or

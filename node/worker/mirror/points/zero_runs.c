@@ -1,6 +1,9 @@
-/* Packed data is a series of pieces. Each piece consists of literal bytes, the count of those
- * bytes, and the count of zeros that follow them in the original. The counts come last, so that the
- * data can be unpacked in place, starting from the end. */
+/* Packed data is a series of pieces. Each piece has three parts, in this order:
+ *   - some bytes, copied unchanged from the input
+ *   - the length of those bytes
+ *   - the length of the run of zeros that followed them in the input
+ *
+ * The lengths come last so that the data can be unpacked in place, starting from the end. */
 #include "node/worker/mirror/points/zero_runs.h"
 
 #include <string.h>

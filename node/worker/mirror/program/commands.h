@@ -12,11 +12,11 @@
  * inherits open descriptors of the copy's image file and state file. */
 NODISCARD int serve_copy(const char *dir, struct errmsg *why);
 
-/* Each command below runs in a process of its own, because a flush can block it uninterruptibly.
- * That must never happen to the daemon or to serve_copy().
+/* The commands below can hang uninterruptibly in a flush. Each therefore runs in its own process,
+ * so that it cannot block the daemon or serve_copy().
  *
  * `dir` is the directory with this node's copy of the volume. `namespace` is the path of the
- * container runtime's mount namespace. That path need not exist. */
+ * container runtime's mount namespace, and is ignored if it does not exist. */
 NODISCARD int mount_copy(const char *dir, const char *target, const char *namespace,
                          bool syncs_writes, struct errmsg *why);
 NODISCARD int remount_copy(const char *dir, const char *target, bool syncs_writes,
@@ -34,25 +34,25 @@ struct rewind_order {
     uint64_t room;   /* free bytes on the disk, not counting its reserve */
     bool has_no_undo;
 };
-/* Rewinds an unmounted copy to the point `order->target`.
- *
- * Returns ERR_NOT_FOUND or ERR_CORRUPT if a needed point is missing or damaged. Returns ERR_FULL,
- * before writing anything, if there is no room to save the present state for an undo. With
- * `has_no_undo`, any failure that leaves the image half-written is reported as -EIO instead. */
+/* Rewinds the unmounted volume in `dir` to the point `order->target`. Errors include:
+ *   - ERR_NOT_FOUND, ERR_CORRUPT: a needed point is missing or damaged.
+ *   - ERR_FULL: there is no room to save the present data for an undo. Nothing was written.
+ *   - -EIO: a rewind with `has_no_undo` has failed, for any reason, with the image half written. */
 NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);
 
 /* As unmount_copy(), but a flush that fails is an error. */
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
                              struct errmsg *why);
 
-/* Finds out which of the volume's files contain lost sectors. A sector is lost if it is damaged in
- * both copies. `sectors` lists the sector numbers, each followed by a comma.
+/* Finds the names of the files that contain lost sectors. A sector is lost if it is damaged in both
+ * copies of the volume. `sectors` is a list such as "17,4711,".
  *
- * If the first search cannot find a file for every sector, the daemon later searches once more with
- * `is_final` set. Only that final search omits sectors that appear to be unused.
+ * The sectors of a new file look unused for a while. So if a sector seems to belong to no file, the
+ * daemon repeats the search later with `is_final` set. Only then are unused sectors left out of the
+ * report.
  *
- * Writes two lines to MIRROR_LOST_FILES in `dir`. The first repeats `sectors`. The second begins
- * with '?' if a final search is still needed, or else with '!', and then lists the file names. */
+ * The report goes to MIRROR_LOST_FILES in `dir`. Line 1 repeats `sectors`. Line 2 has '?' (search
+ * again) or '!' (done), followed by the file names. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
 /* Exposes the volume's image, as it was at `time`, through a FUSE file (point_view.h). Runs until

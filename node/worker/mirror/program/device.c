@@ -29,8 +29,8 @@ struct open_read {
     struct replica_read read;
 };
 
-/* A pending FUSE write or flush. It is answered once the replica has flushed the write with the
- * sequence number `number`. */
+/* A FUSE write or flush that waits for its reply. Writes are numbered in sequence, and the reply is
+ * sent once all writes up to `number` are durable. */
 struct open_write {
     fuse_req_t request;
     uint64_t number;
@@ -242,8 +242,8 @@ bool device_step(void)
     answer_writes();
     if (!device.is_ending)
         return replica_needs_step(device.replica);
-    /* The device is detached now, so this call fails all pending reads. The answer_reads() above
-     * may have left some pending, if the device was still attached then. */
+    /* Fail the reads that are still pending. This second call is needed because the device may have
+     * been detached in the middle of the first one. */
     answer_reads();
     fuse_session_destroy(device.session); /* closing /dev/fuse aborts the connection */
     device.session = NULL;

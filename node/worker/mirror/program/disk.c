@@ -40,8 +40,8 @@ static struct {
     pthread_mutex_t lock;
     pthread_cond_t has_work, has_saved;
     struct list waiting, refused, ended;
-    /* A placeholder in the threads' queue. The thread that takes it resubmits `refused`, the
-     * requests that the kernel could not take with RWF_NOWAIT. */
+    /* A dummy request that is put into the threads' queue. It tells a thread to submit the requests
+     * in `refused` again, this time without RWF_NOWAIT. */
     struct disk_request resubmission;
     size_t waiting_count, threads, idle_threads, saves;
 } disk = { .lock = PTHREAD_MUTEX_INITIALIZER,

@@ -56,9 +56,9 @@ static int open_image(const char *dir, int flags, struct errmsg *why)
     return file;
 }
 
-/* Mounts a FUSE file over the image, and asks the server process to serve it. Returns a descriptor
- * through which a rewind can write to that file. The mount is in a private namespace, so it
- * disappears when this process exits. */
+/* Mounts a single-file FUSE file system on `dir`/image, and hands it to the volume's server
+ * process. Returns a descriptor of that file, on which writes are durable only after fsync(). The
+ * mount is in a private namespace, so it disappears when this process exits. */
 static int open_served_file(const char *dir, struct errmsg *why)
 {
     const int fuse = ext4_mount_fuse_file(path_of("%s/image", dir).text, why);
@@ -83,10 +83,12 @@ static int open_whole_file(const char *dir, struct errmsg *why)
     return rc < 0 ? rc : open_image(dir, 0, why);
 }
 
-/* Ensures that fsync() on the loop device makes data durable. The current shoal-mirror server
- * answers a write only once it is durable, so the device's flushes are turned off. A server of an
- * older release relies on flushes. For such a server, this function checks that a flush reaches
- * it. */
+/* Ensures that data is durable after fsync() on the loop device. The method depends on the release
+ * of the running FUSE server:
+ *   - A current server makes each write durable before it replies. Flushes are unnecessary, so they
+ *     are turned off.
+ *   - An older server needs flushes, and counts them in the mtime of `file`. A test flush must
+ *     raise that count. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
 {
     struct stat before, after;
@@ -193,9 +195,9 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc;
 }
 
-/* Returns how many bytes are available for the undo point, which keeps the state before a rewind.
- * The result is the free space `room` plus the size of the existing points, because those points
- * are dropped first when the disk runs low. */
+/* Returns how many bytes a rewind may use to save the present data for an undo. `room` is the free
+ * disk space minus a reserve. The size of the existing points is added, because they are dropped
+ * when the disk runs low. The result never exceeds the space that is actually free. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -208,8 +210,9 @@ static uint64_t room_for_undo_point(const char *dir, uint64_t room)
     return statvfs(dir, &fs) < 0 ? room : MIN(room, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
-/* Does a dry run of the rewind, and counts in `out` the bytes that it would write. The sizes of the
- * point files do not give that amount, because zeros are recorded without data. */
+/* Does a dry run of the rewind, and sets `out->written` to the bytes that it would write. Adding up
+ * the sizes of the point files would miss the sectors that must be reset to zeros, because the
+ * files store no data for them. */
 static int count_writes(const char *dir, const struct switch_order *s, struct past *out,
                         struct errmsg *why)
 {
@@ -222,9 +225,9 @@ static int count_writes(const char *dir, const struct switch_order *s, struct pa
     return rc;
 }
 
-/* Returns a bitmap of the sectors that were unused at the rewind's target point, or an empty slice
- * on failure. The point is mounted to find them, which replays its ext4 journal. The bitmap is
- * never freed. */
+/* Returns a bitmap of the sectors that ext4 was not using at the rewind's target time, or an empty
+ * slice on failure. This function mounts that past state of the volume, so ext4 replays its journal
+ * before the free sectors are listed. The bitmap is never freed. */
 static struct slice find_unused(const char *dir, const struct rewind_order *order)
 {
     static uint8_t *bits;
@@ -284,16 +287,16 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     struct point newest = { 0 };
     int file, rc = point_files_find(dir, order->target, &s.target, &newest, why);
 
-    /* Do nothing if this rewind has already finished. Managers that were restored from a backup may
-     * order it again. No point is taken during a rewind, so a point newer than the undo point
-     * (`undo_point`) proves that the rewind is over. */
+    /* Managers that were restored from a backup may order a finished rewind again. Ignore such an
+     * order. The undo point is taken just before a rewind, and no further point is taken until the
+     * rewind ends. So if a newer point exists, the rewind has finished. */
     if (newest.since > order->undo_point)
         return 0;
     if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* Skip the space check in plan_switch() if this run only undoes a rewind, by returning to the
-     * newest point. An undo must work even if space is short. */
+    /* Check that there is enough space, unless this run undoes a rewind: an undo must work even if
+     * space is short. An undo is recognised by its target, which is the newest point. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
@@ -336,8 +339,8 @@ static int flush_and_unmount(const char *dir, const char *target, const char *na
     return rc < 0 ? rc : detach_data(target, namespaces, why);
 }
 
-/* A failed flush is ignored: it means that the device is dead already, which the daemon has treated
- * as a crash. */
+/* Flushes and unmounts the volume. A flush fails only if the device is already dead. The daemon has
+ * handled that as a crash, so the error is ignored here. */
 int unmount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
 {
     int ignored;

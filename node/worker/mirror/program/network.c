@@ -232,8 +232,8 @@ static int read_handshake(struct handshake *h, size_t len, uint8_t *out_payload)
     return rc < 0 ? rc : 1;
 }
 
-/* Moves the handshake out of its slot, so that network_disconnect() does not close it along with
- * the present connection. */
+/* Removes a handshake from `n->handshakes` and returns it. Its socket then stays open when
+ * network_disconnect() closes the old connection. */
 static struct handshake detach_handshake(struct network *n, enum network_way way)
 {
     const struct handshake h = n->handshakes[way];

@@ -37,7 +37,8 @@ struct network {
     size_t attempts;
     mono_ns dial_at;
     int fd;
-    enum network_way way; /* this member and the next describe the present or last connection */
+    /* `way` and `is_of_holder` describe the connection `fd`. They stay set after it is closed. */
+    enum network_way way;
     bool is_of_holder;
     mono_ns connected_at;
     struct noise_cipher send, receive;

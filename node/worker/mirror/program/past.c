@@ -50,8 +50,10 @@ void past_close(struct past *p)
     free(p->reader.buffer);
 }
 
-/* Returns whether `sector` must be copied from the record `r`, and marks the sector as done. A
- * sector is skipped if an earlier record has covered it, or if it was both unused and all zeros. */
+/* Marks `sector` as done, and returns whether to copy its content from the record `r`. Returns
+ * false in two cases:
+ *   - The sector was already done, for example through an earlier record.
+ *   - At the time of the point, the sector was all zeros and the file system did not use it. */
 static bool claim(struct past *p, const struct point_record *r, uint64_t sector)
 {
     if (past_has(p, sector))

@@ -148,8 +148,8 @@ static void detach(UNUSED void *ctx)
     device_detach();
 }
 
-/* Returns the pages to the kernel, which requires unlocking them first. Errors are harmless: the
- * memory just stays allocated or unlocked. */
+/* Gives the physical pages of `memory` back to the kernel. They are locked in RAM, so munlock()
+ * must come first. Errors are ignored: at worst, the pages are not freed or not locked again. */
 static void release(UNUSED void *ctx, struct slice memory)
 {
     const size_t page = (size_t)getpagesize(), skipped = page - (uintptr_t)memory.ptr % page;
@@ -285,7 +285,7 @@ static void step(void)
         network_write(&server.network);
         was_full = was_full && network_can_send(&server.network);
     }
-    /* Submit local disk requests only after sending to the mirror, whose answer takes longer. */
+    /* The mirror takes longer to answer than the local disk, so the messages were sent first. */
     disk_submit();
     if (device_step())
         server.step_at = 0;
@@ -392,8 +392,9 @@ static int open_replica(const char *dir)
     return rc < 0 ? rc : network_init(&server.network, server.replica, server.image.header.secret);
 }
 
-/* Returns whether this mirror has announced its shutdown and is still connected. The process must
- * keep running until the holder closes the connection or times out. */
+/* Returns whether this node is the mirror, has told the holder that it is shutting down, and is
+ * still connected. The process must not exit until the holder closes the connection, or the
+ * connection times out. */
 static bool is_leaving(void)
 {
     const struct mirror_status s = replica_status(server.replica);

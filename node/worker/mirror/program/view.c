@@ -21,9 +21,9 @@
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 
-/* When the application overwrites a sector, its old content goes to the undo log. The view
- * copies new log records to its temporary file at this interval. It does so even when idle,
- * because the log may soon delete them to stay within its space limit. */
+/* How often this process copies new records from the undo log to its temporary file. The records
+ * hold the old content of sectors that the application has overwritten. They are copied even while
+ * the view has no readers, because the log may soon delete them to save space. */
 #define FOLLOW_MS 1000
 
 static struct {

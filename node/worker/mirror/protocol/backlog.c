@@ -93,9 +93,11 @@ enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t
     return e->load == NULL ? LACKS_MEMORY : NOT_YET_KNOWN;
 }
 
-/* Starts the disk I/O that must precede a write: saving the bitmaps, reading the checksums, and
- * reading the old content for the undo log. If a preceding write in the queue is also reading old
- * content, `earlier` is the read buffer of the nearest one. Otherwise it is NULL. */
+/* Starts the disk I/O that must precede the write `e`: saving the bitmaps, reading the checksums,
+ * and reading the old content for the undo log.
+ *
+ * Writes ahead of `e` in the queue may be reading old content too. `earlier` is the buffer of the
+ * last such read, or NULL. */
 static enum readiness prepare_write(struct replica *r, struct entry *e,
                                     const struct buffer *earlier)
 {
@@ -186,10 +188,10 @@ static enum readiness apply_first(struct replica *r)
     if (r->disk_error < 0)
         return AWAITS_DISK;
     /* Prepare the later entries again in two cases:
-     *   - The first entry lacks memory. The later entries must give up their read buffers.
-     *   - The first entry needed no read when it was last prepared, but needs one now. This means
-     *     that a new point was taken, so the later entries probably need to read old content
-     *     too. */
+     *   - The first entry cannot get a read buffer. The later entries must release theirs.
+     *   - The first entry was fully prepared, yet has just started another read. That happens after
+     *     a new point is taken, because old content must then be saved again. The later entries are
+     *     probably affected too. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

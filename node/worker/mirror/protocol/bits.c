@@ -29,11 +29,12 @@ static void note_change(struct saved_bitmap *b, size_t from, size_t to)
     b->changed_to = MAX(b->changed_to, to);
 }
 
-/* Sets the bits of the extents that a write touches, both in the bitmap `which` and in `recent`.
- * Returns whether those bits are already on disk.
+/* Prepares the bitmap `which` for a write, by setting the bit of each extent that the write
+ * touches. Returns whether those bits are already on disk. The same bits are set in `recent`, the
+ * caller's bitmap of recently written extents.
  *
- * A write that continues from a recently written extent is probably sequential. The bits of the
- * next few extents are then set in advance, which saves one sync per extent. */
+ * If the write looks sequential, the bits of the next few extents are set too. That avoids a sync
+ * each time the writer enters a new extent. */
 bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent, uint64_t offset,
                   size_t len)
 {

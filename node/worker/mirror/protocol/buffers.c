@@ -12,8 +12,8 @@
 
 static size_t pool_sectors(const struct replica_config *cfg, enum pool_name pool)
 {
-    /* The background pool has room for the extents being compared, one extent whose checksums are
-     * being computed, and all small reads. */
+    /* The background pool holds COMPARE_WINDOW extents for comparisons, plus four more: one for
+     * computing checksums, and three as room for small reads. */
     const size_t background = (COMPARE_WINDOW + 4) * cfg->extent_blocks * cfg->block_sectors;
 
     return pool == POOL_BACKGROUND ? background : cfg->queue_len / cfg->sector_len;

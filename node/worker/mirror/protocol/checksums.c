@@ -114,11 +114,11 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
-/* Adds the sector to the list of lost sectors. Overwrites `r->checksums.entries`.
+/* Adds the sector to the list of lost sectors. Uses `r->checksums.entries` as scratch space.
  *
- * The checksum of a listed sector is trusted even after a crash, so the checksum is saved before
- * the list. If the extent's checksums are stale, CHECKSUM_UNKNOWN is saved instead, because old
- * data on the mirror could match a stale checksum. */
+ * A later repair relies on the sector's checksum, even after a crash. So the checksum is made
+ * durable first. If it may be outdated, it is replaced by CHECKSUM_UNKNOWN. Otherwise the repair
+ * could accept outdated data from the mirror. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;
@@ -332,11 +332,10 @@ static bool sum_next(struct replica *r)
     return true;
 }
 
-/* Clears the dirty bits of the extents whose checksums are now durable, and saves how many extents
- * have checksums.
+/* Call this once the sync that the previous sweep() requested has finished. It clears the dirty bit
+ * of each extent whose checksums are now durable, and saves how many extents have checksums.
  *
- * The previous sweep() requested a sync, which has now finished. So an extent stays dirty only if
- * it was written after that sweep, or if its checksums have yet to be recomputed. */
+ * An extent stays dirty if it was written after that sweep, or still needs new checksums. */
 static void record_clean_extents(struct replica *r)
 {
     const struct checksums *c = &r->checksums;
@@ -344,9 +343,9 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* A mirror that has not caught up must remember which extents were recently written, so copy
-     * the dirty bits to BITMAP_MARKS before clearing them. Those extents then get compared even if
-     * the holder's disk is rolled back and loses its own record of the writes. */
+    /* On a mirror that has not caught up, first mark the dirty extents for comparison
+     * (BITMAP_MARKS). The holder has marked them too, but would lose its marks if its disk were
+     * rolled back. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {

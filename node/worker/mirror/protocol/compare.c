@@ -112,8 +112,9 @@ static void end_extent(struct replica *r, struct compared_extent *x)
     load_release(r, &x->load);
 }
 
-/* Starts to repair the first block in `damaged` whose repair has not been tried yet. Returns false if there is no such
- * block. The extent is read again afterwards, because its damage may have been transient. */
+/* `damaged` has a bit for each damaged block of the extent. Starts to repair the first of these
+ * blocks, skipping those whose repair has already failed. Returns false if none is left. After the
+ * repair, the extent is read again, because the damage may have been transient. */
 static bool must_repair(struct replica *r, struct compared_extent *x, uint64_t damaged)
 {
     const uint64_t untried = damaged & ~x->unrepaired;
@@ -177,9 +178,9 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* After differing blocks have been sent to the mirror, their extent is compared again. This
- * function moves the blocks that still differ from the `mended` count to `unmended`. They are
- * not sent a second time. */
+/* Corrects the statistics after an extent has been compared a second time. Each block that was sent
+ * to the mirror has been counted as `mended`. If it still differs, it is counted as `unmended`
+ * instead, and is not sent again. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
@@ -358,9 +359,9 @@ void compare_step(struct replica *r)
         if (!r->repair.is_running)
             fill_window(r);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
-        /* All differences have been sent. Once the mirror confirms the flush below, it may be
-         * promoted to holder. So every flush must wait for the mirror from now on, and an earlier
-         * shutdown notice from the mirror no longer counts. */
+        /* All differences have been sent. Once the mirror confirms the flush below, the managers
+         * may promote it to holder. So from now on, every flush must wait for the mirror, even if
+         * the mirror had earlier announced a shutdown (`has_mirror_left`). */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
         /* Take a point now, so that holder and mirror have one in common. The mirror works

@@ -23,7 +23,8 @@ enum disk_verb {
     VERB_WRITE,
     VERB_SYNC, /* makes completed writes durable, and optionally the checksums */
     VERB_SYNC_POINTS,
-    VERB_SAVE_BITS, /* both VERB_SAVE_ requests are durable on completion */
+    /* These two requests complete only when the saved data is durable. */
+    VERB_SAVE_BITS,
     VERB_SAVE_STATE,
 };
 

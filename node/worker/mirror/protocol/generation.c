@@ -78,8 +78,9 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Marks a running background save of the state as superseded. Call this before saving a newer
- * state. The generation in the superseded state is then never announced to the peer. */
+/* Call this before saving a new state. If an older state is still being saved in the background,
+ * that state will not be copied to `cfg.state` on completion. The peer therefore never hears of its
+ * generation. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -109,8 +110,8 @@ static bool has_unsaved_changes(const struct replica *r)
 
 /* --- Serving */
 
-/* Called when the managers have sent a new in-sync list. Adjusts `next`, the state that is about to
- * be saved with that list. */
+/* Resets the detection of rolled-back disks when the managers send a new in-sync list (their record
+ * of the volume's holder and mirror). `next` is the state that the caller is about to save. */
 void generation_change_set(struct replica *r, struct replica_state *next, bool has_new_peer)
 {
     struct generations *g = &r->generations;
@@ -122,20 +123,22 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
     g->has_refused_holder = false;
     if (!has_new_peer)
         return;
-    /* Forget the old peer's generation, and clear the flags that mark this copy as outdated. That
-     * is safe: an outdated copy gets a new peer only if a user has chosen to keep its data. */
+    /* Forget what was learned from the old peer, including that the local data is outdated. This is
+     * safe, because the managers pair outdated data with a new peer only after a user has chosen to
+     * keep that data. */
     next->peer_generation = g->heard = 0;
     next->is_behind = next->went_back = false;
 }
 
-/* Returns whether this copy may start to serve as the holder. `s` is an in-sync list that begins a
- * new epoch and names this copy as the holder. `r->cfg.state` still has the previous list. */
+/* Returns whether this node may start to serve the volume. Call it when the managers have named
+ * this node as the holder for a new epoch. `s` is their decision, and must not be stored in
+ * `r->cfg.state` yet. */
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* After a restart, the disk may have been rolled back, so an old epoch could look new. A
-     * restarted holder therefore checks with its peer, and then asks the managers for a fresh
-     * epoch. `is_granted` is true if `s` is their reply. */
+    /* A restarted holder cannot trust the epoch on its disk: if the disk was restored from a
+     * snapshot, an old epoch would look new. So the holder first compares generations with its
+     * peer, and then asks the managers for a new epoch. Check whether `s` answers that request. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 

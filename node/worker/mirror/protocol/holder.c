@@ -32,18 +32,17 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Timeouts for a hung disk. They apply when one copy has finished a flush and the other copy's disk
- * makes no progress. MIRROR_LAG_NS is for the mirror's disk, and HOLDER_LAG_NS for the holder's.
- * MIRROR_LAG_NS must be shorter: a hung mirror is then disconnected first, so holder_wish() can
- * blame any longer stall on the holder's own disk. */
+/* A disk counts as hung if it makes no progress for this long on a flush that the other disk has
+ * finished. The mirror's limit must be the shorter one. A hung mirror is then disconnected first,
+ * and holder_wish() can conclude that a longer stall comes from the holder's own disk. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
 /* --- Flushes */
 
-/* Records in `open_flushes` which writes the newest flush covers. If the list is full, the last
- * entry is overwritten. The writes of that entry are then acknowledged only when the new flush
- * succeeds. */
+/* Records which writes to acknowledge when the newest flush succeeds. If the list is full, this
+ * flush replaces the last one in the list. That only delays some acknowledgements, because a flush
+ * covers all earlier writes. */
 static void note_open_flush(struct replica *r)
 {
     struct open_flushes *open = &r->open_flushes;
@@ -82,9 +81,9 @@ uint64_t holder_request_flush(struct replica *r)
 
 /* Starts to serve as the holder, and requests a first flush.
  *
- * A mirror that has just been promoted may have writes that are not on its disk yet. If it crashes
- * now, only the former holder's bitmap records which extents need repair. So compare_step() waits
- * for the first flush before it lets the former holder clear that bitmap. */
+ * If this node was the mirror until now, it may have received writes that are not yet durable. A
+ * crash would lose them, and only the former holder's bitmap would show which extents then differ.
+ * So compare_step() lets the former holder clear its bitmap only after this flush. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
@@ -126,9 +125,8 @@ bool holder_has_whole_mirror(const struct replica *r)
     return r->session.stage == STAGE_CAUGHT_UP && r->session.answered >= r->session.first_whole;
 }
 
-/* Returns whether the managers might regard the mirror as in sync. That is also the case once the
- * holder has asked them to add the mirror to the in-sync list, because they may have done so before
- * the holder receives the new list. */
+/* Returns whether the managers might regard the mirror as in sync. Either they have said so, or the
+ * holder has reported the mirror as in sync and has not received their answer yet. */
 bool holder_may_count_mirror(const struct replica *r)
 {
     return r->cfg.state.set.is_in_sync || r->offered_in == r->cfg.state.set.version;
@@ -250,9 +248,11 @@ uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
     return ++r->accepted;
 }
 
-/* Applies a write to the image, and sends it to the mirror. The bitmap on disk must already list
- * the write's extents; otherwise a crash could leave the copies different without a record of
- * where. `now` comes from points_take_due(). Returns false once the disk has failed. */
+/* Applies a write to the image, and sends it to the mirror. Pass the result of points_take_due() as
+ * `now`. Returns false once the disk has failed.
+ *
+ * The write's extents must already be set in BITMAP_MARKS on disk. After a crash, only that bitmap
+ * shows where the holder and the mirror may differ. */
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
 {
     if (!points_note_write(r, now) || !checksums_write(r, e))

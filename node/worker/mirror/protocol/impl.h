@@ -21,11 +21,12 @@
 #define BLANK_RUN_MAX     256 /* the maximum number of extents in one MESSAGE_BLANK */
 #define COMPARE_WINDOW    4   /* the maximum number of extents that are compared at once */
 
-/* The messages between the holder and the mirror; the numbers are part of the wire format. `at`,
- * `value` and `data` are the members of struct message.
+/* The messages between the holder and the mirror. The enum values are part of the wire format.
+ * `at`, `value` and `data` are the members of struct message.
  *
- * A generation is a counter on a copy's disk that reveals a rollback of that disk. A copy's shared
- * generation is the last one that it had while connected to the other copy (generation.c). */
+ * Some messages carry a generation. This is a counter on each node's disk that rises as the data
+ * changes, so a lower value reveals that the disk was rolled back. The "shared generation" is the
+ * value that the counter had when the nodes were last connected. See generation.c. */
 enum message_kind {
     /* A heartbeat. `at`: the sender's shared generation. `value`: its count of completed disk
      * requests, which shows that its disk is not hung. */
@@ -59,8 +60,9 @@ enum message_kind {
     /* Answers FETCH. `at`: the offset. `value`: a bit for each damaged sector. `data`: the
      * block. */
     MESSAGE_BLOCK = 13,
-    /* Says that a run of `value` extents, starting at extent `at`, is all zeros on the holder. The
-     * mirror answers with the length of its own all-zero run there, at most `value`. */
+    /* The holder says that `value` extents, starting at extent `at`, are all zeros. The mirror
+     * replies with the same kind of message. In the reply, `value` counts how many of these extents
+     * are zeros on the mirror too, up to the first that is not. */
     MESSAGE_BLANK = 14,
     /* Since protocol version 3: */
 
@@ -157,7 +159,8 @@ struct session {
     /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
     uint64_t first_whole; /* the first flush after the mirror was sent all its missing data */
-    /* The flush that covers all writes made before the last sweep (see SWEEP_NS and holder.c). */
+    /* Once both disks have finished this flush, sweep() in holder.c may clear the bits of the
+     * extents that were last written before its previous run. */
     uint64_t sweep_flush;
     mono_ns sweep_at;
     uint64_t common;        /* the last flush that both replicas have on disk */
@@ -171,9 +174,9 @@ struct session {
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
-    /* A repair fetches a block from the mirror. This is true if the holder knew at that time that
-     * the mirror's block was up to date. Otherwise, a fetched sector is accepted only if it matches
-     * the holder's checksum. */
+    /* Set if the mirror was known to be up to date for a damaged block when the holder requested
+     * that block. If not set, the repair uses only those sectors from the mirror that match the
+     * holder's checksums. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
@@ -206,7 +209,8 @@ struct checksums {
 
 /* The counters that detect a disk that was rolled back to an older state (generation.c). */
 struct generations {
-    uint64_t heard; /* the newest shared generation of the peer */
+    /* The highest generation that the peer has announced. */
+    uint64_t heard;
     uint64_t least; /* this copy's next generation must be higher than this value */
     /* The generation shown to the managers while this copy is serving or connected. It is updated
      * only at intervals, so it may be lower than the actual generation. */
@@ -217,7 +221,8 @@ struct generations {
      * set once the peer has answered or timed out, and cleared when the in-sync list changes. */
     bool has_inquired;
     bool has_refused_holder;
-    /* The version that the in-sync list had when this holder asked the managers for a new epoch. */
+    /* A restarted holder asks the managers for a new epoch, and stores `cfg.state.set.version`
+     * here. It recognises their answer by a version that is one higher. */
     uint64_t wished_restart_in;
     mono_ns inquiry_ends_at, save_at, report_at;
     struct operation save; /* the asynchronous request that writes `saving` to disk */
@@ -232,8 +237,8 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* The last time that this repair could reach the mirror. repair_step() replaces the initial 0
-     * with the current time, which starts the timeout. */
+    /* When this repair could last reach the mirror. The repair's timeout runs from this time. It is
+     * 0 for a new repair, until repair_step() sets it to the current time. */
     mono_ns connected_at;
     /* The last time that the mirror was connected, even if no repair was running. It is 0 at the
      * start of an epoch, until repair_step() sets it to the current time. */
@@ -272,7 +277,8 @@ struct points {
     int64_t steps_back;
     struct mark_request {
         wall_ns at; /* the requested time; 0: no request */
-        /* When to stop waiting for the wall clock to reach `at`; 0 until the next step sets it. */
+        /* At this time the point is taken even if the clock has not reached `at`. It is 0 for a new
+         * request, until the next replica_step(). */
         mono_ns deadline;
         enum point_purpose purpose;
         bool may_be_served; /* an earlier process may have taken this point already */
@@ -299,8 +305,8 @@ struct points {
 struct streams {
     struct write_stream {
         uint64_t end;
-        /* Both count the bytes written in this run. `len` is reset when a point is taken, and
-         * `unsynced_len` when a sync begins. */
+        /* The bytes that this run has written since the last point was taken (`len`), and since the
+         * last sync began (`unsynced_len`). */
         uint64_t len, unsynced_len;
         uint64_t filled_end;
         mono_ns written_at;
@@ -329,8 +335,9 @@ struct entry {
 
 enum readiness {
     READY,
-    AWAITS_DISK,   /* the entry waits for disk requests, all of which have been issued */
-    NOT_YET_KNOWN, /* the entry may need further disk requests, which cannot be made yet */
+    AWAITS_DISK, /* the entry waits for disk requests, all of which have been issued */
+    /* It is too early to tell what I/O the entry needs, so it must be prepared again later. */
+    NOT_YET_KNOWN,
     LACKS_MEMORY,
 };
 
@@ -378,8 +385,9 @@ struct replica {
     /* Bitmaps of extents: those written since the last sweep, and those to compare with the
      * peer. */
     uint8_t *recent, *to_compare;
-    /* Flushes have sequence numbers. Each field holds the newest flush that has reached the stage
-     * of that name; see holder.c. */
+    /* Flushes have sequence numbers. A flush is first `requested`, then `syncing` and `synced` on
+     * the local disk, and finally `flushed` when it has succeeded. Each field holds the newest
+     * flush to reach that stage; see holder.c. */
     uint64_t requested, syncing, synced, flushed;
     /* Writes have sequence numbers too. A write is `accepted` into the backlog, `applied` to the
      * image, `covered` by a requested flush, and finally `acknowledged`. Each field holds the
@@ -393,8 +401,8 @@ struct replica {
     size_t paced_len;     /* bytes written since `pace_flush` */
     bool has_written;     /* a write was applied since the last flush was requested */
     bool has_mirror_left; /* the mirror has sent MESSAGE_LEAVE, and has not caught up since */
-    /* The version that the in-sync list had when the holder last told the managers that the mirror
-     * is in sync. */
+    /* When the holder reports the mirror as in sync, it stores `cfg.state.set.version` here. Until
+     * that version changes, it must assume that the managers have accepted the report. */
     uint64_t offered_in;
     mono_ns whole_at; /* when the last message arrived from a mirror that had caught up */
     mono_ns dial_at;

@@ -139,9 +139,9 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* When a volume is removed, its node keeps the data for a while under the name a->aside. This
- * function polls until the manager lists that name and no longer lists the removed volume. From
- * then on, `volume adopt` can recover the data. */
+/* Polls until `volume adopt` can recover the data of a removed volume. The node keeps that data for
+ * a while under a new name, a->aside. The wait ends when the manager lists the new name in place of
+ * the old one, or at the deadline. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

@@ -88,9 +88,11 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
     return status < 0 ? status : out[0] != '\0';
 }
 
-/* Sets *out to the source of the log of container `name`. For a container on another node, the
- * source is its task. A task's log also includes the output of its sidecars (additional
- * containers), so a sidecar's ID, TASK.NAME, is shortened to TASK. */
+/* Finds out where to request the log of the container `name`, and updates *out. If the container is
+ * on another node, the client must request its task's log.
+ *
+ * That log also covers the task's sidecars (additional containers). A sidecar's ID has the form
+ * TASK.NAME, so only the part before the dot is used. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

@@ -18,8 +18,9 @@ struct destination {
 /* Selects the context and opens in->client. Returns an exit status; an error has been printed. */
 int destination_open(struct destination given, struct invocation *in);
 
-/* Some commands, such as `stack restore`, take the ssh:// URL of a machine to set up as the first
- * manager. Returns that argument (borrowed), or NULL if there is none. */
+/* Returns the argument that names a new machine, such as "ssh://root@h4", or NULL if there is none.
+ * Commands such as `init` and `stack restore` make that machine the first manager. The result is
+ * borrowed. */
 char *destination_new_machine(const struct invocation *in);
 
 /* Whether destination_open() lets the client choose among the managers of a saved context. */

@@ -7,8 +7,9 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Call this when the user has not named a machine to set up. Prints an error and returns false
- * if the user still passed one of bare_machine_options, other than --advertise-addr. */
+/* Checks that the user passed none of bare_machine_options; only --advertise-addr is allowed. Call
+ * this if the command line names no machine, since the options would then have no effect. Returns
+ * false after printing an error. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* Says how to create the cluster on the machine, for example from a backup. If the struct is

@@ -9,9 +9,11 @@
  *
  * Each step is chosen from the current state, so a second run finishes an interrupted one.
  *
- * If the lost machine returns, it does not write to its own copy of a mirrored volume, so the
- * copies do not diverge. A worker, or one of two managers, lacks the quorum to write alone. A sole
- * manager waits to hear from its worker: see node/manager/control/plan/two_machines.h. */
+ * If the lost machine returns, it must not write to its own copy of a mirrored volume, or the two
+ * copies would diverge. What stops it depends on its role:
+ *   - If it was a worker or one of two managers, it has no quorum.
+ *   - If it was the only manager, it waits to hear from its worker after a boot. See
+ *     node/manager/control/plan/two_machines.h. */
 #include "node/client/cli/cluster/takeover.h"
 
 #include <stdio.h>
@@ -226,8 +228,10 @@ static int fail_over(struct takeover *t, const char *name)
                      in_url(t->in, name).text)) != EXIT_OK)
         return EXIT_ERROR;
     print_warnings(begun);
+    /* If the volume requires two copies, it cannot be mounted with only one left, so do not wait
+     * for it. check_writable() tells the user what to do. */
     if (json_is_true(at(t->seen, "Mirror.Set.NeedsBoth")))
-        return EXIT_OK; /* do not wait: the volume will not be mounted; see check_writable() */
+        return EXIT_OK;
     return operation_wait(t->in, SHOWS_PROGRESS, false, "failover:%s:%s", name,
                           begun_id(begun).text);
 }
@@ -342,8 +346,8 @@ int takeover_run(struct invocation *in)
         return EXIT_ERROR;
     if (text_is(info, "Swarm.LocalNodeState", "inactive"))
         return refuse("this node is in no cluster; run `shoal init`, then repeat this command");
-    /* Refuse unless the node is active. Otherwise the code below would mistake a locked manager for
-     * a worker and make it leave the cluster. Leaving would delete the cluster's state. */
+    /* A locked manager must not get past this check. The code below would mistake it for a worker
+     * and make it leave the cluster, which would delete the cluster's state. */
     if (!text_is(info, "Swarm.LocalNodeState", "active"))
         return refuse("cannot take over, because this node is locked, has failed or is still "
                       "starting. Run `shoal doctor` for details");

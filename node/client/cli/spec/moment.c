@@ -40,9 +40,11 @@ static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
     return true;
 }
 
-/* Converts `reading` to an absolute time if `name` is an abbreviation of the user's own time
- * zone, such as CET or CEST. Otherwise returns false. When daylight saving time ends, one hour
- * occurs twice, and `name` decides which is meant. */
+/* Converts a local date and time, `reading`, to an absolute time. `name` is a zone abbreviation
+ * such as CET or CEST. Returns false if the user's time zone does not use that abbreviation at that
+ * time.
+ *
+ * When daylight saving time ends, one hour occurs twice. The abbreviation tells the two apart. */
 static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
 {
     for (int is_dst = 0; is_dst <= 1; is_dst++) {
@@ -210,8 +212,8 @@ static bool read_compact(const char *t, wall_ns *out)
     return time_parse(slice_of_str(text), out) == 0 && *out > 0;
 }
 
-/* Parses "Thu Dec 31 14:06:00 CET 2026", as `date` prints it. Also accepts the orders "31 Dec" and
- * "2026 CET", which occur in PostgreSQL's output and in mail headers. */
+/* Parses "Thu Dec 31 14:06:00 CET 2026", as `date` prints it. The day may also come before the
+ * month, and the year before the zone. PostgreSQL and mail headers use such forms. */
 static bool read_with_names(const char *text, wall_ns *out)
 {
     static const char months[] = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec ";

@@ -31,9 +31,10 @@ static bool differs(const json_t *spec, const char *label, const char *value)
     return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;
 }
 
-/* Returns whether `spec` changes the backup repository or the keys needed to access it. The
- * repository is not compared if old->repository is empty. The API leaves it empty for users who
- * are not admins, and they cannot change it anyway. */
+/* Returns whether `spec` changes the backup repository, or its password, credentials or host key.
+ *
+ * The API shows the repository only to admins. For other users, old->repository is empty and is not
+ * compared. That is safe, because only admins can change the repository. */
 static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
 {
     return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||

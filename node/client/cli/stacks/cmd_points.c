@@ -142,9 +142,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* When the retention period is shortened, the points outside it are set aside instead of
-     * deleted. Send "FreePoints" only if the manager reports such points. This keeps the request
-     * away from older managers, which never report any and would misread it. */
+    /* When a user shortens the retention period, the older points are not deleted at once. The
+     * "FreePoints" request deletes them. An older manager would misread that request. But it never
+     * reports leftover points, so this check ensures that it never gets the request. */
     if (!has_any) {
         printable_printf(stdout,
                          "nothing to delete: volume %s has no points left over from an earlier, "

@@ -373,8 +373,8 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     return exit_after(last, &api, &s);
 }
 
-/* Returns whether the last revision of the stack is a failed rollback and is newer than revision
- * `earlier`. */
+/* Returns whether the stack's latest revision is a failed rollback. Revisions with a number up to
+ * and including `earlier` are ignored. */
 static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_t earlier)
 {
     struct stack_status status;
@@ -387,9 +387,9 @@ static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_
     return has_failed;
 }
 
-/* Checks that a rollback to `revision` would not delete the points needed to rewind the data. The
- * rollback restores that revision's labels, which may set a shorter retention period for points.
- * Managers before 0.15.0 would then delete the older points at once. */
+/* Refuses a rollback with data if the target revision may keep fewer points (saved volume states)
+ * than the current one. Managers older than 0.15.0 delete the excess points as soon as the specs
+ * are rolled back. The rewind that follows might need one of those points. */
 static bool check_points_stay(struct invocation *in, const struct stack_status *status,
                               uint64_t revision)
 {

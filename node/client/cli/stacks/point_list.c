@@ -90,9 +90,10 @@ static int print_rows(struct invocation *in, const struct rewind_target_list *vo
 
 /* --- A row for each run of points, as programs have read it since 0.14.0 */
 
-/* Returns the last point that shares a table row with `first`. Points at most POINTS_INTERVAL_NS
- * apart share a row, but a marked point (one taken on request, as for a deploy) starts a new
- * row. */
+/* Consecutive points are shown as one table row. Returns the last point of the row that begins with
+ * `first`. A new row begins:
+ *   - after a gap longer than POINTS_INTERVAL_NS;
+ *   - at a point that was saved on request (`is_marked`), for example before a deploy. */
 static const struct point_span *end_of_run(const struct point_span *first,
                                            const struct point_span *end)
 {

@@ -22,9 +22,10 @@ void rewind_plan_deinit(struct rewind_plan *plan)
     str_list_clear(&plan->unchanged);
 }
 
-/* Checks a time of day that was given without a date. A time that has not yet come today is taken
- * to mean yesterday, with a warning. But a time at most SLIP_NS in the future is rejected, because
- * it more likely comes from a typo or a fast clock. */
+/* Checks a time that the user gave without a date. Suppose that it is now 14:00:
+ *   - "13:00" means today, and is accepted.
+ *   - "14:05" is refused. A time up to SLIP_NS ahead probably comes from a typo or a fast clock.
+ *   - "20:00" means yesterday, and is accepted with a warning. */
 static bool check_day(const char *option, const char *text, wall_ns time, wall_ns now)
 {
     const struct moment_text shown = moment_show(time);
@@ -62,8 +63,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* Clear `holder_lacks_past` if the mirror is disconnected. Otherwise the client would
-         * wrongly tell the user that older points are being fetched from the mirror. */
+        /* This flag makes the client report that older points are being fetched from the mirror.
+         * That can be true only while the mirror is connected. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -266,11 +267,12 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* Checks that each volume still has the point for the mark at `time`. A mark is the managers'
- * request to save a point, for example before a deploy.
+/* The managers requested a point at `time`, for example before a deploy. Checks that every volume
+ * still has that point.
  *
- * If that point is missing, the rewind cannot fall back to an earlier one. The clock of the
- * volume's node differs from the managers' clock, and only marks have a timestamp from each. */
+ * If it is missing, the client cannot choose the closest earlier point instead. `time` is from the
+ * managers' clock, but ordinary points are dated only by the node that holds the volume, and the
+ * two clocks differ. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -287,9 +289,12 @@ static bool check_mark(const struct rewind_target_list *targets, const struct pa
     return true;
 }
 
-/* Returns the time to rewind to. If `asked` names a point that was saved on request, as before a
- * deploy, the result is the exact time of that point. Otherwise it is the latest time up to `asked`
- * at which all volumes have a point. Returns 0 after printing an error. */
+/* Returns the time to rewind to, or 0 after printing an error. `asked` is the time that the user
+ * gave. Normally this searches backwards from there for a time at which every volume has a point.
+ *
+ * The exception is a point that has different timestamps on the managers and on the volume's node.
+ * If the user chose such a point, the result is the managers' timestamp. See
+ * point_rows_exact_time(). */
 static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
                            wall_ns asked)
 {
@@ -419,9 +424,11 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* Warns that a rewind with --no-undo may lose older points, if the mirror cannot supply them
- * right now. The risk arises when the target point was fetched from the mirror. The volume's
- * node then discards all points before the target, and relies on the mirror to get them back. */
+/* Warns before a rewind with --no-undo if the mirror is disconnected, out of sync or missing
+ * points.
+ *
+ * The volume's node may have fetched the target point from the mirror. In that case the rewind
+ * deletes all earlier points on that node, and only the mirror can bring them back. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

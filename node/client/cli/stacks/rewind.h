@@ -18,8 +18,9 @@ void rewind_plan_deinit(struct rewind_plan *plan);
 bool rewind_plan_add(struct rewind_plan *plan, const char *volume);
 bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack);
 
-/* Sets the target of all volumes to the latest time up to `time` at which each has a point. Volumes
- * created after `time` are dropped from the plan, but at least one volume always stays. */
+/* Chooses one target time for all volumes. It searches backwards from `time` until every volume has
+ * a point. Volumes created after `time` are first dropped from the plan, but the plan always keeps
+ * at least one volume. */
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
 /* Plans to undo the last rewind: sets each volume's target to its state just before that rewind.
  * Volumes that were not part of that rewind are dropped from the plan. */
@@ -30,14 +31,15 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
 
 /* Prints the plan, and warns if the rewind may cause older points to be deleted. */
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
-/* rewind_plan_run() performs the rewind and returns the exit status. rewind_print_done() prints the
- * closing message, which says how to undo the rewind. For example, if `undo` is "stack rewind
- * shop", the message suggests `shoal stack rewind shop --undo`. */
+/* Tells the user that the rewind is done, and how to undo it. For example, if `undo` is
+ * "stack rewind shop", the message suggests `shoal stack rewind shop --undo`. */
 void rewind_print_done(const char *undo);
+/* Performs the rewind and returns the exit status. See rewind_print_done() for `undo`. */
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 
-/* The points of a plan's volumes, with one array item per volume. `spans` comes from the node that
- * holds the volume, and `points` from the managers. */
+/* The saved states of the volumes in a plan. Both arrays have one item per volume:
+ *   - spans[i] lists the times to which volume i can be rewound, as reported by its node.
+ *   - points[i] is the managers' record, which says for example why a state was saved. */
 struct pasts {
     struct point_spans *spans;
     struct volume_points *points;

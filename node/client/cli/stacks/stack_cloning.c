@@ -64,9 +64,9 @@ static bool has_volume(const struct volume_rows *rows, const char *name)
     return false;
 }
 
-/* Checks that none of the clone's volumes exists yet. This matters when an original volume has no
- * rewind points. Nothing is copied from it, so the cloned volume should start empty, not with data
- * left by an earlier clone. */
+/* Checks that none of the clone's volumes exists yet. If an original volume has no rewind points,
+ * it is not copied, and the clone should get an empty volume. Without this check, the clone could
+ * mount data left by an earlier clone of the same name. */
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {
     const size_t len = strlen(c->from);

@@ -84,8 +84,9 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
         return NULL;
     }
     stack = stack_reading_read(api, &host, &request, args_flag(a, "as-compose"), out_services);
-    /* If reading failed and several files have a default Compose name, say which one was used. The
-     * user may have created it by accident, by appending lines to the wrong file name. */
+    /* If reading failed and the directory has several Compose files, say which one was read. For
+     * example, the user may have created compose.yaml by accident with `>>compose.yaml`. That file
+     * then hides the real docker-compose.yml. */
     for (size_t i = 0; stack == NULL && request.files.count == 0 &&
                        getenv("COMPOSE_FILE") == NULL && i < ARRAY_LEN(usual);
          i++)
@@ -107,8 +108,8 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
 /* Uploads the project's bind-mounted paths, and makes the services in `wanted` mount the uploaded
  * files. This applies only to a project that is read with Compose semantics.
  *
- * With --as-compose, this function lists in *out_writers the running services that write to those
- * paths, and stops them unless `is_dry` is set. Without that option, `out_writers` must be NULL. */
+ * Pass `out_writers` only for --as-compose, and NULL otherwise. It receives the deployed services
+ * that write to those paths. Unless `is_dry` is set, they are stopped before the upload. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
                           bool is_dry, json_t **out_writers)
 {

@@ -327,9 +327,9 @@ static bool bring(struct import *m)
         !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !send_paths(m) ||
         !create_volumes(m))
         return false;
-    /* From here on, send_paths() should resend only the bind-mounted paths that hold configuration
-     * files. The application still runs under Docker, and may change those files until it is
-     * stopped. */
+    /* The application still runs under Docker, and may change its configuration files. So
+     * send_paths() is called again after the application has stopped. Limit that second call to the
+     * paths that hold configuration. */
     EACH_FIELD (root, at(m->plan, "Roots"))
         spec_put(root.value, "Sends", json_boolean(text_is(root.value, "Use", "settings")));
     stack_say(m->name, "copying its files while it runs");
@@ -515,8 +515,8 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* "ImageVolumes" lists the paths that the images declare with VOLUME. Remove the list, so that
-     * this deploy asks the cluster for those paths, as later deploys will. */
+    /* So far, the import has relied on Docker's list of the VOLUME paths in each image. Remove that
+     * list, so that this deploy looks up the images in the cluster, as later deploys will. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);

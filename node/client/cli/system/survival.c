@@ -9,8 +9,8 @@
 #include "node/client/cli/output/printable.h"
 #include "node/shared/object/points_wish.h"
 
-/* If a stack is unaffected by the loss of a node, that node still gets a row in the table. If there
- * are more than this many such nodes, they share a single row. */
+/* The table also lists the nodes whose loss would not affect a stack. If their count exceeds this
+ * limit, a single row ("any node" or "any other") stands for all of them. */
 #define NAMED_NODES_MAX 5
 
 static bool survives(const json_t *stack)
@@ -131,8 +131,9 @@ static void add_entrances(struct listing *t, const json_t *stack)
     }
 }
 
-/* Prints one table for all stacks. The callback `add` adds the rows of one stack. `list` is the key
- * of an array in each stack's JSON; if all those arrays are empty, nothing is printed. */
+/* Prints one table for all stacks, calling add() for each stack to fill in its rows. `list` names
+ * the JSON array that the table shows. If that array is empty in every stack, nothing is
+ * printed. */
 static void print_table(const json_t *stacks, const char *list, const char *const *titles,
                         void (*add)(struct listing *t, const json_t *stack))
 {

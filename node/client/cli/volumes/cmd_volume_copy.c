@@ -70,8 +70,8 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-/* Flags from the status of a mirrored volume. An older leader may not understand a request about
- * the mirror, so the client reads these flags to see whether its request took effect. */
+/* The client reads these flags from a volume's status to check that a request about the mirror has
+ * taken effect. The leader may run an older version that does not understand the request. */
 struct mirror_flags {
     bool syncs_writes, is_verifying, has_checksums, knows_fsck;
 };

@@ -171,8 +171,8 @@ struct walk {
     const struct context *c;
     struct archive *tar; /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
-    /* When packing a bind-mounted path: the folders to pack without their contents. NULL when
-     * packing a build context. */
+    /* The subfolders in this array are packed as empty folders. The pointer also tells what is
+     * being packed: it is NULL for a build context, and non-NULL for a bind-mounted path. */
     const json_t *hollow;
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
@@ -223,9 +223,8 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     note(w, name, strlen(name) + 1);
     note(w, numbers, strlen(numbers) + 1);
     note(w, target, strlen(target) + 1);
-    /* For a bind-mounted path, hash a file's owner only if the owner is not the current user. If
-     * the owner were always hashed, two users who deploy identical checkouts would get different
-     * fingerprints. */
+    /* The fingerprint of a bind-mounted path includes the owners of its files. The current user is
+     * left out, so that two users with identical checkouts get the same fingerprint. */
     if (w->hollow != NULL && st->st_uid != getuid())
         note(w, numbers,
              (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,

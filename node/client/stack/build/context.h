@@ -42,10 +42,11 @@ NODISCARD int context_rename_bases(struct context *c, const json_t *query,
 NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
                            struct errmsg *f);
 
-/* Packs a bind-mounted file or folder into the empty file `tar_fd`, in the form of a build context.
- * An image built from that context has the file or folder under the name PROJECT_FILES_ENTRY. No
- * ignore rules apply, and file owners are kept. `hollow` is an array of subfolders to pack without
- * their contents, or NULL. */
+/* Packs the bind-mounted file or folder `path` as a build context, and writes it to `tar_fd`, which
+ * must be empty. In the resulting image, `path` appears as PROJECT_FILES_ENTRY. Files keep their
+ * owners, and .dockerignore does not apply.
+ *
+ * The subfolders in the array `hollow` are packed as empty folders. `hollow` may be NULL. */
 NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,
                                 struct fingerprint *out, struct errmsg *f);
 

@@ -53,9 +53,11 @@ struct path_scan {
     bool is_hidden; /* this folder or one of its ancestors has a name that begins with a dot */
 };
 
-/* Adds a directory entry to the scan. Unreadable entries are skipped here, and reported when the
- * path is packed. Hidden files, such as .git or .DS_Store, are not used to decide whether the
- * folder holds data or settings. */
+/* Adds one file or subfolder to the scan's totals. An unreadable entry is skipped; the error is
+ * reported later, when the path is packed.
+ *
+ * Hidden entries such as .git count only towards the size. They must not influence the guess
+ * whether the folder holds application data or configuration. */
 static int scan_entry(void *scan, int dir_fd, const char *name)
 {
     struct path_scan *l = scan;

@@ -15,9 +15,11 @@ struct path_facts stack_path_examine(const char *path, const json_t *skipped);
  * path resolves to itself, cannot be resolved, or leads outside the project directory `dir`. */
 json_t *stack_path_follow(const char *path, const char *dir);
 
-/* Sends the bind-mounted paths in `roots` (see paths.h) that have "Sends" set. For each such path,
- * sets "Image" to the name of the image that holds the path's current files. That image is built,
- * unless the cluster already has it or `is_dry` is set. Returns false after printing an error. */
+/* Uploads bind-mounted paths to the cluster, each as an image. It handles the entries of `roots`
+ * (see paths.h) in which "Sends" is true, and stores each image's name in the entry's "Image".
+ *
+ * The upload is skipped in a dry run, or if the cluster already has the image. Returns false after
+ * printing an error. */
 bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry);
 
 #endif /* NODE_CLIENT_STACK_BUILD_PATH_IMAGES_H */

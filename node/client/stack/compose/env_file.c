@@ -109,9 +109,11 @@ static void report_differing(struct reader *r)
     r->differing[0] = '\0';
 }
 
-/* Reads a value in dotenv syntax. `docker stack deploy` would take the rest of the line literally;
- * if that gives a different value, the variable is recorded for a warning. Only its name is
- * recorded, because the value may be a password. */
+/* Reads a value as Compose does, and compares it with what `docker stack deploy` would read. For
+ * example, in A="x" Compose strips the quotes, but `docker stack deploy` keeps them.
+ *
+ * If the two differ, saves the variable's name for a warning. The warning omits the value, which
+ * may be a password. */
 static int read_compared(struct reader *r, struct slice key)
 {
     const char *raw = compose_copy_text(r->c, r->at, strcspn(r->at, "\n"));

@@ -532,8 +532,8 @@ static int find_files(struct loader *here, const struct compose_request *request
     rc = compose_add_text(here->c, files, files, slice_of_str(""), usual);
     if (rc < 0 || override == NULL)
         return rc;
-    /* An override file often has settings for development, so the user is told whether it is
-     * read. */
+    /* Tell the user whether the override file is used. Such a file often holds settings that are
+     * meant only for development. */
     if (request->reading == COMPOSE_AS_SWARM)
         (void)errmsg_set(&text, 0,
                          "%s is ignored, as it would be by `docker stack deploy`. To read both "

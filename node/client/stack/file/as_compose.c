@@ -146,8 +146,9 @@ static void name_container(const struct stack_reader *r, const struct compose_va
 
     if (name == NULL || name->kind != COMPOSE_TEXT)
         return;
-    /* Add container_name as a network alias. A sidecar gets no alias, because its container_name
-     * cannot be looked up in DNS under Compose either. */
+    /* Add container_name as a network alias, so that other services can resolve it. Sidecars are
+     * skipped, because spec_of() returns NULL for them. Compose does not resolve their names
+     * either. */
     name->is_used = true;
     EACH_ITEM (network, name->text[0] == '\0' ? NULL : at(spec_of(r, service), NETWORKS)) {
         if (!text_is(network.value, "Target", "host"))
@@ -173,8 +174,9 @@ static bool means_another(const struct stack_reader *r, const char *alias,
     return false;
 }
 
-/* Gives the service `to` the alias on each network that it shares with `from`. Returns false if
- * they share none. */
+/* Implements one `links` entry. `from` is the service that has the entry, and `to` is the linked
+ * service. The linked service gets `alias` on every network that both use. Returns false if there
+ * is no such network. */
 static bool add_link(const json_t *from, const json_t *to, const char *alias)
 {
     bool is_linked = false;

@@ -1,16 +1,18 @@
-/* Groups a project's bind mounts into roots (paths stored as one unit). Classifies each root as
- * read-only, data or settings; this class is called the root's "use" (see paths.h). paths_apply.c
- * then rewrites the specs.
+/* Decides how the cluster stores a project's bind-mounted files. paths_apply.c then rewrites the
+ * specs.
+ *
+ * A "root" is a file or folder that is stored as one unit. Each root is of one of three kinds:
+ * read-only, data or settings. The code calls this kind the root's "use"; see paths.h.
  *
  * Invariants:
- *   - Once a root has a volume, its volume and its use stay the same, unless the user changes the
- *     use with `paths` in x-shoal.
- *   - The name of a volume is derived from the path alone. A deploy must find the volume again
- *     after `stack rm`, which deletes the record of the roots but keeps the volumes.
- *   - The files of a data root are sent only by the deploy that adds the root.
- *   - If a settings root is missing on the client, the cluster keeps the files that it has.
- *   - A folder that could be either data or settings counts as data. Updating single files of a
- *     database from a developer's copy would damage the database. */
+ *   - Once a root has a volume, later deploys keep its volume and its kind, unless the user chooses
+ *     another kind under `paths` in x-shoal.
+ *   - Within a stack, a volume's name depends only on the path. A deploy can thus find the volume
+ *     again after `stack rm`, which keeps the volumes but forgets the roots.
+ *   - The files of a data root are sent only once, by the deploy that adds the root.
+ *   - If a settings root is missing on the client, the cluster keeps the files sent earlier.
+ *   - A folder that could be either data or settings counts as data. It might be a database, which
+ *     a deploy would damage by replacing some of its files with a developer's versions. */
 #include "node/client/stack/file/paths.h"
 
 #include <ctype.h>
@@ -199,11 +201,12 @@ static void read_binds(struct planner *p)
     }
 }
 
-/* Converts a path recorded by an earlier deploy to an absolute path in this checkout. The caller
- * owns the result.
- *
- * If a bind mount still uses the path, the result is the source of that mount. Otherwise only paths
- * that begin with "." or "/" can be converted, and any other path gives NULL. */
+/* Returns the absolute form of `path`, which an earlier deploy has recorded. The caller owns the
+ * result. The first matching rule applies:
+ *   - If the project still mounts the path, the result is the source of that bind mount.
+ *   - A path that begins with "." is taken relative to the project directory.
+ *   - An absolute path is returned unchanged.
+ *   - For any other path, the result is NULL. */
 static json_t *source_of(const struct planner *p, const char *path)
 {
     size_t len = strlen(p->dir);
@@ -225,11 +228,11 @@ static json_t *source_of(const struct planner *p, const char *path)
 
 /* --- Symbolic links */
 
-/* Finds the bind-mounted paths that go through a symbolic link, and returns a map from each such
- * path to its resolved form. The caller owns the map.
+/* Resolves the symbolic links in the project's bind-mounted paths. Returns a map from each link to
+ * its real path. The caller owns the map.
  *
- * A path must stay unresolved if it already has a volume, or is listed under `paths` in x-shoal.
- * The map omits those paths, as well as their parents and subpaths. */
+ * A link is left out if its storage is already decided: it has a volume, or the user has listed it
+ * under `paths` in x-shoal. Paths above or below such a link are left out too. */
 static json_t *find_links(const struct planner *p)
 {
     json_auto_t *own = json_object();
@@ -281,12 +284,13 @@ static bool is_shared(const struct planner *p, const json_t *links, const char *
     return false;
 }
 
-/* Makes two mounts share one copy of their files if a symbolic link leads from one to the other.
- * For example, if ./current links to ./v2 and both are mounted, ./current is replaced by ./v2.
+/* Replaces symbolic links in p->binds with their real paths, so that the same files are not stored
+ * twice. For example, if ./current links to ./v2 and both are mounted, both mounts will use ./v2.
  *
- * A link is replaced only if its target overlaps another bind mount or a path that already has a
- * volume. Other links stay unresolved, so that they may point elsewhere at the next deploy. Returns
- * a map of the replaced links, which the caller owns. */
+ * A link is replaced only if some of its files also belong to another bind mount or to an existing
+ * volume. Other links are kept, so that the user can redirect them before the next deploy.
+ *
+ * Returns a map from each replaced link to its real path. The caller owns the map. */
 static json_t *follow_links(const struct planner *p)
 {
     json_auto_t *links = find_links(p);
@@ -358,8 +362,9 @@ static bool is_named_as_data(const char *path)
     return false;
 }
 
-/* Guesses from its source and target names whether a bind holds data. A target ending in ".d", such
- * as /docker-entrypoint-initdb.d, holds settings whatever the source is called. */
+/* Guesses whether a bind mount holds application data, judging only by its source and target paths.
+ * If the target ends in ".d", like /docker-entrypoint-initdb.d, the answer is always false, because
+ * such folders hold configuration. */
 static bool is_meant_for_data(const json_t *bind)
 {
     const char *target = text_at(bind, "Target"), *ending = str_or_empty(strrchr(target, '.'));
@@ -399,9 +404,9 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
         spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
 }
 
-/* Warns if the new volume of `root` replaces a different volume that the deployed service mounts at
- * the same target. The service would no longer see its files. This can happen when the Compose file
- * has moved or the path is spelled differently. */
+/* The bind mount `bind` is about to become a new volume. Warns if the deployed service has another
+ * volume at that mount point, because the service will no longer see the old volume's files. This
+ * can happen if the user has moved the Compose file or spelled the path differently. */
 static void warn_of_replaced_volume(const struct planner *p, const json_t *bind, const json_t *root)
 {
     const json_t *service = json_object_get(p->in->services, text_at(bind, "Service"));
@@ -474,8 +479,9 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
 
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind);
 
-/* Returns the kind, size and other facts of the local path `source`. Subpaths with their own
- * volumes are skipped, because their files do not show whether `source` holds data or settings. */
+/* Scans the local path `source`, so that the caller can tell whether it holds data or settings. The
+ * scan skips anything inside it that is stored separately. For example, if ./data has its own
+ * volume, a database there does not make "." look like data. */
 static struct path_facts examine_root(const struct planner *p, const char *source, bool is_new)
 {
     json_auto_t *inner = json_object();
@@ -512,8 +518,11 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
     return facts.kind == PATH_FILE;
 }
 
-/* Adds the bind source to p->roots, and decides its use, its volume and whether to send its files.
- * `use` is "read-only", or NULL if the path needs a volume. */
+/* Adds the bind-mounted path `source` to p->roots. The new entry says how the path is stored, and
+ * whether this deploy sends its files.
+ *
+ * Pass "read-only" as `use` if the path needs no volume. Otherwise pass NULL, and this function
+ * chooses between "data" and "settings". */
 static void add_root(struct planner *p, const char *source, const json_t *bind, const char *use)
 {
     const bool begins_anew = has_appeared_as_file(p, source, bind);
@@ -586,7 +595,8 @@ static bool is_folder_of_data(const struct planner *p, const char *source, const
  * normally stored in that folder's volume. There are two exceptions:
  *   - a path that is listed under `paths` in x-shoal;
  *   - a data folder inside a folder that may hold settings, such as ./data when "." is mounted too.
- * Neither exception moves data out of a volume that an earlier deploy created. */
+ * If the outer folder got its volume in an earlier deploy, the data must stay in that volume. The
+ * inner path then gets its own volume only if `paths` declares it as "settings". */
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind)
 {
     const char *outer = paths_root_of(p->roots, source);

@@ -12,8 +12,8 @@
  *   - "Name": if the root is a single file, its name in that volume.
  *   - "Sends": true if the client's files must be packed into an image and sent.
  *   - "Hollow": the subfolders that are roots themselves, and so are packed without contents.
- *   - "Links": maps each bind source that leads into this root through a symbolic link to its
- *     resolved path.
+ *   - "Links": some bind mounts reach this root through a symbolic link. This maps their source
+ *     paths to the real paths.
  *   - "Image": the image in which the cluster has the root's files, if any.
  *   - "Bytes", "HasFiles": the root's approximate size, and whether it had files when last sent.
  *   - "IsNew": true if the cluster does not have this root yet.
@@ -62,8 +62,8 @@ const char *paths_below(const char *path, const char *dir);
 /* Returns whether two paths are equal, or one is below the other. */
 bool paths_overlap(const char *a, const char *b);
 
-/* If the bind source `source` goes through a symbolic link that is recorded in `roots`, returns the
- * resolved path. Otherwise returns `source`. The result is borrowed. */
+/* Returns the real path of a bind mount's `source`, if "Links" in `roots` lists it as a symbolic
+ * link. Any other path is returned unchanged. The result is borrowed. */
 const char *paths_followed(const json_t *roots, const char *source);
 
 /* Decides how each bind-mounted path is stored, and returns the map of roots described above. The
@@ -78,11 +78,11 @@ json_t *stack_paths_decide(const struct path_planner *p);
  * images that hold their files. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
-/* Finds the deployed `services` that write to one of `roots` through a bind mount. Returns them as
- * a map by name, which the caller owns. Call it before stack_paths_apply().
+/* Finds the deployed services that can write to a bind mount which is about to become a volume.
+ * Returns a map from name to spec, which the caller owns. Call it before stack_paths_apply().
  *
- * Prints an error and returns NULL if a deployed service mounts a different host path than the
- * Compose files now give, because its new volume would be filled with the wrong files. */
+ * Prints an error and returns NULL if a volume would be filled from the wrong path. For example,
+ * the service mounts /srv/app/data, but the user now deploys from a checkout in /tmp/app. */
 json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots);
 
 /* Whether a deploy copies project files into `volume`. Call it after stack_paths_apply(). */

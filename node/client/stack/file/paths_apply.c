@@ -12,8 +12,9 @@ struct rewrite {
     json_t *mounts, *entries; /* its new mounts, and the entries of its LABEL_FILES */
 };
 
-/* Adds `root`, a file or folder of the project, to the container's LABEL_FILES. If `root` has a
- * volume, also mounts that volume at `target`. `below` is the subpath of `root` to mount. */
+/* Makes a file or folder of the project, `root`, appear at `target` in the container. This adds an
+ * entry to the label LABEL_FILES. If the files are stored in a volume, it also adds a volume mount.
+ * `below` selects a path inside `root`, or is "" for all of it. */
 static void mount_root(const struct rewrite *w, const json_t *root, const char *below,
                        const char *target, bool is_read_only)
 {

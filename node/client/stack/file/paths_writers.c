@@ -29,9 +29,9 @@ static bool gets_volume(const json_t *roots, const json_t *bind)
     return root != NULL && at(json_object_get(roots, root), "Volume") != NULL;
 }
 
-/* Checks whether this deploy replaces the existing bind mount `bind` with a volume. Returns the
- * path from which the volume will be filled, or NULL if no volume replaces the mount.
- * `wanted_binds` lists the bind mounts that the Compose files give the same service. */
+/* `bind` is a bind mount of a deployed service. If this deploy replaces it with a volume, returns
+ * the local path whose files will be copied into that volume. Otherwise returns NULL.
+ * `wanted_binds` has the service's bind mounts according to the current Compose files. */
 static const char *source_for(const json_t *roots, const json_t *wanted_binds, const json_t *bind)
 {
     EACH_ITEM (wanted, wanted_binds) {

@@ -73,11 +73,12 @@ void stack_file_own_settings(struct stack_reader *r); /* `x-shoal` at the top le
 /* Converts r->backup_key into r->backup_labels. Call it after stack_file_own_settings(), and after
  * the secrets are read. */
 void stack_file_backups(struct stack_reader *r);
-/* Reports an unused key that looks like a misspelling of `x-shoal` or `survive`. Returns false for
- * any other key. */
+/* Checks whether the unrecognized key `v` looks like a misspelling of `x-shoal` or `survive`. If
+ * so, prints a warning or an error, and returns true. */
 bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v);
-/* Converts the service's `x-shoal` section into labels of `spec`. Call it after `labels` is read.
- * `places` is a mask of enum label_place. */
+/* Converts the service's `x-shoal` section into labels of `spec`. Call it after reading the
+ * service's `labels` key. `places` says which kinds of label are allowed here, as a mask of values
+ * such as LABEL_ON_SERVICE. */
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec);
 

@@ -117,8 +117,8 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         { "working_dir", "WorkingDir", "Dir" },
     };
     const json_t *image = at(p->container, "ImageConfig"), *config = at(p->container, "Config");
-    /* When a service sets an empty `entrypoint`, its `command` is stored in the spec's Command
-     * instead of Args. In that case, Docker's Cmd must be compared with Command. */
+    /* The first two rows above do not apply to a service with an empty `entrypoint`. Its spec
+     * stores `command` in "Command" instead of "Args", so that case is compared here. */
     const bool runs_command = !is_set(at(config, "Entrypoint")) && !is_set(at(p->spec, "Args")) &&
                               json_equal(at(config, "Cmd"), at(p->spec, "Command"));
 

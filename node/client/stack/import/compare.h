@@ -1,8 +1,11 @@
 /* node/client/stack/import/compare.h - Compares a container of a Compose project with the service
  * that the Compose files describe. It makes no request and touches no file.
  *
- * The container and the service differ if the files were edited without `docker compose up -d`,
- * after `docker update`, or if the files use shell variables that are not set during the import.
+ * The two can differ for these reasons:
+ *   - The user edited the files, but did not run `docker compose up -d`.
+ *   - The user changed the container with `docker update`.
+ *   - The files use shell variables that are not set during the import.
+ *
  * Mounts are compared in plan.c. */
 #ifndef NODE_CLIENT_STACK_IMPORT_COMPARE_H
 #define NODE_CLIENT_STACK_IMPORT_COMPARE_H
@@ -19,8 +22,8 @@ struct import_pair {
     const json_t *spec;      /* the part of `service` that describes this container */
 };
 
-/* Checks that the container and the spec agree on what the program depends on: environment,
- * command, user, working directory, host name and ports. Returns ERR_CONFLICT if they differ. */
+/* Returns ERR_CONFLICT if the container and the spec differ in an essential setting: environment,
+ * command, user, working directory, host name or ports. */
 NODISCARD int import_compare_essentials(const struct import_pair *pair, struct errmsg *why);
 
 /* Lists the container's non-essential settings that the service would not have. Returns an array of

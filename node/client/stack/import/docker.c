@@ -70,12 +70,13 @@ static const char *choose_project(const json_t *all, const char *name)
     return NULL;
 }
 
-/* Makes the relative path `typed` absolute. The caller owns the result.
+/* Converts `typed`, a relative path from the user's Compose command line, to an absolute path. The
+ * caller owns the result.
  *
- * Compose v1 records paths as the user typed them, but does not record the user's working
- * directory. To infer that directory, assume that the first Compose file is in the project
- * directory `dir`. `first` is that file's path as typed. For example, if `first` is
- * "app/compose.yaml" and `dir` is /srv/app, the user worked in /srv. */
+ * Compose v1 does not record the directory in which the command ran, so this function infers it.
+ * `first` is the first Compose file on that command line, and is assumed to be in the project
+ * directory `dir`. For example, if `first` is "app/compose.yaml" and `dir` is /srv/app, the command
+ * ran in /srv. */
 static json_t *find_typed_path(const char *typed, const char *first, const char *dir)
 {
     const char *slash = strrchr(first, '/');

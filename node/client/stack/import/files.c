@@ -32,12 +32,15 @@
 #define LIST_MAX    (64 * MIB)
 #define BLOCK_BYTES (64 * KIB)
 
-/* A shell script that runs one round of copying from $1 to $2. The other arguments may be "". $3
- * and $4 are rsync's user and group maps. $5 is the time of the previous round. $6 is an extra
- * `find` condition that narrows the search for files changed since then.
+/* This shell script runs one round of copying. Its arguments are:
+ *   - $1, $2: the source and the destination.
+ *   - $3, $4: the values for rsync's --usermap and --groupmap, or "".
+ *   - $5: the time of the previous round, or "". Files changed since then are copied even if rsync
+ *     considers them up to date.
+ *   - $6: a `find` condition that limits the files to which $5 applies, or "".
  *
  * rsync's status 24 (a file vanished) is not an error. If $1 is a symbolic link to a file, the
- * script copies that file, because Docker's bind mount followed the link too. */
+ * script follows the link, as Docker's bind mount did. */
 static const char round_script[] =
     "from=$1 to=$2 users=$3 groups=$4\n"
     "copy() {\n"
@@ -150,10 +153,12 @@ bool import_files_measure(json_t *copies, const char *dir)
 
 /* --- Owners */
 
-/* Builds the value of rsync's --usermap or --groupmap in `out`: a NUL-terminated, comma-separated
- * list of "HOST_ID:CONTAINER_ID". The list covers the owners of the files in `path`. `map` is the
- * ID map of the containers' user namespace; owners that it does not remap are left out. `format` is
- * the `find -printf` format for the UID or GID, and `condition` selects the files. */
+/* Finds the owners of the files in `path`, and pairs each host ID with its ID inside the
+ * containers. Writes the pairs to `out` as a C string for rsync's --usermap or --groupmap, such as
+ * "100000:0,100999:999". IDs that are not remapped are left out.
+ *
+ * `map` is the text of the containers' uid_map or gid_map. `format` makes `find -printf` print
+ * either the UID or the GID. `condition` is a `find` expression that selects the files. */
 static bool list_mapped_ids(const char *path, const char *format, const char *condition,
                             const char *map, struct buf *out)
 {
@@ -257,13 +262,15 @@ static bool patch(const char *from, const char *to)
     return is_equal && run((const char *const[]){ "touch", "-r", from, to, NULL }, &output);
 }
 
-/* Brings the copy of one file up to date by patching it in place. `below` is the file's path under
- * both `source` and `real_copy`. If patching fails, the copy is removed, so that rsync copies the
- * whole file.
+/* Updates one file in the volume by writing only the blocks that have changed. `below` is appended
+ * to `source` to get the original file, and to `real_copy` to get the destination.
  *
- * A path through a symbolic link is skipped: it could lead out of the volume, and rsync replaces
- * the link anyway. A copy with several hard links is removed instead of patched, because those
- * links may have become separate files in the source. */
+ * These cases are left to rsync:
+ *   - If patching fails, the destination is removed.
+ *   - If the destination has several hard links, it is removed too. In the source, those names may
+ *     have become separate files.
+ *   - If the destination's path has a symbolic link, nothing is done. The link could lead out of
+ *     the volume, and rsync replaces it anyway. */
 static bool patch_or_remove(const char *source, const char *real_copy, const char *below)
 {
     const struct path from = path_of("%s%s", source, below), to = path_of("%s%s", real_copy, below);
@@ -315,9 +322,9 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
     const bool is_patched = is_stopped && *since != '\0' && patch_large_files(from, to.text, since);
     struct errmsg output;
 
-    /* Flush the source first, so that later writes update the files' times and the next round
-     * notices them. The last round (`is_stopped`) needs no flush, and flushing a busy disk would
-     * lengthen the downtime. */
+    /* A write to a memory-mapped page does not update the file's timestamp if the page is already
+     * dirty, so the next round would miss it. Flushing the source first prevents that. The last
+     * round (`is_stopped`) skips the flush, which would only lengthen the downtime. */
     if ((!is_stopped && !run((const char *const[]){ "sync", "-f", from, NULL }, &output)) ||
         !run((const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users, groups,
                                     since, is_patched ? "! -size " LARGE : "", NULL },

@@ -267,8 +267,9 @@ static const json_t *copy_into(const struct planner *p, const char *volume)
     return NULL;
 }
 
-/* Plans to copy the files of `has`, a mount of a Docker container, into `volume`. `what` describes
- * the mount in messages. This function takes ownership of `what`. */
+/* Records in the plan that a mount's files must be copied into `volume`. The parameter `has` is the
+ * mount as Docker reports it. `what` is its description for messages, and the caller must not free
+ * it. */
 static int copy_volume(const struct planner *p, const json_t *has, json_t *what, const char *volume,
                        bool is_external)
 {
@@ -286,8 +287,9 @@ static int copy_volume(const struct planner *p, const json_t *has, json_t *what,
     return 0;
 }
 
-/* Plans to copy the anonymous volume `has`. Each replica has its own anonymous volume, and `number`
- * says which replica this one belongs to, counting from 1. */
+/* Records in the plan that an anonymous volume must be copied. The parameter `has` is its mount as
+ * Docker reports it. Each replica has its own anonymous volume, so `number` identifies the replica;
+ * the first is 1. */
 static int copy_unnamed_volume(const struct planner *p, const char *key, const json_t *has,
                                const char *volume, json_int_t number)
 {
@@ -334,8 +336,9 @@ static const json_t *mount_at(const json_t *owner, const char *member_name, cons
 /* Checks that Docker's volume and the Compose files agree on the `device` option. They may differ,
  * because Compose never updates an existing volume.
  *
- * If only Docker's volume had a device, the import would try to copy the volume. That cannot work,
- * because Docker unmounts the device when the project's containers stop. */
+ * Suppose that the volume has a device, but the files do not mention it. The import would then
+ * treat it as an ordinary volume and copy it. That would fail, because Docker unmounts the device
+ * when the project's containers stop. */
 static int check_device(const struct planner *p, const json_t *has, const json_t *options)
 {
     const char *name = text_at(has, "Name"), *device = text_at(has, "Options.device"),
@@ -449,9 +452,9 @@ static void plan_root(const struct planner *p, const char *source, json_t *root)
         spec_put(root, "Sends", json_false());
 }
 
-/* Plans the bind mounts that remain in the container spec `moved` after stack_paths_apply(). Their
- * files are not copied, so the service is constrained to this node. A mount of a system path causes
- * no such constraint. */
+/* Handles the bind mounts that stack_paths_apply() has not replaced. `moved` is the container's
+ * spec after that call. The mounted files stay on this machine, so the service must run here too.
+ * System paths are exempt from that rule; see host_access_is_system_path(). */
 static void plan_remaining_binds(const struct planner *p, const char *service, const json_t *moved)
 {
     EACH_ITEM (m, at(moved, "Mounts")) {
@@ -498,8 +501,8 @@ static bool delivers_file(const json_t *service, const json_t *bind)
     return false;
 }
 
-/* Returns an owned copy of the mount at `target` in the Compose service `key`, or NULL. For a
- * sidecar, also searches the mounts of its main service. */
+/* Finds what the Compose service named `key` mounts at the path `target`. For a sidecar, the main
+ * container's mounts are searched too. Returns the mount, which the caller owns, or NULL. */
 static json_t *find_mount(const json_t *stack, const char *key, const char *target)
 {
     json_auto_t *spec = import_container_spec(stack, key);

@@ -32,9 +32,9 @@ struct import_facts {
 /* Returns owned. NULL: the project cannot move as it is, and `why` says what to do. */
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
-/* Adds to `stack` two facts that Docker knows but the Compose files do not state: the containers'
- * host names, and the volumes that their images declare ("ImageVolumes"). Only the import needs to
- * add them, because later deploys keep a service's host name and volumes. */
+/* Copies two things from Docker's containers into `stack`: their host names, and the VOLUME paths
+ * of their images ("ImageVolumes"). The Compose files need not state either. Later deploys do not
+ * need Docker for this, because they keep the host name and volumes of the deployed service. */
 void import_add_identity(json_t *stack, const json_t *project);
 
 /* Appends the plan's "Override" as YAML.  ERR_TOO_LARGE, -ENOMEM */

@@ -65,9 +65,10 @@ static bool is_one_ipv6(const char *address)
     return strchr(address, ':') != NULL && strcmp(address, "::") != 0;
 }
 
-/* Records in `port` whether the container listens on it over IPv6. Warns if the port is published
- * on an IPv6 address although the container listens only on IPv4. Docker's proxy translates such
- * connections to IPv4, but after the import they will fail. */
+/* Sets "HasIpv6" in `port` to whether the container accepts IPv6 connections on that port.
+ *
+ * Warns if an IPv4-only port is published on an IPv6 address. That works under Docker, whose proxy
+ * translates the connections to IPv4, but it will fail after the import. */
 static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *port)
 {
     const bool has_ipv6 =

@@ -14,10 +14,13 @@ struct source {
     bool is_written;
 };
 
-/* Checks whether the container `other` uses `s`, a path that the import copies. Fails if the
- * container is running and mounts that path or something inside it. If the container is stopped,
- * only adds a line to `notes`. A container that mounts a parent folder also gets only a note,
- * because monitoring tools commonly mount the host's whole file system. */
+/* The import will copy s->path. Checks whether another container, `other`, shares those files:
+ *   - If it is running and mounts the path or something inside it, returns ERR_CONFLICT.
+ *   - If it has such a mount but is stopped, adds a line to `notes`.
+ *   - If it mounts a parent folder, adds a line to `notes`. This is not an error, because
+ *     monitoring tools often mount the host's whole file system.
+ *
+ * A mount is ignored if neither the container nor the stack can write to the files. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,
                         struct errmsg *why)
 {

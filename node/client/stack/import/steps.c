@@ -17,10 +17,12 @@ bool import_is_interruptible(const struct import_steps *s)
     return s->step < IMPORT_STOP_PROJECT;
 }
 
-/* Chooses the step that follows a round of copying. After ROUNDS_MIN rounds, copying continues
- * only while the rounds are slow and still getting shorter: the last one must have taken at most
- * half as long as the one before. Simply waiting for a quick round might never end, because a
- * large file that keeps changing is copied again in every round. */
+/* Chooses the step that follows a round of copying. An import runs between ROUNDS_MIN and
+ * ROUNDS_MAX rounds. Within those limits, it stops when a round is quick, or takes more than half
+ * as long as the previous one.
+ *
+ * The second condition is needed because the rounds may never become quick: a large file that keeps
+ * changing is copied again each time. */
 static enum import_step after_round(struct import_steps *s, mono_ns took)
 {
     const bool is_worth_another = took >= QUICK_ROUND_NS && took <= s->last_round / 2;

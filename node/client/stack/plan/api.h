@@ -60,8 +60,8 @@ const char *stack_api_login(const struct stack_api *api, const char *image); /* 
 json_t *stack_api_describe(struct stack_api *api, const char *image);
 /* Returns the current digest of the image's tag, as a string. Fails like stack_api_describe(). */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
-/* As stack_api_digest(), but also returns NULL if the daemon reports "BuiltByOther". That means
- * that a client with other API credentials than ours may have built the image. */
+/* Like stack_api_digest(), but also returns NULL if the image may have been built with another
+ * client's API credentials. The daemon reports that as "BuiltByOther". */
 json_t *stack_api_own_digest(struct stack_api *api, const char *image);
 
 enum stack_image_state {

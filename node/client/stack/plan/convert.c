@@ -69,9 +69,9 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
                                    name);
 }
 
-/* Checks that the volume that will replace `root`, a bind-mounted path of the project, does not
- * exist yet. Files are copied into a volume only once, so a volume left by an earlier attempt would
- * keep outdated files. */
+/* The bind-mounted path `root` is about to become a volume. Fails if that volume already exists,
+ * for example from an earlier attempt. A volume is filled only once, so it would keep its outdated
+ * files. */
 static bool check_volume_is_new(struct stack_api *api, const json_t *root)
 {
     const char *name = text_at(root, "Volume");
@@ -99,8 +99,8 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
     return true;
 }
 
-/* Sets the service's number of replicas. Does nothing if the deploy has already converted the
- * service from Swarm's rules to Docker Compose's (see reading.h). */
+/* Sets the service's number of replicas. A service with LABEL_STACK_READING is left alone: that
+ * label shows that a deploy has already converted it and given it a new spec (see reading.h). */
 static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
 {
     int status = HTTP_OUT_OF_SEQUENCE;

@@ -21,8 +21,9 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers);
  * whose bind mounts have already been converted to volumes. */
 void stack_convert_resume(struct stack_api *api, const json_t *writers);
 
-/* After a successful deploy, restarts the writers that are not part of the stack `wanted`, and
- * warns that they keep their bind mounts. */
+/* Restarts the stopped services that are no longer in the Compose files (`wanted`). Call it after a
+ * successful deploy. The deploy has not converted those services, so this warns that they still use
+ * their bind mounts. */
 void stack_convert_resume_others(struct stack_api *api, const json_t *writers,
                                  const json_t *wanted);
 

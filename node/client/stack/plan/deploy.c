@@ -324,8 +324,9 @@ struct display {
     /* Maps each service name to a SAID_* value: how much of its progress has been printed. */
     json_t *seen;
     json_t *unplaced; /* names of new volumes whose node is not known yet; may be NULL */
-    /* show_placed() stores a hash of the deploy's state here when it fetches the list of volumes.
-     * It can then skip that request while the deploy makes no progress. */
+    /* A hash of the deploy's state when show_placed() last fetched the list of volumes. An
+     * unchanged hash means that the deploy has made no progress, so the next fetch can be
+     * skipped. */
     uint64_t deploy_hash;
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;

@@ -37,9 +37,8 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    /* The revision to roll back to. Use 0 to revert a deploy that a client ran itself, without
-     * the managers. The stack then returns to the state that was saved before that deploy; see
-     * record.h. */
+    /* The revision to roll back to. The value 0 selects the state that a client saved before it ran
+     * a deploy by itself (see record.h). The managers have no revision for such a deploy. */
     uint64_t rollback_to;
     const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
     /* Array of the networks, secrets and configs created by the attempts so far. The caller frees

@@ -40,9 +40,9 @@ static json_t *containers_of(const json_t *spec)
 
 /* --- Names */
 
-/* Gives a single-replica service the network alias STACK-SERVICE-1. Compose gives the container
- * that name, so other services may be configured to use it. The alias is omitted if the host name
- * template already expands to that name. */
+/* Compose names a service's first container STACK-SERVICE-1, and other services may connect to that
+ * name. This function adds the name as a network alias if the service has exactly one replica. No
+ * alias is needed if that is already the task's host name. */
 static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
 {
     const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");
@@ -188,9 +188,11 @@ static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mou
            stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
 }
 
-/* Appends to `out` the paths at which a container needs volumes. Normally these are `declared`,
- * the image's VOLUME paths. If those are unknown, uses the paths at which the deployed container
- * `held` has anonymous volumes, so that the deploy does not drop them. */
+/* Appends the VOLUME paths of a container's image to `out`. They are normally given in the array
+ * `declared`.
+ *
+ * If the image could not be inspected, the paths come from the deployed container, `held`. The
+ * mount points of its anonymous volumes are used, so that the deploy keeps those volumes. */
 static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
                       struct str_list *out)
 {
@@ -224,9 +226,9 @@ static int list_taken(const json_t *stack, struct str_list *out)
     return rc;
 }
 
-/* Gives names to the anonymous and image-declared volumes in `spec`. This is a JSON wrapper around
- * image_volumes_name(), and replaces only the spec's ContainerSpec. `held` is the spec that is now
- * deployed, or NULL. */
+/* Decodes `spec`, and calls image_volumes_name() to name its anonymous volumes, including those for
+ * VOLUME paths. Then writes the resulting ContainerSpec back; the rest of `spec` is unchanged.
+ * `held` is the currently deployed spec, or NULL. */
 static int rewrite(struct image_volumes in, json_t *held, json_t *spec, struct errmsg *why)
 {
     struct service_spec now = { 0 }, next = { 0 };

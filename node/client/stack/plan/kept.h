@@ -28,10 +28,11 @@ struct stack_cluster {
     void (*carry_over)(struct stack_api *api, json_t *held, json_t *spec);
 };
 
-/* Completes the spec of the service `name`: sets its host name, aliases, inherited mounts and
- * volume names with the functions above. The services in its `volumes_from` are completed first.
- * `done` records which services are complete. `cluster` may be NULL. Returns false after printing
- * an error. */
+/* Applies the three functions above to the service `name`, which sets its host name, aliases and
+ * volumes. If the service has `volumes_from`, the services listed there are handled first.
+ *
+ * `done` collects the names of the services handled so far, so that none is handled twice.
+ * `cluster` may be NULL. Returns false after printing an error. */
 bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan, const char *name,
                     json_t *done);
 

@@ -64,9 +64,9 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
 /* Adds the rows for one volume. Each point (a saved state) gets a row. So does each mark (a note
  * that says when and why a point was requested).
  *
- * A point's row shows how many bytes changed after the point, so the row is dated to the minute in
- * which those changes began. On an idle volume, that may be hours after the point was taken. If the
- * point has a mark in that same minute, they share one row. */
+ * A point's row shows how many bytes changed after the point. The row's time is therefore the
+ * minute in which the changes began. For example, if a point is saved at 02:00 and the volume is
+ * idle until 08:15, the row says 08:15. If the point also has a mark at 08:15, both use one row. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

@@ -8,9 +8,8 @@
 
 struct point_row {
     wall_ns time;
-    /* The time that is shown to the user, who may pass it to a command. Normally this is `time`
-     * rounded up to a whole second. It is the exact `time` if rounding would make that command
-     * select a later state. */
+    /* The time as the list shows it: `time` rounded up to a whole second. The user may rewind to
+     * this value, so it is left unrounded if rounding would reach a later point or row. */
     wall_ns name;
     /* How many bytes changed after `time`, summed over the volumes of this row. For each volume,
      * the count ends at its next saved state. */
@@ -19,7 +18,8 @@ struct point_row {
     uint64_t most_changed;
     size_t volume;                 /* the index of the volume with `most_changed` */
     const struct point_mark *mark; /* why the point was taken; borrowed, or NULL */
-    bool is_marked;   /* the point was taken on request, but the cause is not recorded */
+    /* True if a volume saved this point on request, but has no mark that gives the reason. */
+    bool is_marked;
     bool lacks_point; /* a point was requested at this time, but some volume does not have it */
 };
 
@@ -36,9 +36,9 @@ NODISCARD int point_rows_make(const struct point_spans *spans, const struct volu
 /* Converts `name`, a rounded time that the user has picked from the list, to the time to send to
  * the managers. Usually the result is `name` itself.
  *
- * A point that was taken on request has two timestamps: one from the managers' clock, and one from
- * the clock of the volume's node. If they differ, a rounded time would miss the point, so the
- * result is the managers' exact timestamp. */
+ * The exception is a point that the managers requested, if the volume's node gave it a different
+ * timestamp by its own clock. Only the exact time of the request can be translated to the node's
+ * timestamp. So for such a point, this function undoes the rounding. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

@@ -95,9 +95,9 @@ static json_t *choose(struct stack_api *api, const json_t *outline, bool convert
     return is_read ? json_incref(services) : NULL;
 }
 
-/* As choose(), but also reads the Compose override file, which may add `survive` or rename the
- * stack. If the stack is already deployed with Swarm semantics, that file is ignored unless
- * `converts` is set. */
+/* Like choose(), but also considers the Compose override file, which may add `survive` or rename
+ * the stack. A stack that is deployed with Swarm semantics ignores the override file, unless the
+ * user has passed --as-compose (`converts`). */
 static json_t *choose_with_override(struct stack_api *api, const struct compose_host *host,
                                     struct compose_request *request, bool converts)
 {

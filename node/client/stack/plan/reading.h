@@ -18,11 +18,13 @@ struct stack_support;
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
                                           const struct stack_support *support);
 
-/* Chooses Swarm or Compose semantics from the stack's state in the cluster, stores the choice in
- * request->reading, and reads the stack's files. Each file is opened only once, since it may be a
- * pipe. If `converts` is set (--as-compose), a running stack is treated as a new one, so its
- * semantics may change. The caller owns the result and *out_services. Returns NULL after printing
- * the errors. */
+/* Reads a stack from its files. It first looks up the stack in the cluster to choose Swarm or
+ * Compose semantics, and stores the choice in request->reading. A deployed stack keeps its
+ * semantics, unless the user has passed --as-compose (`converts`). Each file is opened only once,
+ * because it may be a pipe.
+ *
+ * *out_services receives the specs of the deployed services. The caller owns it and the result.
+ * Returns NULL after printing the errors. */
 json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
                            struct compose_request *request, bool converts, json_t **out_services);
 

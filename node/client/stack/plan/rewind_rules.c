@@ -22,9 +22,9 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
      * older rewind would discard everything written to them since then. */
     for (size_t i = 0; i < count; i++)
         volumes[i].is_earlier = volumes[i].ended_at < last_good;
-    /* Each volume records only its latest rewind, even a failed one. After a failure, the records
-     * therefore no longer show which volumes took part in the last successful rewind. That does not
-     * matter if there is only one volume. */
+    /* Return false if the latest rewind failed. Each volume remembers only one rewind, so the
+     * failed one has overwritten the record of which volumes took part in the previous one. With a
+     * single volume, that record is not needed. */
     return count <= 1 || last_failed <= last_good;
 }
 
@@ -33,9 +33,13 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
 /* Finds the deploy that replaced the target revision. The volumes return to the state that was
  * saved just before that deploy.
  *
- * A deploy does not count if it failed and was rolled back automatically. The target revision kept
- * running afterwards, so going back that far would discard valid writes. Nor does a rollback count
- * if it failed and was reverted, because it left the data unchanged. */
+ * The search skips two kinds of revision:
+ *   - A failed deploy that was rolled back automatically. The target revision kept running after
+ *     it, and the data written during that time must be kept.
+ *   - A failed rollback that was reverted. It left the data unchanged.
+ *
+ * There is one exception. If the latest deploy was rolled back automatically, it is chosen when the
+ * user named no revision, or when the search finds no other deploy. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {

@@ -18,14 +18,14 @@
 #define REGISTRY_KEYS_MAX     4096
 #define KEPT_IMAGE_LEN_MAX    1024
 
-/* Returns the key of an image reference. The key is a hash of the digest. If the reference has no
- * digest, its full name or ID is hashed instead. */
+/* Returns the hash that identifies an image. For "NAME@DIGEST", only the digest is hashed. For a
+ * name without a digest, the full name is hashed. For an image ID, the ID is hashed. */
 uint64_t image_key(const char *image);
 /* Returns the hash of the image's repository and tag, ignoring any digest. Returns 0 if `image` has
  * only a digest. */
 uint64_t image_tag_key(const char *image);
-/* Returns the hash that identifies the image in a registry. It covers the repository and the
- * digest, or the repository and the tag if there is no digest. */
+/* Returns the hash of "REGISTRY/REPOSITORY@DIGEST". If `image` has no digest, returns the hash of
+ * "REGISTRY/REPOSITORY:TAG". */
 uint64_t image_registry_key(const char *image);
 
 bool image_keys_have(const struct u64_list *keys, uint64_t key);
@@ -59,11 +59,12 @@ FIELDS_STRUCT(image_failure, IMAGE_FAILURE_FIELDS);
     E(IMAGES_COMPLETE, 3, "complete")
 FIELDS_ENUM(image_listing, IMAGE_LISTING_LIST);
 
-#define NODE_IMAGES_FIELDS(X, S)                                                                   \
-    X(S, 1, ENUM, image_listing, listing, NULL, OPTIONAL)                                          \
-    X(S, 2, LIST, OF(node_image, NODE_IMAGES_MAX), list, NULL, OPTIONAL)                           \
-    /* image_registry_key() of each image that the node pulled or recently found in a registry. */ \
-    X(S, 3, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)                       \
+#define NODE_IMAGES_FIELDS(X, S)                                                               \
+    X(S, 1, ENUM, image_listing, listing, NULL, OPTIONAL)                                      \
+    X(S, 2, LIST, OF(node_image, NODE_IMAGES_MAX), list, NULL, OPTIONAL)                       \
+    /* Lists the images that the node has pulled, or has recently found in a registry. Each */ \
+    /* entry is an image_registry_key(). */                                                    \
+    X(S, 3, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)                   \
     X(S, 4, LIST, OF(image_failure, IMAGE_FAILURES_MAX), failures, NULL, OPTIONAL)
 FIELDS_STRUCT(node_images, NODE_IMAGES_FIELDS);
 
@@ -78,12 +79,13 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                              \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                      \
-    /* If set, the node also creates the tag named in `reference`, unless it has that tag */ \
-    /* already. This is used when the tag would otherwise be lost with a drained node. */    \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                            \
-    /* For a base image: the key of the image that was built from it. */                     \
+#define KEPT_IMAGE_FIELDS(X, S)                                                                   \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                           \
+    /* Tells the node to create the tag in `reference` too, unless that tag exists there. This */ \
+    /* preserves a tag when the node that has it is drained. */                                   \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                 \
+    /* If this image is kept because another image was built FROM it, this is the key of that */  \
+    /* other image. */                                                                            \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

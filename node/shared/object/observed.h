@@ -7,7 +7,7 @@
 #include "base/fields/fields.h"
 
 #define OBSERVED_MANAGERS_MAX 64
-/* The most host paths, devices and servers tracked for all services together. */
+/* The cluster tracks at most this many sources (host paths, devices and file servers). */
 #define SOURCES_MAX         1024
 #define SOURCE_NAME_LEN_MAX 1024
 
@@ -37,16 +37,17 @@ FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
     X(S, 2, U32, ANY, round_trip_ms, NULL, OPTIONAL)
 FIELDS_STRUCT(distance, DISTANCE_FIELDS);
 
-#define OBSERVED_FIELDS(X, S)                                                                  \
-    /* The managers that the node reaches directly, and those that need a relay. */            \
-    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                     \
-    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                    \
-    /* Some of the node's container traffic has to pass through a relay. */                    \
-    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                            \
-    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                     \
-    X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */ \
-    /* If another node has left with `shoal recover --take-over` and formed a new cluster, */  \
-    /* this is its ID. It is set only after that node's key has been verified. */              \
+#define OBSERVED_FIELDS(X, S)                                                                    \
+    /* The node has a direct connection to the managers in `direct`. It reaches those in */      \
+    /* `relayed` only through another node. */                                                   \
+    X(S, 1, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), direct, NULL, OPTIONAL)                       \
+    X(S, 2, LIST_ID, COUNT(OBSERVED_MANAGERS_MAX), relayed, NULL, OPTIONAL)                      \
+    /* Some of the node's container traffic has to pass through a relay. */                      \
+    X(S, 3, BOOL, ANY, needs_relay, NULL, OPTIONAL)                                              \
+    X(S, 4, LIST, OF(source_report, SOURCES_MAX), sources, NULL, OPTIONAL)                       \
+    X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */   \
+    /* The ID of a peer that has formed a new cluster with `shoal recover --take-over`. It is */ \
+    /* set only after the peer has proved its identity in a handshake. */                        \
     X(S, 6, ID, ANY, replaced_by, NULL, OPTIONAL)
 FIELDS_STRUCT(observed, OBSERVED_FIELDS);
 

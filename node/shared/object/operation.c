@@ -289,8 +289,8 @@ static int describe_fsck(struct operation *op, const struct volume *v)
                              v->name);
     case FSCK_DAMAGED:
     case FSCK_FAILED:
-        /* The holder's error text may arrive later than FSCK_DAMAGED. Use a generic message only
-         * until then, because the holder's text also says where the fsck log is. */
+        /* The holder may report FSCK_DAMAGED first, and send its error message later. That message
+         * is better than the generic one below, because it says where the fsck log is. */
         if (m->fsck.outcome == FSCK_DAMAGED && str_is_empty(m->failure) &&
             str_is_empty(m->of_holder.error))
             return operation_say(

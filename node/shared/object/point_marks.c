@@ -1,5 +1,5 @@
-/* Maintains a volume's marks. A mark records why a rewind point was requested, such as for a
- * deploy, and whether the volume's holder has confirmed taking it. */
+/* Maintains a volume's list of marks. A mark is a note on a rewind point. It says why the point was
+ * requested (for example, for a deploy), and whether the point was saved. */
 #include "node/shared/object/point_marks.h"
 
 #include <errno.h>
@@ -83,10 +83,10 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* --- Confirmations */
 
-/* Several deploys or restores may each request a rewind point, but the volume's holder receives
- * only the latest request, `mark_at`. The point taken for that request also satisfies the requests
- * made up to MARK_WAIT_NS earlier. This is safe because the earlier deploys or restores are still
- * waiting, and have not changed the data. */
+/* One point can satisfy several requests. Suppose that two deploys each request a point, less than
+ * MARK_WAIT_NS apart. The volume's holder receives only the later request, `mark_at`. The resulting
+ * point is right for the first deploy too, because that deploy is still waiting and has not changed
+ * the data. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -119,9 +119,9 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* Old versions of Shoal do not confirm points, so a deploy or restore does not wait for a
-     * holder that runs one. If such a holder has just been upgraded, cancel any overdue request for
-     * a point: the data may have changed since the request. */
+    /* Check whether the holder has just been upgraded to a version that confirms points. Before the
+     * upgrade, deploys and restores requested a point but did not wait for it. They may have
+     * changed the data by now, so cancel a request whose time has passed. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

@@ -12,8 +12,8 @@
 struct points_wish {
     bool is_to_survive, has_rewind_label;
     int64_t rewind; /* the value of that label, in nanoseconds */
-    /* The space limit for points, in bytes. If 0, the volume's size is a soft limit, beyond which
-     * points may use a share of the free disk space. */
+    /* How many bytes the points may use. If this is 0, they may use as much as the volume's size,
+     * and more while the disk has room. */
     uint64_t space;
 };
 
@@ -25,8 +25,9 @@ struct points_wish points_wish_merge(struct points_wish a, struct points_wish b)
 /* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
 int64_t points_wish_keep(struct points_wish w);
 
-/* Returns the disk space, in bytes, allowed for rewind points on each copy of a volume. Unless a
- * label sets it, this is a soft limit, which the points may exceed while the disk has room. */
+/* Returns how many bytes the rewind points may use on each of the volume's nodes. The default is
+ * the volume's size. Points may exceed that default while the disk has room, but may not exceed a
+ * limit that a label sets. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
 /* Returns whether the volume is predicted to run out of space for points, so that it cannot keep
@@ -36,8 +37,8 @@ static inline bool points_will_fall_short(const struct volume_points *p)
     return p->reach != 0 && p->reach < p->keep;
 }
 
-/* Rounds the predicted time span of the points for display: to hours, or to minutes if it is
- * short. */
+/* `reach` is how far back in time the points are predicted to go. Rounds it down for display, to
+ * whole hours, minutes or seconds, depending on its length. The result is at least a second. */
 int64_t points_rounded_reach(int64_t reach);
 
 #endif /* NODE_SHARED_OBJECT_POINTS_WISH_H */

@@ -1,10 +1,11 @@
-/* node/shared/object/project_files.h - Describes the files and folders of a Compose project that a
- * container mounts, such as "./data". Pure.
+/* node/shared/object/project_files.h - Describes mounts whose source lies in the folder of a
+ * Compose project, such as "./data". Pure.
  *
- * The client packs each such file or folder into an image. That image is distributed to the nodes
- * and kept for rollbacks, like any built image. A container label lists the paths as JSON. The next
- * deploy reads the label to find out whether each path was mounted read-only or copied into a
- * volume. */
+ * The client packs each mounted file or folder into an image. Like any built image, it is
+ * distributed to the nodes and kept for rollbacks.
+ *
+ * A label on the container lists these mounts as JSON. It tells the next deploy which paths were
+ * mounted read-only, and which were copied into a volume. */
 #ifndef NODE_SHARED_OBJECT_PROJECT_FILES_H
 #define NODE_SHARED_OBJECT_PROJECT_FILES_H
 
@@ -13,11 +14,11 @@
 
 #define PROJECT_FILES_MAX     256
 #define PROJECT_FILES_LEN_MAX (128 * 1024) /* of the label */
-/* The name of the packed file or folder in the root directory of its image. */
+/* When a file or folder is packed into an image, it is stored there as "/files". */
 #define PROJECT_FILES_ENTRY "files"
 
-/* How a project's file or folder is provided to the container. With FILES_DATA and FILES_SETTINGS,
- * the spec must also mount a volume at the entry's `target`. */
+/* The ways in which a container can get a file or folder of the project. FILES_DATA and
+ * FILES_SETTINGS need a volume, which the container's spec must mount at project_file.target. */
 #define PROJECT_FILE_USE_LIST(E)                                                                   \
     /* The image that holds the files is mounted directly. */                                      \
     E(FILES_READ_ONLY, 0, "read-only")                                                             \
@@ -50,9 +51,9 @@ NODISCARD int project_files_read(const struct task_container *c, struct project_
                                  struct errmsg *err);
 void project_files_clear(struct project_file_list *list);
 
-/* Appends to `out` the container's own image, and then the images that hold its project files. If
- * the label that lists those files is invalid, their images are skipped, because such a container
- * never runs. -ENOMEM */
+/* Appends to `out` all images that the container needs: first the one that it runs, then those with
+ * files from the Compose project. If the label LABEL_FILES is invalid, only the first is appended,
+ * because such a container never runs. Returns 0 or -ENOMEM. */
 NODISCARD int container_list_images(const struct task_container *c, struct str_list *out);
 
 #endif /* NODE_SHARED_OBJECT_PROJECT_FILES_H */

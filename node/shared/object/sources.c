@@ -31,11 +31,11 @@ static const char *find_word(const char *words, const char *prefix)
     return NULL;
 }
 
-/* Sets *out to the file server of a network share, named in the form "PORT HOST".
+/* Sets *out to the file server of a network share. The name has the form "PORT HOST".
  *
- * `words` holds the comma-separated mount options. If they name no port, `port` is used. If they
- * name no host, the host comes from `device`, which has the form "SERVER:/export" or
- * "//SERVER/share". An IPv6 address is in brackets there. */
+ * Host and port are taken from the mount options in `words`, such as "addr=10.0.0.5,port=2049". The
+ * default port is `port`. The default host is the SERVER in `device`, which looks like
+ * "SERVER:/export" or "//SERVER/share". SERVER may be an IPv6 address in brackets. */
 static void name_server(const char *words, const char *device, const char *port, struct source *out)
 {
     const char *given = str_or(find_word(words, "addr="), find_word(words, "ip="));

@@ -22,7 +22,8 @@ enum source_kind {
 struct source {
     enum source_kind kind;
     char name[SOURCE_NAME_LEN_MAX + 1];
-    bool is_made; /* a node that lacks the path creates it as an empty folder */
+    /* If true, a missing path is created on the node as an empty folder. */
+    bool is_made;
     /* The path may hold the application's data: it is writable, and is neither a cache nor a system
      * path. */
     bool keeps_data;
@@ -38,9 +39,9 @@ bool source_of_mount(const struct mount *m, struct source *out);
 NODISCARD int sources_each(const struct task_spec *spec,
                            void (*each)(void *ctx, const struct source *source), void *ctx);
 
-/* Appends to `names` the host paths, devices and file servers that the task needs. Skips
- * duplicates, and those whose existence a node cannot check. Adds nothing to a full list.
- * -ENOMEM */
+/* Appends to `names` the host paths, devices and file servers that the task needs. A name is
+ * skipped if it is already listed, if the list is full, or if nodes cannot check it
+ * (SOURCE_IS_OTHER). Returns 0 or -ENOMEM. */
 NODISCARD int sources_add_names(const struct task_spec *spec, struct str_list *names);
 bool sources_have(const struct str_list *names, const char *name);
 /* Whether two specs need different sources; either may be NULL. Returns true if allocation

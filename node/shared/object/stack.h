@@ -40,16 +40,16 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                          \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                       \
-    /* The desired spec. If absent, the service is left unchanged. */                       \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                      \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                  \
-    /* The services in `after` that only have to be running, not healthy. */                \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)       \
-    /* The next two fields say which revision of the service has this spec. They are its */ \
-    /* revision number and its creation time, or 0 if unknown. */                           \
-    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                            \
+#define STACK_SERVICE_FIELDS(X, S)                                                               \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                            \
+    /* The desired spec. If absent, the service is left unchanged. */                            \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                           \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                       \
+    /* The services in `after` that only have to be running, not healthy. */                     \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)            \
+    /* The service got this spec in its revision `revision`, at the time `since`. Both fields */ \
+    /* are 0 if that is unknown. */                                                              \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                 \
     X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
@@ -58,10 +58,11 @@ FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
     X(S, 2, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_revision, KEPT_REVISION_FIELDS);
 
-/* The services and other objects (`parts`) of one revision of a stack.
+/* Holds one revision of a stack: its services, and its other objects (`parts`).
  *
- * The same type serves as the record of a removed stack. In that case, `removed_stack` is the
- * stack's name, `services` lists its last services, and `kept` lists its revisions. */
+ * This type is also used to remember a stack after its removal. Then `removed_stack` is the name of
+ * the stack, `services` lists the services that it had at the end, and `kept` lists its
+ * revisions. */
 #define STACK_CONTENT_FIELDS(X, S)                                                     \
     OBJECT_HEAD_FIELDS(X, S)                                                           \
     X(S, 5, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS) \
@@ -124,8 +125,10 @@ FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
     E(DATA_FETCHING, 7, "fetching")
 FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
 
-/* The state of a deploy's work on volume data. A rollback rewinds the volumes to `points`, a clone
- * copies the volumes as of `points`, and a restore downloads the volumes in `fetch`. */
+/* Tracks a deploy that also sets the contents of volumes. There are three kinds:
+ * - A rollback rewinds each volume to the time given in `points`.
+ * - A clone copies the files that each volume had at the time given in `points`.
+ * - A restore downloads the volumes listed in `fetch` from a backup. */
 #define STACK_DATA_FIELDS(X, S)                                                                  \
     /* Identifies this rollback, clone or restore. The volumes refer to it in point_pin.owner */ \
     /* and volume_rewind.id. */                                                                  \
@@ -134,8 +137,8 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
     X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)            \
     X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                       \
     X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                             \
-    /* Whether the rollback can be undone if the volumes fail to rewind. It can only if the */   \
-    /* stack's last successful revision was fully deployed when the rollback began. */           \
+    /* If true, the rollback is undone when rewinding the volumes fails. This is false if the */ \
+    /* stack was only partly deployed when the rollback began. */                                \
     X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                 \
     /* The volumes were rewound before every service had been rolled back to its older spec. */  \
     X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                \

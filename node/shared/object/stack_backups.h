@@ -1,9 +1,8 @@
-/* node/shared/object/stack_backups.h - Declares the state of a whole stack's backups and
- * restores; see docs/formats/stack-backups.md. These records require CAPABILITY_STACK_BACKUPS.
+/* node/shared/object/stack_backups.h - Declares the records that track the backup and restore of a
+ * whole stack; see docs/formats/stack-backups.md. They require CAPABILITY_STACK_BACKUPS.
  *
- * A backup has two parts. The files of the volumes are backed up on their own. Everything else,
- * such as the service specs, goes into a repository called the catalog, which the leader reads
- * and writes. */
+ * The files of each volume are saved by a separate job. The leader saves the rest of the stack,
+ * such as the service specs, in a backup repository called the catalog. */
 #ifndef NODE_SHARED_OBJECT_STACK_BACKUPS_H
 #define NODE_SHARED_OBJECT_STACK_BACKUPS_H
 
@@ -27,8 +26,8 @@
     X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
-/* Backup settings that were changed in the labels, but are not in use yet. They take effect once a
- * test shows that their keys (password and credentials) open the repository. */
+/* When a user changes the backup settings, the new settings wait here. They take effect after a
+ * test has opened the repository with the new keys (the password and credentials). */
 #define STACK_KEYS_FIELDS(X, S)                                      \
     X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)          \
     X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* backup_keys_hash() */ \
@@ -49,19 +48,20 @@ FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                                \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                        \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                      \
-    /* Set if a user requested this backup. Unlike a scheduled backup, it then runs even if a */ \
-    /* volume's data was lost or replaced after the earlier backups. */                          \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                 \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                          \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                  \
-    /* The stack's change counter, `sequence`, at the time when `volumes` was filled in. */      \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                  \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */              \
-    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */           \
+#define STACK_SAVING_FIELDS(X, S)                                                               \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                       \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                     \
+    /* True if a user started this backup. A scheduled backup fails if a volume has lost its */ \
+    /* data, because empty backups would displace the good ones. A user's backup still runs. */ \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                         \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                 \
+    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */  \
+    /* deploy has begun and the list may be outdated. */                                        \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                 \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */             \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */          \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
@@ -99,7 +99,7 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                    \
     /* When the data of the last successful backup was captured. */                             \
     X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                            \
-    /* The snapshot ID of the last successful backup in the catalog. */                         \
+    /* The ID under which the catalog stores the last successful backup. */                     \
     X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                      \
     X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);

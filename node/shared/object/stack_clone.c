@@ -156,9 +156,10 @@ static void confine(struct cloning *k, struct task_container *c)
         warn(k, &text);
 }
 
-/* Replaces each {{.Service.Name}} in the volume name `source` with `name`, the original service's
- * name. A cloned volume must be named after the original volume. If the template stayed, it would
- * expand to the name of the cloned service instead. */
+/* Replaces each {{.Service.Name}} in the volume name `source` with `name`. For example,
+ * "{{.Service.Name}}-data" becomes "shop_db-data". The caller needs this real name of the original
+ * volume to name its clone. Left in place, the template would expand to the cloned service's
+ * name. */
 static struct clone_name with_service_name(const char *source, const char *name)
 {
     static const char field[] = ".Service.Name";
@@ -270,8 +271,8 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
 {
     k->shares_volume = false;
     clone_containers(k, &spec->task, why);
-    /* Run only one replica if the replicas share a volume. The cloned volume has no mirror, so
-     * replicas on other nodes would get empty volumes of the same name. */
+    /* A cloned volume has no mirror, so a replica on another node would get a new, empty volume. If
+     * the replicas are meant to share one volume, run only one replica. */
     if (k->shares_volume && service_replicas(spec) > 1)
         *spec->mode.replicated->replicas = 1;
     relabel(k, &spec->labels);

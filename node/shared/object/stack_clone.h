@@ -10,17 +10,20 @@ struct stack_clone {
     bool keeps_egress, keeps_schedules;
 };
 
-/* The name that a service, network or volume gets in the clone. The buffer is longer than any valid
- * name, so a name that was truncated to fit is still rejected as too long. */
+/* The name that a service, network or volume gets in the clone. If the stack "shop" is cloned as
+ * "test", then "shop_db" becomes "test_db". The buffer is oversized, so that truncation cannot turn
+ * an overlong name into a valid one. */
 struct clone_name {
     char text[OBJECT_TEXT_LEN_MAX + 2];
 };
 struct clone_name stack_clone_name(const struct stack_clone *c, const char *name);
 
-/* Builds the specs of the clone's services. `out->parts` lists only the networks that the clone
- * needs, because the clone shares the original's secrets and configs. Messages about the jobs,
- * mounts and privileges that were left out are appended to `warnings`. The caller owns *out,
- * also after an error. ERR_INVALID: a service has invalid sidecars; -ENOMEM */
+/* Builds the services and networks of the clone in *out. Secrets and configs are not cloned,
+ * because both stacks use the same ones. If a job, mount or privilege is left out, a message is
+ * appended to `warnings`.
+ *
+ * The caller owns *out, even after an error. Returns 0, -ENOMEM, or ERR_INVALID if a service has
+ * invalid sidecars. */
 NODISCARD int stack_clone_content(const struct stack_clone *c, const struct stack_content *original,
                                   struct stack_content *out, struct str_list *warnings,
                                   struct errmsg *why);

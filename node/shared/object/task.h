@@ -179,8 +179,9 @@ static inline bool task_is_live(const struct task *t)
     return task_target(t) <= TASK_COMPLETE;
 }
 
-/* Returns a port of `a` that `b` also binds on its node, or NULL if there is none. Only ports in
- * host mode can conflict. Port 0 never does, because the node then chooses a free port. */
+/* Checks whether two tasks with the port lists `a` and `b` would bind the same port on one node.
+ * Returns the conflicting entry of `a`, or NULL. Only ports in host mode can conflict. Port 0
+ * cannot, because it means "any free port". */
 static inline const struct port *task_ports_find_clash(const struct port_list *a,
                                                        const struct port_list *b)
 {

@@ -27,9 +27,9 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
-/* When the backup keys (password and credentials) change, Shoal tests that they still open the
- * repository. This is the state of that test. `accepted` and `wanted` come from
- * backup_keys_hash(). */
+/* When a user changes the backup keys (password and credentials), Shoal first tests whether the new
+ * keys open the repository. This record tracks the test. `accepted` is the hash of the keys in use;
+ * see backup_keys_hash(). */
 #define KEYS_TEST_FIELDS(X, S)                                                                \
     X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                               \
     /* The hash of the new keys that have to be tested, or 0 if the keys have not changed. */ \
@@ -48,9 +48,9 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */    \
     X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                \
     X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                           \
-    /* The repository that this volume was saved to or restored from. The backups there are */   \
-    /* known to belong to this volume, but only while its epoch equals `own_epoch`. The epoch */ \
-    /* rises when the volume switches to another copy of its data. */                            \
+    /* The volume was saved to this repository, or restored from it, in epoch `own_epoch`. A */  \
+    /* new epoch begins when the volume switches to another copy of its data. After that, the */ \
+    /* backups in the repository are no longer known to belong to this volume. */                \
     X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                           \
     X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                         \
@@ -95,9 +95,9 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-/* An orphaned copy of a volume, which its node has yet to turn into an ordinary local volume. A
- * copy is orphaned if no command from the managers has mentioned it since the node joined or
- * started. */
+/* A node may have a copy of a volume that the managers do not know: none of their commands has
+ * named it since the node joined or started. The node turns such a copy into an ordinary local
+ * volume. Until that succeeds, it reports the copy in this record. */
 #define PENDING_COPY_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
     /* Why the last attempt to turn the copy into a volume failed. */                    \

@@ -83,9 +83,8 @@ char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
     return out;
 }
 
-/* Nodes report only restic's error text, so this function searches that text. The phrase "Is
- * there a repository" alone proves nothing, because restic also prints it after unrelated
- * errors. So the other known causes are ruled out first. */
+/* Nodes report no error code from restic, so the message has to be searched. restic asks "Is there
+ * a repository" after unrelated errors too. Therefore check for all other known errors first. */
 bool backup_error_is_no_repository(const char *error)
 {
     for (size_t i = 0; i < ARRAY_LEN(causes); i++)

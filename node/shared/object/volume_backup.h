@@ -62,13 +62,13 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
     E(BARRIER_FROZEN, 2, "frozen")
 FIELDS_ENUM(barrier, BARRIER_LIST);
 
-/* Links one volume's job to the backup or restore of a whole stack. Needs
- * CAPABILITY_STACK_BACKUPS. */
+/* When a whole stack is backed up or restored, each volume has its own job. These are the extra
+ * parameters of such a job. They require CAPABILITY_STACK_BACKUPS. */
 #define BACKUP_PART_FIELDS(X, S)                                                                 \
     /* The ID of the stack's backup or restore. Unset if the job is not part of one. */          \
     X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                         \
-    /* The last barrier that all nodes have reached. This node may continue past it. If a new */ \
-    /* command differs only in this field, the node does not restart the job. */                 \
+    /* All nodes have reached this barrier, so the job may continue past it. The managers can */ \
+    /* change this field without causing the node to restart the job. */                         \
     X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                               \
     /* In a restore: the volume's name in the repository. */                                     \
     X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                               \
@@ -115,12 +115,13 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
 /* The state of an installation, which is the step that puts new files into a volume. Both an
  * in-place restore and `shoal volume adopt` have this step. Requires CAPABILITY_UNDO. */
-#define INSTALLATION_FIELDS(X, S)                                               \
-    /* The volume may be enlarged, because its size is chosen automatically. */ \
-    X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                \
-    /* The size that the mirrored volume needs, as reported by the node. */     \
-    X(S, 2, U64, ANY, needed_size, NULL, OPTIONAL)                              \
-    /* If set, the node must put the volume's previous data back. */            \
+#define INSTALLATION_FIELDS(X, S)                                                            \
+    /* The volume may be enlarged, because its size is chosen automatically. */              \
+    X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                             \
+    /* If the new files do not fit into a mirrored volume, the node reports how large the */ \
+    /* volume must be. This is that size. */                                                 \
+    X(S, 2, U64, ANY, needed_size, NULL, OPTIONAL)                                           \
+    /* If set, the node must put the volume's previous data back. */                         \
     X(S, 3, BOOL, ANY, is_cancelled, NULL, OPTIONAL)
 FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
 

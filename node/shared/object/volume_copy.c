@@ -54,9 +54,9 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
-/* Fills in the rest of `command`, and passes it to at->each(). The command tells `node` to install
- * restored or adopted files in the volume. If the installation `i` was cancelled, the command
- * becomes COPY_UNINSTALL. */
+/* Emits the command that tells `node` to put new files into the volume, for a restore or for `shoal
+ * volume adopt`. If that operation was cancelled, emits COPY_UNINSTALL instead, which brings the
+ * old files back. */
 static void visit_installation(const struct visit *at, const struct id *node,
                                const struct installation *i, struct copy_command command)
 {
@@ -102,10 +102,9 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* The write delay is the time for which unsynced writes may stay in memory. During a
-     * restore, fall back to the short default delay. A restore first saves a rewind point
-     * without waiting for a flush, so writes that are still in memory would be missing from that
-     * point. */
+    /* `write_delay_s` is how long unsynced writes may stay in memory. Leave it at the short default
+     * during a restore. The restore begins by saving a rewind point, and does not wait for a flush.
+     * With a long delay, that point would miss more writes. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

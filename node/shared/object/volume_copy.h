@@ -22,26 +22,27 @@
     E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
 FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
 
-#define COPY_ACTION_LIST(E)                                                                  \
-    E(COPY_KEEP, 0, "keep")       /* keep the copy and its state unchanged */                \
-    E(COPY_RECEIVE, 1, "receive") /* admit the peer */                                       \
-    /* Send changes in rounds while the tasks run, until the rounds stop getting shorter. */ \
-    E(COPY_SEND_LIVE, 2, "send live")                                                        \
-    /* Send the final round, while nothing uses the volume. */                               \
-    E(COPY_SEND_LAST, 3, "send last")                                                        \
-    /* Send changes in rounds, and freeze the tasks for the last round. */                   \
-    E(COPY_SEND_FROZEN, 4, "send frozen")                                                    \
-    E(COPY_INSTALL, 5, "install")                                                            \
-    E(COPY_UNINSTALL, 6, "uninstall")                                                        \
-    E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */               \
-    E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */            \
-    /* These three actions work on a backup repository. */                                   \
-    E(COPY_SAVE, 16, "save")                                                                 \
-    E(COPY_LIST, 17, "list")                                                                 \
-    E(COPY_FETCH, 18, "fetch")                                                               \
-    /* Keep a copy of a mirrored volume, as its holder or as its mirror. */                  \
-    E(COPY_MIRROR, 24, "mirror")                                                             \
-    /* Copy the files that a volume had at a rewind point. Requires CAPABILITY_PINS. */      \
+#define COPY_ACTION_LIST(E)                                                                      \
+    E(COPY_KEEP, 0, "keep")       /* keep the copy and its state unchanged */                    \
+    E(COPY_RECEIVE, 1, "receive") /* admit the peer */                                           \
+    /* Copy the volume while its tasks run. Each round sends what changed during the previous */ \
+    /* round. Stop when the rounds no longer get shorter. */                                     \
+    E(COPY_SEND_LIVE, 2, "send live")                                                            \
+    /* Send the final round, while nothing uses the volume. */                                   \
+    E(COPY_SEND_LAST, 3, "send last")                                                            \
+    /* Send changes in rounds, and freeze the tasks for the last round. */                       \
+    E(COPY_SEND_FROZEN, 4, "send frozen")                                                        \
+    E(COPY_INSTALL, 5, "install")                                                                \
+    E(COPY_UNINSTALL, 6, "uninstall")                                                            \
+    E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */                   \
+    E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */                \
+    /* These three actions work on a backup repository. */                                       \
+    E(COPY_SAVE, 16, "save")                                                                     \
+    E(COPY_LIST, 17, "list")                                                                     \
+    E(COPY_FETCH, 18, "fetch")                                                                   \
+    /* Act as the holder or as the mirror of a mirrored volume. */                               \
+    E(COPY_MIRROR, 24, "mirror")                                                                 \
+    /* Copy the files that a volume had at a rewind point. Requires CAPABILITY_PINS. */          \
     E(COPY_POINT, 60, "point")
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
@@ -118,23 +119,23 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* A leftover is volume data that is no longer needed on a node. This record says why the node
- * keeps failing to rename or delete a leftover. */
+/* A node is told to rename or delete volume data that it no longer needs (a leftover). If that
+ * keeps failing, this record holds the error. */
 #define LEFTOVER_OBSTACLE_FIELDS(X, S)        \
     X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL) \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
 
-#define POINT_SOURCE_FIELDS(X, S)                                     \
-    /* The ID of the mirrored volume's block image on its holder. */  \
-    X(S, 1, ID, ANY, image, NULL, OPTIONAL)                           \
-    X(S, 2, TIME, ANY, time, "Time", OPTIONAL)                        \
-    /* Copy nothing; only report whether a point exists at `time`. */ \
+#define POINT_SOURCE_FIELDS(X, S)                                                   \
+    /* Identifies the disk image in which the holder stores the mirrored volume. */ \
+    X(S, 1, ID, ANY, image, NULL, OPTIONAL)                                         \
+    X(S, 2, TIME, ANY, time, "Time", OPTIONAL)                                      \
+    /* Copy nothing; only report whether a point exists at `time`. */               \
     X(S, 3, BOOL, ANY, is_check, NULL, OPTIONAL)
 FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 
-/* Tracks a volume that is being filled from a point (stack clone) or from a backup (stack
- * restore). The volume keeps this record until a clone or restore has succeeded. */
+/* Tracks how a volume of a cloned or restored stack gets its data. A clone takes the data from a
+ * rewind point, and a restore takes it from a backup. The record is cleared only on success. */
 #define VOLUME_CLONE_FIELDS(X, S)                                                               \
     /* The `copy_id` of the commands that fill the volume. If it is unset, the volume has no */ \
     /* unfinished clone or restore. */                                                          \
@@ -155,28 +156,28 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                               \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                   \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                           \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                          \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                     \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                      \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */     \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                            \
-    /* The name of an existing volume on the node. If it is set, the node installs that */      \
-    /* volume's data instead of data that it has received. */                                   \
-    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                             \
-    /* The volume's epoch, or 0. The epoch rises when the volume switches to another copy of */ \
-    /* its data. With COPY_KEEP, a nonzero epoch means that the managers expect this node to */ \
-    /* have a copy, so the node checks that it does. */                                         \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                   \
-    /* The managers may enlarge the volume if the files do not fit; see struct installation. */ \
-    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                               \
-    /* Tells COPY_UNINSTALL to keep the volume even if the volume ends up empty. */             \
-    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                            \
-    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                       \
-    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                       \
+#define COPY_COMMAND_FIELDS(X, S)                                                                  \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                      \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                              \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                             \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                        \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                         \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */        \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                   \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                               \
+    /* The name of an existing volume on the node. If it is set, the node installs that */         \
+    /* volume's data instead of data that it has received. */                                      \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                                \
+    /* The volume's epoch, or 0. The epoch is a counter that rises whenever the volume switches */ \
+    /* to another copy of its data. If the action is COPY_KEEP and this is not 0, the node must */ \
+    /* check that its copy still exists. */                                                        \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                      \
+    /* The managers may enlarge the volume if the files do not fit; see struct installation. */    \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                  \
+    /* Tells COPY_UNINSTALL to keep the volume even if the volume ends up empty. */                \
+    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                               \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                          \
+    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                          \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 

@@ -41,8 +41,7 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* The mirror's node must confirm the in-sync list too, but only if that node is known to
-     * have created its copy. */
+    /* If the mirror has been created, wait for its node to confirm the in-sync list too. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
      * stay below a size that the images have reached. */
@@ -158,22 +157,21 @@ void mirror_set_begin_epoch(struct mirror_set *s)
 
 /* Applies the holder's request to change the in-sync list.
  *
- * A request to drop the mirror raises the version even if the mirror is not in the list. The reason
- * is that an earlier request to add the mirror may still be in transit. That request must become
- * invalid, because the holder's writes no longer wait for the mirror. */
+ * A request to drop the mirror always raises the version, even if the mirror is not listed. Suppose
+ * that the holder sends "add" and then "drop", and that "add" arrives last. By then the holder is
+ * writing without the mirror. The raised version ensures that the late "add" is refused. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
 {
     /* A wish for another version was made without knowledge of a change, such as a promotion. */
     if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
     if (holder->wish == WISH_RESIGN) {
-        /* The holder wants to give up the volume. That requires a failover, which is only
-         * possible if the mirror is in the in-sync list.
-         *
-         * The list changes only if the holder reports that it lacks writes. That happens when a
-         * mirror stops replicating, and the managers promote it before they learn of this. The
-         * new holder has not served the volume, so the old holder (now the mirror) still has
-         * every write. Add the old holder to the list, so that it can take the volume back. */
+        /* The holder asks for a failover, which needs a mirror that is in the in-sync list. This
+         * request changes the list in only one case:
+         * 1. Mirror B stops replicating from holder A.
+         * 2. The managers do not know that yet. They make B the holder and A the mirror.
+         * 3. B lacks writes (`is_behind`), so it resigns without having served the volume.
+         * A still has every write. Add A to the list, so that it can become the holder again. */
         if (!holder->is_behind || s->is_in_sync)
             return false;
         s->is_in_sync = true;

@@ -82,7 +82,8 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
     /* A user is waiting for the comparison. */                                                   \
     X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                      \
-    /* Copy the plain volume's files into its first block image while the tasks still run. */     \
+    /* Used when an ordinary volume is converted to a mirrored one: start copying its files */    \
+    /* into the new disk image while the tasks are still running. */                              \
     X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL)                                                 \
     /* Grow the file system to `set.size`. */                                                     \
     X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                    \
@@ -99,15 +100,15 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                                                                  \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                      \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                                 \
-    /* Bytes that differed, and were repaired by sending them to the mirror. */                    \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                      \
-    /* Bytes that still differed after they were sent; not counted in `mended`. */                 \
-    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                    \
-    /* Bytes that differed where no checksum showed which copy was right. The holder's data was */ \
-    /* used for them. */                                                                           \
+#define MIRROR_SCRUB_FIELDS(X, S)                                                                 \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                     \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                                \
+    /* Bytes that differed, and were repaired by sending them to the mirror. */                   \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                     \
+    /* Bytes that still differed after they were sent; not counted in `mended`. */                \
+    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                   \
+    /* If the copies differ and no checksum shows which is right, the holder's data wins. This */ \
+    /* counts the bytes for which that happened. */                                               \
     X(S, 4, U64, ANY, undecided, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
@@ -187,29 +188,30 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                             \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                              \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                  \
-    /* The copy is crash-consistent: it is not in the middle of catching up. */              \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                          \
-    /* The node may have a newer in-sync list than the managers, who have lost state. */     \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                     \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                  \
-    /* A counter that rises as the copy's data changes. If the node later reports a lower */ \
-    /* value, its disk may have been reset; see mirror_view_follow_generation(). */          \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                            \
-    /* The copy has been rolled back to an older state. */                                   \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                      \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                            \
-    /* The volume's size according to the mirror_set that the node has saved. */             \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                 \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                        \
-    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */   \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                \
-    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                        \
-    /* Shows whether this copy has deleted the points that were set aside (see struct */     \
-    /* points_aside). The value is `points.aside.since` if it has, and 0 otherwise. */       \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                 \
+#define MIRROR_VIEW_FIELDS(X, S)                                                                  \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
+    /* The copy is crash-consistent: it is not in the middle of catching up. */                   \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                               \
+    /* The managers' record of which copies are in sync may be outdated, for example after a */   \
+    /* restore of the cluster. This node has not confirmed the record yet. */                     \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                          \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
+    /* A counter that rises as the copy's data changes. If the node later reports a lower */      \
+    /* value, its disk may have been reset; see mirror_view_follow_generation(). */               \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                 \
+    /* The copy has been rolled back to an older state. */                                        \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                           \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
+    /* The size of the volume, as this node has recorded it. */                                   \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                      \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
+    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */        \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
+    /* Equals `points.aside.since` if this copy's oldest point is newer than that time, and is */ \
+    /* 0 otherwise. It tells the managers when the old points are gone; see points_aside. */      \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -263,14 +265,14 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)                                       \
     X(S, 44, BOOL, ANY, is_relayed, "Relayed", OPTIONAL)                                           \
     X(S, 45, LIST_STR, COUNT_LEN(8, 64), holder_addresses, NULL, OPTIONAL)                         \
-    /* If rewriting has failed to repair damaged blocks on the holder, this is that node's ID. */  \
+    /* The holder's node ID, if blocks on its disk stayed damaged after being rewritten. */        \
     X(S, 50, ID, ANY, unrepaired_on, "UnrepairedOn", OPTIONAL)                                     \
-    /* If the last comparison has failed to repair blocks on the mirror, this is that node's */    \
-    /* ID. */                                                                                      \
+    /* The mirror's node ID, if the last full comparison found blocks on its disk that could */    \
+    /* not be repaired. */                                                                         \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
-    /* Nodes that used to have the mirror. Each was replaced because the current holder could */   \
-    /* not connect to it directly. */                                                              \
+    /* The mirror was moved away from these nodes, because the current holder could reach them */  \
+    /* only through a relay. */                                                                    \
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
@@ -319,7 +321,8 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
     "its writes do not wait for the mirror, because its holder or a manager runs a version " \
     "before 0.14.0; upgrade that node"
 
-/* The message that users see while mirror_is_in_doubt() is true. */
+/* Users see this message while the managers do not know which copy of a volume is up to date; see
+ * mirror_doubt() below. */
 #define MIRROR_IN_DOUBT                                                                            \
     "the cluster was restored, recovered or restarted, and is waiting for the volume's two nodes " \
     "to confirm which copy is newer. If either node is down, start it. If the mirror's node is "   \

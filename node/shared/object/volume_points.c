@@ -109,9 +109,9 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* Only one point can be protected from deletion, the one in `command.target`. A running rewind
-     * gets that protection even if a deploy has pinned an earlier point. Otherwise the rewind would
-     * have to wait for the deploy (a stack clone, for example) to finish. */
+    /* The node protects the point at `command.target` from deletion. The command has only one such
+     * field, so a rewind in progress overrides the pins above. Otherwise the rewind would have to
+     * wait until the deploys that own those pins had finished. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {

@@ -41,23 +41,23 @@
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
 /* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
-#define POINTS_COMMAND_FIELDS(X, S)                                                              \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */              \
-    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                     \
-    /* Asks the holder to save a point at this time. That point is kept when older points are */ \
-    /* thinned out. */                                                                           \
-    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                  \
-    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                             \
-    /* The time of a point that must not be deleted. During a rewind, this is the rewind's */    \
-    /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */        \
-    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                   \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                               \
-    /* True if the point at `mark_at` is for the run of a job rather than for a deploy. When */  \
-    /* space is short, the points for deploys are kept in preference. */                         \
-    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                            \
-    /* `budget` is only a default, which the points may exceed while the disk has room. */       \
-    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                             \
-    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                              \
+#define POINTS_COMMAND_FIELDS(X, S)                                                                \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */                \
+    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                       \
+    /* Asks the holder to save an extra point at this time. Routine points are thinned out as */   \
+    /* they age, but this one is not. */                                                           \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
+    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                               \
+    /* The time of a point that must not be deleted. During a rewind, this is the rewind's */      \
+    /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */          \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                     \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                 \
+    /* True if the point at `mark_at` is requested for a job, not for a deploy. When space runs */ \
+    /* short, points saved for jobs are given up first. */                                         \
+    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                              \
+    /* `budget` is only a default, which the points may exceed while the disk has room. */         \
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                               \
+    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                                \
     X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
@@ -80,8 +80,7 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     /* There is no room to save the data that the rewind overwrites. */                            \
     X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                 \
     X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                         \
-    /* Confirms the last request for a point that the holder has handled, by repeating the */      \
-    /* request's `mark_at`. */                                                                     \
+    /* After handling a request for a point, the holder echoes the request's `mark_at` here. */    \
     X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                                \
     /* When the holder saved the point for that request, by its own clock. 0 if the disk had no */ \
     /* room for the point. */                                                                      \
@@ -95,8 +94,8 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                                 \
     /* The predicted bytes needed to keep points for the whole `keep` period. */                   \
     X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                     \
-    /* True if the process that serves this copy supports `mark_served`. The node's version */     \
-    /* does not tell, because that process keeps running through an upgrade. */                    \
+    /* True if the process that serves this copy is new enough to set `mark_served`. The */        \
+    /* process may be older than the node's daemon, because an upgrade does not restart it. */     \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
@@ -112,7 +111,7 @@ FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
     /* The rewind is being reverted: the volume returns to `undo_point`. */                     \
     X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                     \
     X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                               \
-    /* The holder cannot return to `undo_point`, so it must hand the volume to the mirror. */   \
+    /* Undoing the rewind fails on the holder, so the mirror must take over and undo it. */     \
     X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                          \
     X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                        \
     /* True if the mirror has `undo_point` (or `target`, if the rewind has no undo). Without */ \
@@ -132,8 +131,9 @@ FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
     X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
-/* A pin protects the point at `time` from deletion while a deploy needs the point. `check` is the
- * ID of the pending command, if any, that asks the holder whether the point exists. */
+/* A pin protects the point at `time` from deletion while a deploy needs it. The managers ask the
+ * holder whether that point exists. `check` is the ID of their request, and is cleared when the
+ * answer arrives. */
 #define POINT_PIN_FIELDS(X, S)                                   \
     /* The stack_data.id of the deploy that needs the point. */  \
     X(S, 1, ID, ANY, owner, NULL, OPTIONAL)                      \
@@ -177,8 +177,9 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                                 \
     /* The space limit for points, in bytes; 0: the volume's size. */                              \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                  \
-    /* When `keep` is raised, this records how far back the old retention period reached. Older */ \
-    /* points have already expired, so their absence does not set `is_short`. */                   \
+    /* Points before this time had already expired when `keep` was raised. For example, if */      \
+    /* `keep` goes from 1 h to 24 h at 12:00, this is 11:00. It is then normal to have no point */ \
+    /* before 11:00, so that does not set `is_short`. */                                           \
     X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                                 \
     /* The time of the holder's oldest point. It is updated only now and then. */                  \
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \
@@ -198,16 +199,17 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */   \
     /* The holder is new enough to confirm that it has saved a requested point. */                 \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
-    /* The point saved before the first of a series of rewinds. It lets the user undo the whole */ \
-    /* series; 0: none. */                                                                         \
+    /* A user may rewind several times in a row to find the right moment. This is the time of */   \
+    /* the point saved before the first of those rewinds, or 0. Returning to it undoes them */     \
+    /* all. */                                                                                     \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                              \
     /* When the last successful rewind ended. */                                                   \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
     /* New points are compressed. Set only once all nodes can read that format. */                 \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
-    /* The time at which all live nodes were first seen to support compressed points. */           \
-    /* Compression begins one `keep` period later. If the volume had no points yet, this stays */  \
-    /* 0 and compression begins at once. */                                                        \
+    /* When the managers first saw that all live nodes can read compressed points. To keep a */    \
+    /* downgrade safe, compression starts only after the points from before that time have */      \
+    /* expired. If the volume has no points, this stays 0 and compression starts at once. */       \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
     /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
     /* since a rewind began to write. */                                                           \
@@ -226,15 +228,15 @@ FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                                                                \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                 \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                               \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                          \
-    /* How many bytes of existing data were overwritten between this point and the next, or */ \
-    /* since this point if it is the newest. The old contents of those bytes are saved. */     \
-    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                            \
-    /* Roughly how many bytes were written to previously unused space in the same period. */   \
-    /* They are not counted in `changed`. */                                                   \
+#define POINT_SPAN_FIELDS(X, S)                                                                  \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                   \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                                 \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                            \
+    /* How many bytes were overwritten between this point and the next. For the newest point, */ \
+    /* the count runs up to now. The old contents of these bytes are saved for rewinds. */       \
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                              \
+    /* Roughly how many bytes were written to previously unused space in the same period. */     \
+    /* They are not counted in `changed`. */                                                     \
     X(S, 5, U64, ANY, added, "Added", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 

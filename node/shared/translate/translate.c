@@ -253,9 +253,9 @@ static int mount_project_file(const struct translate_input *in, const struct pro
     return translate_target(in, f->target, &m->target, err);
 }
 
-/* Arranges for `f`, a file or folder of the Compose project, to be copied into the volume that
- * `out` mounts at `f->target`. `out->mounts` must begin with the mounts of `c`, in the same
- * order. */
+/* `f` is a file or folder of the Compose project. Finds the volume mount at `f->target`, and sets
+ * it up to be filled from `f`. Requires that mount number i of `c` is also mount number i of
+ * `out`. */
 static int fill_from_project(const struct task_container *c, const struct project_file *f,
                              struct container_spec *out, struct errmsg *err)
 {

@@ -122,8 +122,8 @@ struct raft_driver {
     mono_ns flush_began; /* when the current log flush started */
     /* Counts the passes of the driver's processing loop (raft_pump.c). */
     uint64_t pass;
-    /* Writes to the log wait for the next flush to start. This is the pass in which the oldest
-     * waiting write was made, or 0 if no write is waiting. */
+    /* The value of `pass` at the first log write since the last flush began. It is 0 if nothing has
+     * been written since then. */
     uint64_t written_in;
 
     /* Requests that the core has accepted. */

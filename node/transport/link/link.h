@@ -193,9 +193,11 @@ bool link_is_up(const struct links *l, const struct id *node);
  * has a certificate that it does not trust. A hint for people: whoever has its address can say so. */
 bool link_is_refused(const struct links *l, const struct id *node);
 
-/* Describes the last refused handshake with a node, whichever side refused it. The record is kept
- * until a link to that node is established. Anyone who controls the node's address can cause a
- * refusal, so check `static_key` before acting on this record. */
+/* Records the last handshake with a peer that either side refused. The record is kept until a link
+ * to that peer is established.
+ *
+ * An impostor at the peer's address can cause a refusal too. Before acting on the record, check
+ * that `static_key` is the known key of `node`. */
 #define LINK_REFUSALS_MAX 16
 struct link_refusal {
     struct id node; /* none: the slot is free */

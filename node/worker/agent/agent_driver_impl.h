@@ -79,9 +79,9 @@ struct driver_operation {
     struct id container_id;
     struct str_list images; /* the images that the container needs */
     size_t image_index;     /* the image that is being looked up or fetched */
-    /* When a task is stopped, the stop signal may be delayed until the task has accepted its
-     * pending connections. `signal_by` is the latest time to send the signal, or 0 if no signal is
-     * pending. `check_at` is when the connections are next checked. */
+    /* A container's stop signal is delayed while TCP connections are waiting in its accept queue.
+     * The queue is next polled at `check_at`. At `signal_by`, the signal is sent regardless.
+     * `signal_by` is 0 if no signal is waiting to be sent. */
     mono_ns signal_by, check_at;
 
     struct layer_progress *layers;

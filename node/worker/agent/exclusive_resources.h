@@ -15,8 +15,10 @@ struct exclusive_resources {
     bool is_known;
     struct id service_id;
     uint64_t slot;
-    struct str_list volumes;     /* named volumes that the task or its sidecars write to; owned */
-    struct port_list host_ports; /* without their names and addresses; owned */
+    struct str_list volumes; /* named volumes that the task or its sidecars write to; owned */
+    /* The ports that the task binds on the host. This struct owns the list. The name and address of
+     * each port are left unset. */
+    struct port_list host_ports;
 };
 
 /* -ENOMEM: *out is unchanged */

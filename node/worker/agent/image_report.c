@@ -11,8 +11,8 @@
 #include "node/shared/object/image_name.h"
 #include "runtime/build.h"
 
-/* At most half of a report may be filled with ordinary images. The other half is reserved for
- * images that the leader has told this node to keep. */
+/* Once a report has this many entries, an image is added only if the leader has told this node to
+ * keep it. That reserves room for those images. */
 #define OTHER_IMAGES_MAX (NODE_IMAGES_MAX / 2)
 
 /* --- Bases */
@@ -60,9 +60,9 @@ static int append(json_t **array, json_t *item)
     return json_array_append_new(*array, item) < 0 ? -ENOMEM : 0;
 }
 
-/* Remembers `image` if a deploy has built it, or if it could be the base image of such a build.
- * image_report_finish() later matches the built images with their bases. Only tagged images count
- * as bases here, because a Dockerfile names its base by a tag. */
+/* Collects two kinds of image: those that a deploy has built, and those that may have served as a
+ * base (FROM) image. image_report_finish() later pairs them up. An image without a tag is not
+ * collected as a base, because a Dockerfile names its base by a tag. */
 static int note_for_bases(struct image_report *r, const struct image_info *image)
 {
     const bool is_built = image_has_built_name(image);

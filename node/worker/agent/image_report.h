@@ -18,8 +18,8 @@ struct image_report {
     int err;
 };
 
-/* Adds an image to the report, which keeps no pointer into `image`. `kept` lists the images that
- * this node must keep; they are reported even if the limit for other images is reached. */
+/* Adds `image` to the report, copying the data that it needs. Once the report is half full, an
+ * image is added only if it is in `kept`, the list of images that the leader wants on this node. */
 void image_report_add(struct image_report *r, const struct image_info *image,
                       const struct kept_image_list *kept);
 /* Completes `r->images`. The caller may then take ownership of that list. Returns 0 or -ENOMEM. */
@@ -28,9 +28,9 @@ void image_report_deinit(struct image_report *r);
 
 /* Whether the image has a name of the kind that a deploy gives to the images it builds. */
 bool image_has_built_name(const struct image_info *image);
-/* Returns whether the image could be a local base image of a build. Such an image has a tag or
- * digest, but was neither pulled from a registry nor built by a deploy. It exists because a user
- * has tagged it, or because a build has fetched it from another node. */
+/* Returns whether a build could have used this image as a local base (FROM) image. The image must
+ * have a tag or digest, and must come neither from a registry nor from a deploy's build. Examples
+ * are an image that a user has tagged, and one that a build has fetched from another node. */
 bool image_may_be_base(const struct image_info *image);
 /* Returns whether an image was built FROM the image `base_id`, in any build stage. `built` and
  * `base_config` are the configs of the two images. */

@@ -52,9 +52,10 @@ bool runner_waits_for(const struct runner *tr, const struct runner *other)
 
     if (other == tr)
         return false;
-    /* The leader reassigns a host port when its task reports a final state, but the port stays in
-     * use until the task's sandbox is destroyed. Wait only for a task that is being released. Such
-     * a task never waits itself, so two tasks cannot block each other. */
+    /* Creating the sandbox binds the host ports. An old task may still hold one: the leader reuses
+     * a port as soon as the old task has ended, but the port is free only once the old sandbox is
+     * destroyed. Wait for `other` only if it is shutting down. A task that is shutting down waits
+     * for no other task, so this cannot deadlock. */
     if (tr->sandbox != RUNNER_SANDBOX_READY)
         return is_being_released && other->sandbox != RUNNER_SANDBOX_NONE &&
                task_ports_find_clash(&tr->resources.host_ports, &other->resources.host_ports) !=
@@ -165,9 +166,9 @@ static bool settle(struct runner *tr, wall_ns wall)
     return true;
 }
 
-/* Enforces the grace period for containers that fail their health check while starting (`is_late`).
- * When the period ends, they are marked unhealthy. A slow start cannot be told from a hang, so each
- * restart of the task doubles the period. */
+/* A container with `is_late` has failed its health check while starting, and has been given extra
+ * time. This function marks it unhealthy when that time is up. The extra time doubles with each
+ * restart of the task, because a container that seems to hang may only be slow. */
 static void limit_late_start(struct runner *tr, mono_ns now)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {
@@ -371,10 +372,10 @@ void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now,
     status_update(tr, wall);
 }
 
-/* Returns whether a starting container may keep running after a failed health check. Docker Compose
- * allows this, and Compose files rely on it for slow starts. Shoal allows it only after the task
- * has been restarted. The first attempt gets no extra time, so that a bad update still fails
- * early. */
+/* Returns whether a starting container gets extra time after it fails its health check. Docker
+ * Compose leaves unhealthy containers running, and applications that start slowly rely on that.
+ * Only a restarted task gets the extra time, so that a bad update still fails quickly on its first
+ * attempt. */
 static bool may_start_slowly(const struct runner *tr, const struct runner_container *c)
 {
     return c->awaits_health && tr->status.state <= TASK_STARTING && tr->task != NULL &&

@@ -100,8 +100,8 @@ struct runner {
 
     unsigned attempts; /* failed attempts of the present operation */
     mono_ns retry_at;  /* the earliest time of the next attempt */
-    /* The end of the grace period for containers that fail their health check while starting. They
-     * count as unhealthy from then on. 0 until the first such failure. */
+    /* A container that fails its health check while starting may get extra time. If it has not
+     * passed by this deadline, it counts as unhealthy. This is 0 until extra time is given. */
     mono_ns late_until;
 
     struct runner_prepull prepull;

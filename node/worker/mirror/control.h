@@ -10,9 +10,11 @@ struct mirror_image;
 
 #define MIRROR_PROGRAM "shoal-mirror"
 
-/* Exit codes of `shoal-mirror fsck`, besides 0 (no errors) and 1 (the check could not run).
- * `shoal-mirror rewind` also uses MIRROR_EXIT_DAMAGED, in two cases: the point to rewind to is
- * unreadable, or the disk has no room to save the current data for an undo. */
+/* `shoal-mirror fsck` exits with 0 if the file system is clean, with 1 if the check could not run,
+ * and otherwise with one of these codes.
+ *
+ * `shoal-mirror rewind` exits with MIRROR_EXIT_DAMAGED if it cannot read the target point, or if
+ * the disk is too full to save the current data for an undo. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 
 /* The descriptors that `shoal-mirror serve` is started with. */
@@ -24,7 +26,7 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_STATUS, 1, "status")                                                              \
     /* Tells the daemon that the status has changed since the last MIRROR_STATUS. */           \
     E(MIRROR_CHANGED, 2, "changed")                                                            \
-    /* Passes a connection that the holder has opened to this copy. */                         \
+    /* Carries the socket of an incoming connection from the volume's holder. */               \
     E(MIRROR_CONNECTION, 3, "connection")                                                      \
     /* Carries the /dev/fuse descriptor on which to serve the image. */                        \
     E(MIRROR_ATTACH, 4, "attach")                                                              \
@@ -33,7 +35,7 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                                 \
     /* Requests a point (a saved state of the volume) at the time `command.points.mark_at`. */ \
     E(MIRROR_MARK, 8, "mark")                                                                  \
-    /* Passes a connection that the mirror has opened to this copy. */                         \
+    /* Carries the socket of an incoming connection from the volume's mirror. */               \
     E(MIRROR_CALL_BACK, 9, "call-back")                                                        \
     /* Passes a relayed connection, which reaches the other copy through the daemons. */       \
     E(MIRROR_RELAY, 10, "relay")
@@ -45,7 +47,7 @@ FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
     X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)                                     \
     /* Set in a MIRROR_COMMAND if the host's disk is low on space. */                          \
     X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)                                            \
-    /* In a MIRROR_STATUS, the Shoal version of the sender. Releases before 0.15.0 omit it. */ \
+    /* A MIRROR_STATUS carries the sender's Shoal version here, if that is 0.15.0 or later. */ \
     X(S, 5, STR, LEN(64), release, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 

@@ -24,17 +24,17 @@
 /* The byte offset of the superblock's block count, from the start of the image. That field has only
  * the low 32 bits of the count, which is enough for the largest volume. */
 #define BLOCK_COUNT_AT 1028
-/* The smallest number of blocks by which the file system is grown. ext4 would not use a final block
- * group that is much shorter than this. */
+/* The file system is grown only if it would gain at least this many blocks. A smaller step may have
+ * no effect, because ext4 leaves out the last block group if that group is too small. */
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
 #define OPTIONS    "errors=remount-ro,noinit_itable"
-/* The most dirty data that a volume may have in the page cache. Programs keep writing while
- * syncfs() runs, so one syncfs() can send twice this amount to the mirror. */
+/* A volume may have at most this many dirty bytes in the page cache. A single syncfs() may still
+ * send twice as many to the mirror, because programs dirty new pages while it runs. */
 #define DIRTY_BYTES "16777216"
-/* The journal's commit interval is the volume's write delay plus this margin. The write delay is
- * how long unsynced writes may stay in memory. A delay of 1 s gives ext4's default interval of 5
- * s. */
+/* A volume's write delay is how long unsynced writes may stay in memory. The journal's commit
+ * interval is set this many seconds longer. So a delay of one second results in commit=5, the
+ * default of ext4. */
 #define COMMIT_MARGIN_S 4
 #define TOOL_MS         (UINT64_C(6) * 3600 * 1000)
 
@@ -234,9 +234,9 @@ bool ext4_limit_dirty_data(const char *target)
 
 /* Remounts with or without synchronous writes, and ends any throttling.
  *
- * ext4_throttle() marks a throttled mount with the flag nodiratime. Passing MS_RELATIME clears
- * that flag. The flag must stay set until the sync mode has changed, and the kernel applies the
- * two changes in the required order. */
+ * MS_RELATIME clears the flag nodiratime, which ext4_throttle() uses to label a throttled mount.
+ * The label must not disappear before the sync mode changes. One mount() call ensures that, because
+ * the kernel changes the sync mode first. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),
@@ -251,12 +251,12 @@ int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
                : 0;
 }
 
-/* Slows writers down by remounting with synchronous writes.
+/* Slows writers down by remounting with the option `sync`.
  *
- * A user can ask for synchronous writes too. To tell the two cases apart, a throttled mount is
- * marked with the flag nodiratime. The flag does not affect tasks, which use other mounts. The flag
- * is set before throttling begins, and cleared after throttling ends. Thus throttling is never
- * mistaken for the user's setting, even if this process is killed between two steps. */
+ * A user can choose `sync` too, so a throttled mount also gets the option `nodiratime`, purely as a
+ * label. Tasks use other mounts and are not affected by the label. It is set before `sync` and
+ * cleared after `sync`. So even if this process is killed halfway, throttling is never mistaken for
+ * the user's choice. */
 void ext4_throttle(const char *target)
 {
     const struct ext4_state fs = ext4_examine(target);

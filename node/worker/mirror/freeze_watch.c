@@ -1,9 +1,9 @@
-/* Finds a thread that is in the middle of freezing a mirrored volume, by reading each thread's
- * current system call from /proc.
+/* Detects and breaks the deadlock that freeze_watch.h describes.
  *
- * To break the deadlock described in freeze_watch.h, Shoal thaws the host file system that stores
- * the volume's image. That is allowed only while the freeze of the volume is still in progress,
- * never after it has completed. Only /proc tells these two states apart. */
+ * The cure is to thaw the host file system that stores the volume's image. Shoal may do that only
+ * while some thread is stuck freezing or thawing the volume. A freeze that has completed must be
+ * left alone. The only way to find a stuck thread is to read each thread's current system call from
+ * /proc. */
 #include "node/worker/mirror/freeze_watch.h"
 
 #include <linux/fs.h>

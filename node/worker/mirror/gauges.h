@@ -22,8 +22,9 @@ struct gauges {
 /* Makes `g` read the counters of the device that is currently mounted on `target`. */
 void gauges_follow(struct gauges *g, const char *target);
 
-/* Opens the fanotify descriptor `writes`, if the kernel allows it. Call this again after
- * gauges_follow(). */
+/* Starts watching for writes to the file system on `target`, through `g->writes`. If the kernel
+ * refuses, `g->writes` is -1. gauges_follow() does not move the watch to a new device, so call this
+ * function again afterwards. */
 void gauges_watch_writes(struct gauges *g, const char *target);
 void gauges_clear_writes(const struct gauges *g);
 

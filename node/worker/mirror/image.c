@@ -24,8 +24,8 @@
 #define MARKS_AT   4096
 #define STATE_LEN  (MARKS_AT + MIRROR_MARKS_LEN)
 
-/* The offset of the first checksum in the file `checksums`. The checksums follow a bitmap that
- * shows which extents may have outdated checksums. */
+/* The file `checksums` begins with a bitmap of the extents whose checksums may be outdated. The
+ * checksums themselves start at this offset. */
 #define CHECKSUMS_AT MIRROR_MARKS_LEN
 #define KEPT_LEN_MAX (64 * MIB) /* the most disk space that the file `replaced` may use */
 
@@ -325,9 +325,9 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
         openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_NOATIME | O_CLOEXEC, 0600);
     if (m->checksums_fd < 0)
         rc = -errno;
-    /* If the checksum file is new or too short, it is extended with zeros below, and those are not
-     * the right checksums. Mark the checksums as invalid first. Otherwise, after a crash, the file
-     * would have its full length and the zeros would be trusted. */
+    /* If the file is new or too short, mark the checksums as invalid before extending it. Extending
+     * fills it with zeros. In the opposite order, a crash between the two steps would leave zeros
+     * that pass for valid checksums. */
     if (rc == 0 &&
         lseek(m->checksums_fd, 0, SEEK_END) < (off_t)checksums_len(m->header.state.set.size))
         rc = forget_checksums(m);

@@ -13,8 +13,8 @@
 
 #include "node/worker/mirror/protocol/replica.h"
 
-/* `shoal-mirror name-losses` writes this file. It lists the volume's files that contain lost
- * sectors. */
+/* A sector is lost if it is damaged in both copies of the volume. `shoal-mirror name-losses` finds
+ * the files that contain such sectors, and writes their names to this file. */
 #define MIRROR_LOST_FILES "lost-files"
 #define MIRROR_FSCK_LOG   "fsck.log" /* the output of the last e2fsck */
 /* This file is created if the volume could not be flushed at shutdown. */
@@ -22,13 +22,12 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                               \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                         \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                        \
-    /* True if every write to the image was recorded in the undo log. If false, the volume's */  \
-    /* saved past states (points) cannot be trusted. An old release without that log does not */ \
-    /* know this field, and drops it before the first write. So the field becomes false if */    \
-    /* such a release writes to the image after a downgrade. */                                  \
+#define MIRROR_HEADER_FIELDS(X, S)                                                                 \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                           \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                          \
+    /* True if the undo log has recorded every write to the image. Rewind points can be trusted */ \
+    /* only then. This field detects a downgrade to a release that has no undo log: such a */      \
+    /* release saves the header without the field before it writes to the image. */                \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -47,9 +46,9 @@ NODISCARD int mirror_image_allocate(const char *dir, uint64_t size);
 NODISCARD int mirror_image_shorten(const char *dir, uint64_t size);
 uint64_t mirror_image_room(const char *dir);
 
-/* Turns the file `image` in `dir` into a usable copy of a volume. Creates the copy's other files
- * and a new key. Each extent that contains data is marked, so that it will be compared with the
- * other copy. */
+/* Finishes creating a copy of a volume in `dir`, where the file `image` must already exist. Adds
+ * the remaining files and generates a key. All extents that contain data are flagged for comparison
+ * with the copy on the other node. */
 NODISCARD int mirror_image_complete(const char *dir);
 
 /* Opens the copy in `dir`, and locks it against other processes. Call mirror_image_close() even
@@ -87,8 +86,9 @@ void mirror_image_bypass_cache(struct mirror_image *m);
  * image already bypasses the cache (`is_direct`). */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* The first function returns whether the checksums for a byte range of the image are in the page
- * cache, or true if the file system cannot tell. The second loads them into the cache. */
+/* In these two functions, `offset` and `len` give a byte range of the image. One tests whether the
+ * checksums of that range are in the page cache, and the other loads them into it. If the file
+ * system does not support the test, the result is true. */
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 

@@ -17,9 +17,9 @@
 #define EXIT_POLL_MS 5
 #define MARGIN_MAX   ((uint64_t)64 << 20)
 
-/* Given `room` free bytes on the disk, returns how many the view's temporary file may use. The
- * rest is left for other writers. A full disk would cause the oldest points (saved states of the
- * volume) to be deleted, and the view may still be reading them. */
+/* Returns the size limit for the view's temporary file: the free disk space, `room`, minus a margin
+ * for other writers. If the disk filled up, the volume's oldest rewind points would be deleted
+ * while the view might still need them. */
 static uint64_t without_margin(uint64_t room)
 {
     return room - MIN(room / 2, MARGIN_MAX);

@@ -36,9 +36,9 @@ NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns tim
  * before point_view_close(). */
 void point_view_detach(struct point_view *v);
 
-/* Closes the view, and returns `err` unchanged. Pass as `err` the result of the work that used the
- * view. If `err` is an error and the view's server process has reported a cause, that cause is
- * stored in `why`. */
+/* Closes the view. `err` is the caller's own result so far, and is returned unchanged. If `err` is
+ * negative and the process that serves the view has failed too, the error message of that process
+ * replaces `why`. */
 int point_view_close(struct point_view *v, int err, struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_POINT_VIEW_H */

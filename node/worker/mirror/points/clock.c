@@ -29,8 +29,9 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* If the clock would go backwards, advance it by 2 ns instead. A point starts 1 ns after the
-     * preceding write, so this leaves room for a point to start between any two writes. */
+    /* This clock must not go backwards, so step forward by 2 ns instead. A step of 1 ns would be
+     * too small: a point is timestamped 1 ns after the last write, and the next write needs a later
+     * time than the point. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

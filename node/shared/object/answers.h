@@ -6,8 +6,8 @@
 
 #include "node/shared/object/stack.h"
 
-/* GET /stacks/NAME always returns these fields. If the stack has a history, the answer also has
- * the fields of stack_standing and of the stack object. */
+/* These fields are part of every answer to GET /stacks/NAME. If the managers have recorded a deploy
+ * of the stack, the answer also has the fields of `struct stack_standing` and `struct stack`. */
 #define STACK_SUPPORT_FIELDS(X, S)                                                          \
     /* True if all managers support backups of whole stacks. */                             \
     X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                      \

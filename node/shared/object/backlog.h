@@ -7,12 +7,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The leader tells each node what to run in an assignment, which has a rising version number.
- * `version_held` is the latest version that this node has received.
+/* The leader sends each node an "assignment", the list of what the node must run. Each change
+ * raises the assignment's version. `version_held` is the latest version that this node has
+ * received.
  *
- * All nodes are up to date when the sum of their `version_held` equals the leader's
- * `versions_sent`. Comparing sums is enough, because a node never has a later version than the
- * leader has sent to it. */
+ * To see whether all nodes are up to date, add up their `version_held`, and compare the sum with
+ * the leader's `versions_sent`. No node can be ahead of the leader, so equal sums mean that no node
+ * is behind. */
 struct backlog {
     bool agent_is_busy;
     uint64_t version_held;

@@ -8,8 +8,8 @@
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
 
-/* The name of the catalog's repository, which lies next to the volumes' repositories. It cannot
- * collide with them, because no volume name begins with "_". */
+/* Each volume is backed up to its own restic repository. The catalog is one more repository in the
+ * same place, with this name. No volume can have the name, because it begins with "_". */
 #define CATALOG_NAME     "_stacks"
 #define MANIFEST_FORMAT  1
 #define MANIFEST_LEN_MAX (256 * MIB)
@@ -17,12 +17,12 @@
  * single environment variable, and must fit into it. */
 #define SAVED_CERTIFICATES_LEN_MAX (120 * 1024)
 
-#define CATALOG_IMAGE_FIELDS(X, S)                                                            \
-    /* The image's name, as written in the service's spec. */                                 \
-    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED)                              \
-    /* The digest of the saved image; "" if the image is not in the backup. */                \
-    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)                                         \
-    /* If the image is a multi-platform one, this holds the index that `digest` refers to. */ \
+#define CATALOG_IMAGE_FIELDS(X, S)                                                 \
+    /* The image's name, as written in the service's spec. */                      \
+    X(S, 1, STR, LEN(1, 1024), reference, "Reference", REQUIRED)                   \
+    /* The digest of the saved image; "" if the image is not in the backup. */     \
+    X(S, 2, STR, LEN(80), digest, "Digest", OPTIONAL)                              \
+    /* For a multi-platform image: its OCI image index, whose hash is `digest`. */ \
     X(S, 3, BYTES, LEN(4 * MIB), index, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
 

@@ -41,7 +41,7 @@ enum deletion_cause {
     DELETION_UNWANTED,
     DELETION_NAMED,  /* by a user */
     DELETION_PRUNED, /* a user has asked to remove all unused volumes */
-    /* The retention period for old data (SET_ASIDE_S) has ended. */
+    /* The data was set aside, and has now been kept for SET_ASIDE_S seconds. */
     DELETION_EXPIRED,
     DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */
     DELETION_REPLACED,  /* by the next copy or backup of the same data */
@@ -65,16 +65,17 @@ const char *deletion_refusal(const struct deletion *d);
 /* What ends with the removal of that volume, such as "its backups"; static. NULL: nothing is known. */
 const char *volume_protection(const struct volume_needs *needs, const char *volume);
 
-/* The parts of a volume's name. A node does not delete old data at once. It keeps the data in a
- * volume named NAME.moved-ID, NAME.diverged-ID, NAME.copied-ID or NAME.removed-ID. */
+/* Instead of deleting the old data of volume NAME at once, a node renames it to NAME.moved-ID,
+ * NAME.diverged-ID, NAME.copied-ID or NAME.removed-ID. kept_name_of() parses such a name into this
+ * struct. */
 struct kept_name {
     enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED, KEPT_REMOVED } how;
     char of[VOLUME_NAME_LEN_MAX + 1]; /* NAME; for any other volume, its own name */
 };
 struct kept_name kept_name_of(const char *volume);
 
-/* Holds the name NAME.removed-ID, under which a removed volume's data is kept. removed_name_of()
- * returns "" if `id` is empty. */
+/* The data of a removed volume is kept under the name NAME.removed-ID. removed_name_of() builds
+ * that name, or returns "" if `id` is empty. */
 struct removed_name {
     char text[VOLUME_NAME_LEN_MAX + 1];
 };

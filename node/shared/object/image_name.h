@@ -4,7 +4,8 @@
 
 #include <stdbool.h>
 
-/* Returns whether `image` is an automatic name, given to an image built during a deploy. */
+/* Returns whether the name's registry is CLUSTER_REGISTRY. Shoal generates such names for the
+ * images that it builds during a deploy. */
 bool image_name_is_built(const char *image);
 
 /* An image name shortened for messages: no Docker Hub prefix, and only 12 digits of the digest. */

@@ -147,11 +147,11 @@ static int name_mount(const struct naming *n, struct mount *m)
                           : choose_name(n, m->target, &m->source);
 }
 
-/* Mounts a named volume at `path`.
+/* Mounts a named volume at `path`. If the service already has one there, that volume is reused.
  *
- * A service with `survive: false` gets no mirror, so a new volume would tie the service to one
- * node. To avoid that, the volume is labelled as a cache. A task may then move to another node and
- * leave the data behind. */
+ * If the service has `survive: false`, a new volume gets the label LABEL_VOLUME_CACHE, which lets a
+ * task move to another node without the data. The volume has no mirror, so it would otherwise tie
+ * the service to one node. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));
@@ -199,9 +199,9 @@ static bool has_several_slots(const struct service_spec *spec)
     return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
 }
 
-/* Gives each replica its own volume, by appending a template for the task's slot number to the
- * volume's name. Only names that Shoal generated are changed. They stand for anonymous volumes,
- * which programs do not expect to share. */
+/* Appends IMAGE_VOLUME_OF_SLOT to the volume's name, so that each replica gets its own volume. This
+ * applies only if Shoal generated the name. Such a volume replaces an anonymous volume, and
+ * anonymous volumes are never shared between replicas. */
 static int divide_among_slots(const struct naming *n, struct mount *m)
 {
     char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];

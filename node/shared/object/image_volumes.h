@@ -1,14 +1,16 @@
-/* node/shared/object/image_volumes.h - Gives stable names to the volumes that would otherwise be
- * recreated for each task. Pure.
+/* node/shared/object/image_volumes.h - Turns anonymous volumes into named volumes, so that their
+ * data outlives a task. Pure.
  *
- * These are a spec's anonymous volumes, and the image's VOLUME paths at which the spec mounts
- * nothing. Docker Compose keeps such volumes when it replaces a container. So in a stack with
- * Compose semantics each becomes a named volume, such as "shop_db-data_volume", one per replica. In
- * a deploy, the client chooses the names. When the image is set in any other way, the managers
- * choose them.
+ * A container gets an anonymous volume if a volume mount has no source, or if the image declares a
+ * VOLUME and nothing is mounted there. Docker Compose keeps these volumes when it replaces the
+ * container. To match that in a stack with Compose semantics, Shoal gives them names such as
+ * "shop_db-data_volume". Each replica gets its own volume.
+ *
+ * The client chooses the names during a deploy. The managers choose them if a service's image
+ * changes in any other way.
  *
  * Invariants:
- *   - If the service already mounts a volume at one of these paths, it keeps that volume.
+ *   - If the service already has a named volume at a path, it keeps that volume.
  *   - A VOLUME path gets a named volume even if a parent directory is mounted, because the node
  *     would still create an anonymous volume at that path.
  *   - No mount is removed. */
@@ -22,8 +24,9 @@
  * together with the stack's name. */
 #define PATH_WORDS_MAX 25
 
-/* The template appended to a volume's name once its service has several replicas. It expands to
- * "-SLOT", but to nothing in slot 1, so that the first replica keeps its existing volume. */
+/* This template is appended to a volume's name once the service has several replicas. The replicas
+ * then use NAME, NAME-2, NAME-3 and so on. The first has no suffix, so it keeps its existing
+ * volume. */
 #define IMAGE_VOLUME_OF_SLOT "{{if ne .Task.Slot \"1\"}}-{{.Task.Slot}}{{end}}"
 
 struct image_volumes {
@@ -38,9 +41,9 @@ static inline bool service_is_read_as_compose(const struct service_spec *spec)
     return str_map_get(&spec->labels, LABEL_STACK_READING) != NULL;
 }
 
-/* Adds named volumes to `spec` in place of its anonymous volumes, and at its images' VOLUME paths
- * that have no mount. Does nothing unless the service has Compose semantics.
- * ERR_INVALID, -ENOMEM */
+/* Gives each anonymous volume in `spec` a name. Also mounts a named volume wherever an image
+ * declares a VOLUME and `spec` mounts nothing. Does nothing unless the service has Compose
+ * semantics. Fails with ERR_INVALID or -ENOMEM. */
 NODISCARD int image_volumes_name(const struct image_volumes *in, struct service_spec *spec,
                                  struct errmsg *why);
 

@@ -6,7 +6,8 @@
 #include "node/manager/control/volumes/activity.h"
 #include "node/shared/object/operation.h"
 
-/* Returns which of the volume's running activities `op` describes, or ACTIVITY_COUNT if none. */
+/* Finds the activity, such as a move or a backup, that corresponds to `op`. Returns ACTIVITY_COUNT
+ * if no such activity is running on the volume. */
 enum activity operation_activity(const struct operation *op, const struct volume *v);
 
 /* Cancels the operation `id`. Returns 0 if committing the transaction ends the operation, or 1 if a

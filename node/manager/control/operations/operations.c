@@ -447,9 +447,9 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* Records `text` as a reason why the operation has not finished. The operation takes its state and
- * message from the first failure, or from the first reason if nothing has failed. Further failures
- * are appended to op->details. */
+/* Reports one piece of unfinished work in `op`. The first call sets the operation's state and
+ * message. Later calls matter only if they report a failure: the first failure replaces the state
+ * and message, and further failures are appended to op->details. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))
@@ -481,8 +481,8 @@ static int add_last_copies(const struct walk *w, const struct node *n, struct op
     return rc < 0 ? rc : r.err;
 }
 
-/* Reports in `op` which mirrors and standby copies have yet to leave the draining node `n`. Called
- * once the node is otherwise empty. */
+/* Describes the last phase of a drain in `op`. In that phase, mirrors and standby copies move off
+ * node `n`. Call this once everything else has left the node. */
 static int add_copies(const struct walk *w, const struct node *n, struct operation *op)
 {
     struct store_iter it;

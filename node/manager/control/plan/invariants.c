@@ -44,14 +44,13 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
 {
     const struct mirror_set *old = &before->mirror->set, *set = &after->mirror->set;
 
-    /* The checks below concern changes to the list of copies that are in sync. Skip them if the
-     * list is unchanged. Also skip them if the list is "in doubt": after a restore of the cluster
-     * it may be outdated, and a node's report may replace it. */
+    /* `set` records which copies of the volume are in sync. The rules below apply only when `set`
+     * changes. They do not apply while the mirror is "in doubt", for example after a restore of the
+     * cluster. The old set may then be outdated, so a node's report may overwrite it. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
-    /* A changed in-sync list needs a new version number, or the nodes would ignore the change. For
-     * example, a former holder that ignored a failover could remove the new holder's copy from the
-     * list. */
+    /* Every change of `set` needs a new version, or the nodes ignore the change. The old holder
+     * could then miss a failover, and declare the new holder's copy out of sync. */
     PLAN_REQUIRE(p, after->name, set->version != old->version);
     /* Only a new epoch fences the former holder. */
     PLAN_REQUIRE(p, after->name,

@@ -13,9 +13,8 @@ static bool lists(const struct id_list *ids, const struct node *n)
     return false;
 }
 
-/* Returns whether the two nodes have a link without a relay. A node reports only its links to
- * managers. A link between a worker and a manager is therefore known only from the worker's
- * report. */
+/* Returns whether the two nodes can reach each other without a relay. A report from either node
+ * counts, because managers do not report their links to workers. */
 static bool is_direct(const struct node *a, const struct node *b, enum reach_view view)
 {
     const struct observed *x = &a->description.observed, *y = &b->description.observed;

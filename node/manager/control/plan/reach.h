@@ -9,9 +9,13 @@
 
 #include "node/shared/store/store.h"
 
-/* Says what to assume when the facts are uncertain. REACH_AT_BEST assumes that a link works even if
- * no node has reported on it. It also counts the vote of a manager that is unhealthy or demoted,
- * unless that manager is marked down. REACH_AT_WORST does neither. */
+/* Selects optimistic or pessimistic assumptions:
+ *
+ *                                        REACH_AT_BEST   REACH_AT_WORST
+ *     a link that no node has reported   works           does not work
+ *     an unhealthy or demoted manager    votes           does not vote
+ *
+ * A manager that is marked down never votes. */
 enum reach_view { REACH_AT_BEST, REACH_AT_WORST };
 
 enum quorum {

@@ -1,5 +1,6 @@
-/* Looks for an active manager to take over from a drained leader. The successor must be healthy and
- * directly reachable by all nodes, or it might hand the leadership back. */
+/* Chooses a new leader when the current leader's node is drained. Only an active, healthy manager
+ * with a direct link to every running node qualifies. Any other manager might soon give up the
+ * leadership again. */
 #include "node/manager/control/plan/successor.h"
 
 #include <string.h>

@@ -10,8 +10,8 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* Returns whether `n` is a worker that could continue alone as a new cluster. That needs Shoal
- * 0.15.0 or later; CAPABILITY_STACK_BACKUPS serves only as a test for that version. */
+/* Returns whether `n` is a worker that could continue alone as a new cluster. Workers can do so
+ * since Shoal 0.15.0. CAPABILITY_STACK_BACKUPS is unrelated, but identifies that version. */
 static bool could_take_over(const struct node *n)
 {
     return n->spec.role == ROLE_WORKER && node_has(&n->description, CAPABILITY_STACK_BACKUPS);

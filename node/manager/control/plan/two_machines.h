@@ -20,9 +20,8 @@
  * and is new enough to take over. Otherwise returns NULL. */
 const struct node *two_machines_worker(const struct store *s, const struct volume *v);
 
-/* Returns whether volume `v` must wait for news from the worker (see two_machines_worker()). That
- * is the case while the worker has neither reported since the manager started nor been marked
- * down. */
+/* Returns whether volume `v` must wait because the state of the worker is still unknown. The wait
+ * begins when the manager starts. It ends when the worker reports or is marked down. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
 /* Call this when a node is marked down without ever having reported to this manager process. If the
@@ -30,20 +29,20 @@ bool two_machines_await_worker(const struct plan *p, const struct volume *v);
  * worker's copies as in doubt. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Call this for a node that was already down when the manager started. Does nothing unless the node
- * is a worker that could have taken over. Sets that worker's `is_absent` flag, which stays set
- * until the worker returns. For each volume that the worker holds, marks the worker's copy as in
- * doubt. */
+/* Call this for a node that was already down when the manager started. If the node is a worker that
+ * could have taken over, this function does two things:
+ *   - It sets the worker's `is_absent` flag. The flag stays set until the worker returns.
+ *   - It sets `of_holder.is_in_doubt` on each mirrored volume that the worker holds. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
-/* Call this when the holder of `v` reports that its mirror's state has to change. If the mirror is
- * on a worker that has `is_absent` set, that worker may have taken over and written newer data.
- * This function then marks the mirror as in doubt. */
+/* Marks the mirror of `v` as in doubt if the mirror is on an absent worker (`is_absent`). That
+ * worker may have taken over and written newer data. Call this whenever the volume's holder asks
+ * the manager to change the mirror's state. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
-/* Call this for each node. If the node has proved that it has taken over, this function
- * records that fact, pauses the manager's node, and kills the tasks there. The manager stays paused
- * at least until a user removes the worker or adds a node. */
+/* Call this for each node. It acts only on a worker that is known to have continued alone as a new
+ * cluster. It sets the worker's `has_taken_over` flag, pauses the manager's node, and kills the
+ * manager's tasks. The pause lasts at least until a user removes the worker or adds a node. */
 void two_machines_fence(struct plan *p, const struct id *node);
 
 /* Returns the worker if it has taken over or may have, and otherwise NULL. A takeover is suspected

@@ -75,12 +75,12 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
     return false;
 }
 
-/* Returns whether the stack has been removed, and the managers have yet to save its specs
- * (stacks/past.c). The specs are needed if the stack's volumes have rewind points, because the
- * stack can then still be cloned.
+/* A removed stack can still be cloned if its volumes have rewind points. For that purpose,
+ * stacks/past.c saves the stack's specs. Returns true if `stack` is such a stack, and its specs
+ * have not been saved yet.
  *
- * Saving can lag behind the removal, because `docker stack rm` removes the stack's objects one by
- * one, and never tells the managers that the stack itself is gone. */
+ * The delay arises because `docker stack rm` only removes the stack's objects one by one. It never
+ * tells the managers that the whole stack is gone. */
 static bool awaits_record(const struct store *store, const char *stack)
 {
     struct store_iter it;

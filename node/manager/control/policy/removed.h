@@ -23,8 +23,9 @@ bool rollback_needs(const struct store *store, unsigned kind, const struct id *i
  * works for a removed secret or config. The string is borrowed. */
 const char *data_stack(unsigned kind, const struct object *o);
 
-/* Whether this secret or config must be kept so that its removed stack can still be cloned. If
- * several removed objects had the same name, only the latest is needed. */
+/* A stack can be cloned even after its removal. Returns whether such a clone would need the secret
+ * or config `o`. If a name was created and removed several times, a clone needs only the last
+ * object with that name. */
 bool clone_needs(const struct store *store, unsigned kind, const struct object *o);
 
 /* Brings back what the service uses, under its former name if that is free. Accepts NULL. */

@@ -40,9 +40,9 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-/* A reconcile pass may take only a limited number of planning steps. For a large service,
- * steps_for() allows one step per TASKS_PER_STEP tasks. The pass then spends about as long on its
- * steps as on scanning the service's tasks, which it must do anyway. */
+/* Each reconcile pass has a budget of planning steps; see steps_for(). A large service gets a
+ * larger budget: one step for every TASKS_PER_STEP tasks. Every pass has to scan all tasks of the
+ * service, and this ratio makes the steps take about as long as that scan. */
 #define TASKS_PER_STEP 32
 
 struct queued_report {
@@ -188,8 +188,8 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
-    /* Make the first pass skip the nodes' reports. That pass must first record which nodes are
-     * absent, because a report from such a node is handled differently: see two_machines.h. */
+    /* Postpone the nodes' reports until the second pass. The first pass sets `is_absent` on a
+     * worker that is down, and the handling of reports depends on that flag. See two_machines.h. */
     c->reports_went_last = true;
 }
 

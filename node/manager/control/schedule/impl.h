@@ -98,8 +98,8 @@ struct schedule {
     bool is_prepared; /* `misfit`, `may_lack`, `spread` and `blocks` have been computed */
     /* The version of the service's spec from which those fields were computed. */
     uint64_t spec_version;
-    /* For each candidate node, how well it would suit as the holder of the spec's mirrored volumes.
-     * NULL if the spec has no mirrored volumes. */
+    /* One rating per candidate. It says how suitable that node is for holding the service's
+     * mirrored volumes. NULL if the service has no mirrored volumes. */
     struct pair_rating *holders;
     struct block *blocks;
     size_t block_count;
@@ -169,9 +169,10 @@ struct tying_volumes {
     struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
 };
 
-/* tie.c: returns the volumes that restrict the task to certain nodes. As a side effect, this may
- * create a claim (the managers' record of which node has a volume's data) for a volume that exists
- * on a node but has no claim yet. `h` may be NULL. */
+/* tie.c: returns the volumes that restrict the task to certain nodes. `h` may be NULL.
+ *
+ * The managers record the location of each volume in a "claim". If this function finds a volume on
+ * a node but no claim for it, it may create the claim. */
 struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
                                       const struct task *t, const struct home *h);
 

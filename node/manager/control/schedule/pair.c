@@ -4,7 +4,7 @@
  *   - The capacity of a node is its free disk space plus the space that its mirrored volumes
  *     occupy. Identical machines thus have the same capacity, however many such volumes they have.
  *   - The typical value of a measure, such as memory, is the median over the nodes that accept
- *     tasks. It is at most the second largest value, because a volume needs two nodes. */
+ *     tasks. With only two nodes it is the smaller value, because a volume needs both nodes. */
 #include "node/manager/control/schedule/pair.h"
 
 #include <errno.h>
@@ -71,8 +71,8 @@ const char *volume_stack(struct plan *p, const struct volume *v)
     }
     if (v->services.count > 0)
         return "";
-    /* `v->services` is still empty, so search the specs of all services. A service joins that list
-     * when its first task gets a node, which happens after the mirror has been placed. */
+    /* Search the specs of all services for the volume. `v->services` is of no use yet: a service is
+     * added to that list only when its first task gets a node, and the mirror is placed earlier. */
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         const struct wanted_volumes wanted =
             stack_of(&s->spec)[0] == '\0' ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, 1);
@@ -120,9 +120,9 @@ static int compare_descending(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-/* Returns the median of a measure over the nodes that take tasks, but at most the second largest
- * value. Returns 0 if fewer than two values are known. `values` is scratch space for one number per
- * node. */
+/* Returns the median of the measure `what` over the nodes that accept tasks. If only two values are
+ * known, returns the smaller one. If fewer are known, returns 0. `values` is scratch space with one
+ * element per node. */
 static uint64_t typical_of(const struct pairs *all, enum measure what, uint64_t *values)
 {
     size_t count = 0;
@@ -232,8 +232,9 @@ static bool has_used_relay(const struct pairs *all, const struct site *a, const 
     return false;
 }
 
-/* Whether the two nodes need a relay to reach each other. Nodes do not report their links to
- * workers, so two workers are assumed to need a relay if both report relayed container traffic. */
+/* Returns whether the two nodes need a relay to reach each other. For two workers this may be a
+ * guess, because nodes report only their links to managers. The guess is yes if each worker already
+ * uses a relay for the traffic of its containers. */
 static bool needs_relay(const struct pairs *all, const struct site *a, const struct site *b)
 {
     const struct observed *x = &a->node->description.observed, *y = &b->node->description.observed;
@@ -256,9 +257,9 @@ static uint32_t round_trip_ms(const struct node *from, const struct id *manager)
     return 0;
 }
 
-/* Returns a lower bound of the round-trip time between `a` and `b`. Nodes measure only their
- * round-trip times to managers, so this is the maximum of time(a, m) - time(b, m) over the managers
- * m. `a` or `b` may itself be one of those managers. */
+/* Returns a lower bound for the round-trip time between `a` and `b`. Nodes measure only their times
+ * to managers. If a manager is 50 ms from `a` and 10 ms from `b`, the two nodes must be at least 40
+ * ms apart. The result is the largest such difference. Either node may itself be a manager. */
 static uint32_t farther_by_ms(const struct node *a, const struct node *b)
 {
     const struct distance_list *distant = &a->description.observed.distant;

@@ -14,8 +14,8 @@
  * mirror, which needs no additional space. */
 struct pair_needs {
     const struct group *group; /* the volumes; NULL if they have no records in the store yet */
-    /* The free space that a node needs for a new copy, in addition to the size of the volumes in
-     * `group`. */
+    /* Extra disk space to require, on top of the size of the volumes in `group`. It is not required
+     * of a node that already stores those volumes. */
     uint64_t bytes;
     /* The volumes should share nodes with the other volumes of this stack. NULL or "" means no
      * preference. */
@@ -44,8 +44,9 @@ struct pair_rating {
     bool shares_zone;
     /* The round-trip time, in coarse classes; each synced write waits for one round trip. */
     unsigned distance;
-    /* How many of the stack's other volumes have a different holder, and how many have no copy on
-     * the mirror's node. */
+    /* These measure how far the pair would scatter the stack's volumes. The first counts the
+     * stack's other volumes that the proposed holder does not hold. The second counts those that
+     * are not stored on the proposed mirror's node. */
     size_t apart_from_holder, apart_from_mirror;
 
     /* The two fields below measure load. Callers use them to choose among equally rated pairs. */

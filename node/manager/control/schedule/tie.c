@@ -80,9 +80,8 @@ struct question {
 
 enum bond { PREFERS, NEEDS };
 
-/* Ties the task to `node`, which has data of one of the task's volumes. `tying` is a list of volume
- * records, but the store has no record of this data. So this function creates a temporary record
- * without an ID. */
+/* Ties the task to `node`, because that node has a local copy of the volume q->w. The store has no
+ * `struct volume` for this copy, so a temporary one without an ID is added to `tying`. */
 static void add_copy(const struct question *q, struct tying_volumes *tying, const struct id *node,
                      enum bond how)
 {

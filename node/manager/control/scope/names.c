@@ -336,9 +336,9 @@ static int check_volume(const struct scope_check *sc, const char *source)
     return is_own ? 0 : scope_refuse_unlisted(sc, "volume", source);
 }
 
-/* Checks that the grant allows the volume name `source`. For a volume that an image declares,
- * `source` is a template that expands to NAME for the first replica, and to NAME-N for each further
- * replica N. Both forms are checked. */
+/* Checks that the grant allows the volume name `source`. If `source` ends in the template
+ * IMAGE_VOLUME_OF_SLOT, each replica gets its own volume: NAME, NAME-2, NAME-3 and so on. The grant
+ * must then allow both NAME and the numbered names. */
 int scope_check_volume(const struct scope_check *sc, const char *source)
 {
     const size_t len = strcspn(source, "{");
@@ -424,12 +424,14 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
     return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
 }
 
-/* Called for a service that the grant does not cover. Records the names of the service's image and
- * volumes as taken, so that a client with this grant cannot use them.
+/* `spec` is a service outside the client's grant. Adds the names of its image and volumes to
+ * sc->taken, so that the client cannot use them.
  *
- * An image that is pinned by digest is exempt in two cases: one of the grant's services runs it
- * too, or this service is a clone of one of the grant's services. Other pinned images are still
- * recorded, because they may be private images that the client must not read. */
+ * The image is left out if it is pinned by digest and one of these is true:
+ *   - One of the client's own services runs the image too.
+ *   - `spec` is a clone of one of the client's services.
+ *
+ * A digest alone is not enough, because the image may be private. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

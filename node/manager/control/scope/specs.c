@@ -213,9 +213,10 @@ static int check_dns_name(const struct scope_check *sc, const char *name)
     return scope_refuse_unlisted(sc, "host-name", name);
 }
 
-/* Returns the container's host name if it must be checked against the grant, or NULL. The default
- * host name needs no check, because it cannot divert traffic: it derives from the service's name,
- * it has no dot, and if a service has the same name, DNS resolves the name to that service. */
+/* Returns the container's host name, which the caller checks against the grant. Returns NULL for
+ * the default host name, such as "shop-web-1" for the service shop_web. The default cannot divert
+ * other services' traffic: it has no dot, and in DNS a service's name takes precedence over a host
+ * name. */
 static const char *hostname_of(const struct service_spec *s)
 {
     const char *name = s->task.container == NULL ? NULL : s->task.container->hostname;
@@ -332,9 +333,9 @@ static bool is_own_sysctl(const char *key)
            key[strspn(key, SCOPE_LETTERS "_.")] == '\0';
 }
 
-/* Checks that the grant allows every image that the container can read. That includes the main
- * image, and any images that carry files from the Compose project's directory. A label lists the
- * latter. */
+/* Checks that the grant allows every image that the container can read. There may be several,
+ * because files from the Compose project's directory are delivered in extra images (see
+ * project_files.h). */
 static int check_images(struct scope_check *sc, const struct task_container *c)
 {
     struct str_list images = { 0 };

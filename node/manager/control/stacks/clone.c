@@ -27,8 +27,8 @@ struct cloning {
     struct clone_answer *answer;
 };
 
-/* A new clone may take the name of a failed clone, and then replaces it. But if a user has since
- * repaired the failed clone's services, the name counts as taken. */
+/* A failed clone or restore does not block its stack name, so the user can simply try again. Once a
+ * user has repaired that stack's services, it blocks the name like any other stack. */
 int check_stack_is_new(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
@@ -99,10 +99,12 @@ static int copy_data(struct cloning *k, unsigned kind, const struct object *kept
     return admit_data_create(k->a, kind, &config, &id);
 }
 
-/* Decides what the clone uses for the secret or config `*name`. If the source stack's own object
- * has been deleted, it is recreated for the clone, and `*name` is set to the new name. An object
- * that was later created under the old name is not used, because a newer password may not match
- * the cloned data. */
+/* Chooses the secret or config that the clone uses for `*name`. Normally the clone shares the
+ * existing object. If the object belonged to the source stack and has been deleted, the clone gets
+ * a copy of the deleted object, and `*name` is set to the copy's name.
+ *
+ * The copy is made even if a newer object has taken the old name. A newer password, for example,
+ * might not open the cloned database. */
 static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
 {
     const struct object *live = store_find_name(k->a->store, kind, *name),
@@ -149,12 +151,10 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* Warns that the data of volume `v` cannot be copied into the clone. `name` is the volume's name
- * in the clone.
- *
- * Fails if a volume called `name` already exists, because the clone would then mount an earlier
- * stack's data. A volume that remains from a failed attempt at this clone is accepted, so that
- * the user can try again. */
+/* Handles a volume `v` whose data cannot be cloned. `name` is the volume's name in the clone.
+ *   - If no volume has that name, warns that the clone's volume starts empty.
+ *   - If a failed attempt at this clone has left that volume, also only warns, to allow a retry.
+ *   - Otherwise fails, because the clone would mount the data of an earlier stack. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {

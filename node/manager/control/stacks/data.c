@@ -1,23 +1,30 @@
-/* Carries out the part of a deploy that rewinds, copies or fetches the data of volumes. The points
- * (past states of volumes) that the deploy needs are pinned as soon as it is requested. A pinned
- * point is not deleted, even if labels change, new writes need its space, or it expires.
+/* Puts the right data into a stack's volumes during a deploy. Three kinds of deploy need this, and
+ * each has its own phases.
  *
- * The phases depend on the kind of deploy:
+ * A rollback with data returns each volume to a point, which is a saved earlier state:
  *
- *     a rollback with data  checking -> pinned -> waiting -> rewinding
- *     a clone               copying -> installing
- *     a restore             fetching, from a backup instead of points
+ *     checking     each volume's node confirms that it has the point
+ *     pinned       deploy.c rolls the services back
+ *     waiting      the deploy waits until the rewind can begin
+ *     rewinding    the nodes rewind the volumes
  *
- * In a rollback, deploy.c rolls the services back during the phase `pinned`, before the data is
- * rewound. Otherwise their newer version would migrate the rewound data again. In a clone, the
- * services are created after the data is in place.
+ * The services go first, because their newer version would migrate the rewound data again.
+ *
+ * A clone fills new volumes from the points of another stack, and then creates its services:
+ *
+ *     copying      the nodes copy the points
+ *     installing   the copies get their final names
+ *
+ * A restore has the single phase `fetching`, in which the nodes read the volumes from a backup.
  *
  * Invariants:
- *   - A rollback changes no service until each volume's node has confirmed that it has the point.
+ *   - A deploy pins its points from the start. Nothing deletes a pinned point: not a change of
+ *     labels, not a lack of space, and not its age.
+ *   - A rollback changes no service until all volumes have passed `checking`.
  *   - No volume of a clone gets its final name until all volumes are copied.
- *   - A phase fails if a node reports an error, if a user cancels it, or if it stays blocked, for
- *     whatever reasons, for the deploy's timeout. The exception is `rewinding`, whose end is
- *     decided by copies/rewind.c. */
+ *   - A phase fails if a node reports an error or a user cancels the deploy. It also fails if it is
+ *     blocked for longer than the deploy's timeout, even if the cause changes meanwhile. These
+ *     rules do not apply to `rewinding`: copies/rewind.c decides when that phase ends. */
 #include <errno.h>
 #include <string.h>
 
@@ -173,8 +180,8 @@ bool data_has_turn(const struct stack_deploy *d)
 {
     if (d->data.phase == DATA_PINNED)
         return d->data.is_cancelled;
-    /* A clone or restore does not copy or fetch volumes until `removals` is empty. That list names
-     * the services left over from a failed attempt, which must be removed first. */
+    /* If an earlier clone or restore has failed, `removals` lists the services that it left behind.
+     * Copying and fetching wait until those services are removed. */
     return d->data.phase != DATA_NONE &&
            ((d->data.phase != DATA_COPYING && d->data.phase != DATA_FETCHING) ||
             d->removals.count == 0);

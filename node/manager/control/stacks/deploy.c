@@ -156,9 +156,10 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Schedules a retry after an automatic image update has failed, but only if a node could not fetch
- * the image. The image itself may then be fine. The retry covers each service of the stack that has
- * tried the same image as `failed` and has no retry scheduled yet. */
+/* Called when an automatic image update has failed for the service `failed`. If a node could not
+ * download the image, the failure may be temporary, so this schedules a retry. It does so for every
+ * service of the stack that tried the same image. Retries that are already scheduled stay
+ * unchanged. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

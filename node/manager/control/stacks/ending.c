@@ -67,8 +67,8 @@ static bool has_changed_nothing(const struct run *r, const struct stack_content 
     return content_hash(live) == content_hash(stack_content_of(r->a->store, &r->st, r->st.good));
 }
 
-/* Returns whether the content is from the first deploy of `stack import`, which keeps the
- * services on one node with their ports closed. No rollback may return to such a revision. */
+/* `stack import` first deploys the services on one node with their ports closed. Returns whether
+ * `c` holds the specs of that intermediate deploy. A rollback must never return to those specs. */
 static bool is_step_of_import(const struct stack_content *c)
 {
     for (size_t i = 0; i < c->services.count; i++)
@@ -95,12 +95,12 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* `previous` is the revision that `stack rollback` returns to by default. Set it to `good`,
-     * the last revision that succeeded before this deploy.
+    /* Update `previous`, the default target of `stack rollback`. The new target is `good`, which
+     * still names the last successful revision before this deploy.
      *
-     * Leave it alone if the services are the same as in `good`, because a rollback to `good`
-     * would then do nothing. That happens if this deploy was itself a rollback to `good`, or if
-     * it only set up mirrors or backups. */
+     * In two cases the services already match `good`, so it would be a useless target:
+     *   - This deploy was itself a rollback to `good`.
+     *   - This deploy changed no service, for example because it only set up mirrors or backups. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =
@@ -148,10 +148,11 @@ static int note_failure(struct run *r, const char *text)
     return set_text(&d->failure, both, STACK_REASON_LEN_MAX);
 }
 
-/* Returns whether the failure of a step triggers an automatic rollback. With --detach, the command
- * returns once all service specs have been applied, and the user does not expect them to be
- * reverted later. So a detached deploy is rolled back only if a spec has not been applied yet or
- * was refused. */
+/* Returns whether the failed step triggers an automatic rollback.
+ *
+ * `stack deploy --detach` exits as soon as all specs are applied, and a rollback after that would
+ * surprise the user. Such a deploy is therefore rolled back only if the failure comes earlier: a
+ * spec is still waiting for its turn, or the spec of `failed` was refused. */
 static bool may_undo(const struct stack_deploy *d, const struct stack_step *failed)
 {
     return !d->settings.keeps_failure &&
@@ -171,9 +172,9 @@ static int undo(struct run *r)
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     if (rc == 0)
         rc = deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
-    /* An undo normally removes the services that the last successful revision does not have. Remove
-     * none if the failed deploy was an automatic update to a tag's new image. Such a deploy never
-     * creates services, so a user must have created the extra ones. */
+    /* `removals` now lists the services that were added since the last successful revision. Keep
+     * them if the failed deploy was an automatic image update. Such an update never adds services,
+     * so a user must have added them. */
     if (follows_tag(r))
         str_list_clear(&d->removals);
     return rc;

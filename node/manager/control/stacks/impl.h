@@ -53,8 +53,8 @@ bool data_has_turn(const struct stack_deploy *d);
  * that the phase has failed; nothing is appended then. */
 NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
                            struct errmsg *why);
-/* Releases the points (past states of volumes) and volume copies that were kept for a deploy, once
- * no deploy needs them. */
+/* Cleans up after clones and rollbacks. Unpins the points that no deploy needs any more, and
+ * releases the volume copies that were kept for those deploys. */
 NODISCARD int data_release(struct admit *a);
 
 /* --- past.c: the services that a stack had at a time, also after its removal */
@@ -67,8 +67,8 @@ NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
 /* Saves the specs of a stack that is being removed, so that it can still be cloned. Returns 1 if it
  * has appended such a record to the transaction. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
-/* Deletes at most one obsolete record that past_keep() has saved. A record is obsolete once the
- * removed stack can no longer be cloned, because no volume still has a saved state of its data. */
+/* Deletes the specs that past_keep() has saved, once the removed stack has no rewind points left to
+ * clone from. Each call handles at most one stack. */
 NODISCARD int past_sweep(struct admit *a);
 
 /* --- content.c */
@@ -150,9 +150,9 @@ bool handover_is_pending(const struct store *s, const struct service_spec *spec)
 
 /* --- order.c */
 
-/* Returns whether the dependencies of step `s` allow it to start. This is less strict than
- * steps_may_start(). If a dependency has the condition `service_started`, the step may start
- * after a delay even though the dependency is not healthy yet. See order.c. */
+/* Returns whether step `s` has waited long enough for the services that it depends on. Unlike
+ * steps_may_start(), this does not always wait until they are healthy. With the Compose condition
+ * `service_started`, the wait may end after a time limit; see order.c. */
 bool order_may_start(const struct admit *a, const struct stack_content *wanted,
                      const struct stack_step_list *steps, const struct stack_step *s);
 

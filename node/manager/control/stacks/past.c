@@ -1,16 +1,16 @@
-/* Reconstructs the services that a stack had at a past time, so that it can be cloned.
+/* Reconstructs the services that a stack had at a past time, so that the stack can be cloned.
  *
- * Terms:
- *   - A state is the list of all the stack's services at one time. It comes from a successful
- *     revision, from the moment of the stack's removal, or from the present.
- *   - A sighting is one spec of one service, with the time at which it took effect. Sightings come
- *     from the states, and from the service's own history, which also covers `service update`.
- *   - The record of a removed stack stores its last services, and keeps the specs of its revisions
- *     from being deleted. The record is kept while a volume of the stack has points (saved past
- *     states of its data) from before the removal.
+ * It uses two kinds of evidence:
+ *   - A "state" lists all services of the stack at one time. There is one for each successful
+ *     revision, one for the stack's removal, and one for the present. The states tell which
+ *     services existed at the requested time.
+ *   - A "sighting" says that a service got a certain spec at a certain time. Sightings come from
+ *     the states and from the service's own history, which includes changes by `service update`.
+ *     Each service gets the last spec that was sighted up to the requested time.
  *
- * The states determine which services existed at the requested time. Each service gets the spec of
- * its latest sighting up to that time. */
+ * When a stack is removed, a "record" preserves its last services and the specs of its revisions.
+ * The record is kept as long as one of the stack's volumes has a rewind point from before the
+ * removal. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,8 +79,8 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
-/* Returns whether a past version of the stack, in `all`, stores the same spec for this service.
- * Specs are compared only by their `revision` and `since` fields. */
+/* Returns whether the spec of `listed` is also stored somewhere in `all`. Two entries for a service
+ * are taken to have the same spec if their `revision` and `since` are equal. */
 static bool has_spec_of(const struct states *all, const struct stack_service *listed)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -232,9 +232,9 @@ int past_read(const struct store *s, const char *stack, wall_ns time, struct sta
     add_state(&r.states, INT64_MAX, &present);
     while (then + 1 < r.states.count && r.states.items[then + 1].at <= time)
         then++;
-    /* Add the services from the version of the stack that was current at `time`. Also search the
-     * next version: a service that was created outside a deploy may have existed at `time`, but is
-     * first listed there. */
+    /* items[then] is the last list of services that was recorded up to `time`. It lacks any service
+     * that a user created by hand between that recording and `time`. To find such services, search
+     * the following list too. */
     for (size_t k = then; k < r.states.count && k <= then + 1; k++)
         for (size_t i = 0; rc == 0 && i < r.states.items[k].content->services.count; i++)
             rc = add_service(&r, &r.states.items[k].content->services.items[i],
@@ -310,9 +310,9 @@ static int remove_record(struct admit *a, const struct stack_content *record)
     return rc;
 }
 
-/* Stores the record of a removed stack. If the record is too large for the store, service specs are
- * dropped from it until it fits. Specs that `revisions` also holds are dropped first. The others
- * follow, starting at the end of the list. */
+/* Stores the record of a removed stack. If the record is too large, this first drops the specs that
+ * are duplicated in `revisions`. If that is not enough, it drops specs from the end of the list
+ * until the record fits. */
 static int store_what_fits(struct admit *a, const struct states *revisions,
                            struct stack_content *record)
 {
@@ -384,8 +384,8 @@ int past_sweep(struct admit *a)
         if (str_is_empty(record->removed_stack))
             continue;
         add_record(a->store, record, &all);
-        /* Delete the record once no volume has a point (a saved state) with the removed stack's
-         * data. If a new stack has the same name, ignore the points taken after the removal: they
+        /* The record is useful only while the removed stack has a rewind point to clone from. If a
+         * new stack has reused the name, only points from before the removal count. Later points
          * may hold the new stack's data. */
         if (!has_points_until(a->store, &all,
                               stack_named(a->store, record->removed_stack) == NULL

@@ -27,11 +27,10 @@ void stacks_changed(struct stacks *all, const struct store_change *change)
     before = object_stack(change->before);
     after = object_stack(change->after);
     all->due = 0;
-    /* Schedule data_release() in two cases:
-     *   - The deploy was copying or rewinding volumes. It may have left pinned points or volume
-     *     copies that are no longer needed.
-     *   - The stack has just had its first successful deploy. If the stack is a clone, the `clone`
-     *     field of its volumes could not be cleared until now. */
+    /* data_release() may have something to clean up in two cases:
+     *   - A deploy was working on volumes. It may no longer need its pinned points and copies.
+     *   - The stack's first deploy has just succeeded. The volumes of a clone keep their `clone`
+     *     field until that moment. */
     if (before != NULL && (before->deploy.data.phase != DATA_NONE ||
                            (before->good == 0 && after != NULL && after->good != 0)))
         all->may_release = true;

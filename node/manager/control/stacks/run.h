@@ -48,9 +48,9 @@ NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text)
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
 /* Fails the deploy after an error in copying or rewinding volumes.
  *
- * If `data.can_undo` is set, the deploy is a rollback that has not touched any data yet. The
- * rollback is then undone, so that the services match the data again. The revision's `point_at` is
- * also cleared, so that clients do not offer to rewind to that time. */
+ * A rollback may fail before it has rewound any volume (`data.can_undo`). The data is then still
+ * new, so the services are returned to their newer version too. In that case the revision's
+ * `point_at` is cleared, so that clients do not offer a rewind to that time. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */
@@ -60,10 +60,11 @@ NODISCARD int deploy_remove_services(struct run *r);
  * Returns NULL only if the stored deploy is damaged. */
 const struct service_spec *deploy_spec_of(const struct run *r, const struct stack_step *s);
 size_t deploy_specs_per_entry(const struct stack *st);
-/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. A step is
- * postponed if it needs a port or host name that another service still uses. Once no other step can
- * start, the other service is updated to release that port or name. Returns 1 if a service was
- * changed or a step has failed, and otherwise 0 or an error. */
+/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. Returns 1
+ * if a service was changed or a step has failed, and otherwise 0 or an error.
+ *
+ * If a port or host name moves from service A to service B, the step for B waits until A has
+ * released it. When nothing else can start, this function updates A to release it. */
 NODISCARD int deploy_start_next(struct run *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_RUN_H */

@@ -13,18 +13,18 @@
 /* How long a deploy waits for another service to release a port that a new spec needs. After this
  * time the spec is submitted anyway, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
-/* Before a deploy changes services, it asks each volume to save its state as a point for a later
- * rewind. The point is scheduled this far ahead, so that the request reaches the volume's node in
- * time. The deploy also waits this long after the scheduled time, because nodes of older versions
- * do not confirm that they have saved the point. */
+/* Before a deploy changes services, it asks the nodes to save a rewind point at a time T. This
+ * margin applies on both sides of T:
+ *   - T is this far in the future, so that the request reaches the nodes in time.
+ *   - The deploy waits this long after T, because older nodes do not confirm the point. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
 /* How far ahead the point is scheduled if a volume has a write delay (a setting that keeps writes
  * in memory for longer). The node starts to flush those writes when it receives the request for the
  * point. A slow SD card may need this long to store them all. */
 #define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
-/* A Raft log entry may carry one spec, plus one more for every STEPS_PER_SPEC steps of the deploy.
- * Each entry also contains the whole stack object, so with only one spec per entry the cost of a
- * deploy would be quadratic in the number of services. */
+/* A large deploy puts several specs into each Raft log entry: up to 1 + steps / STEPS_PER_SPEC. The
+ * reason is that every entry repeats the stack object, which lists all steps. With one spec per
+ * entry, a deploy of N services would write N entries of size O(N). */
 #define STEPS_PER_SPEC 32
 /* Once the services in a Raft log entry take this many bytes, no more specs are added to it. */
 #define SPECS_LEN_MAX (256 * KIB)
@@ -45,12 +45,12 @@ int deploy_remove_services(struct run *r)
     return rc;
 }
 
-/* Returns whether `s` has behaved like a job, although it is an ordinary service. This looks at the
- * tasks that earlier revisions ran with the same container settings as `spec`. All of them must
- * have ended, and the last one must have succeeded.
+/* Returns whether the ordinary service `s` has already run `spec` to completion, like a job. A task
+ * counts if it is from an earlier revision and has the container settings of `spec`. All such tasks
+ * must have ended, and the last one must have succeeded.
  *
- * The restart policy alone cannot decide this, because a long-running server may have the same
- * policy, and a rollback must start such a server again. */
+ * Looking only at the restart policy would not do. A server may have the same policy as a one-time
+ * command, and a rollback must start the server again. */
 static bool has_completed(const struct store *store, const struct service *s,
                           const struct service_spec *spec)
 {
@@ -70,10 +70,13 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
-/* Returns whether to store `spec` without starting a task for it. This keeps a rollback or restore
- * from rerunning a job, or a service that has already run to completion. Scheduled jobs are
- * excluded, because they run only on their schedule anyway. All managers must support skipped runs,
- * or an older one would start the task on becoming leader. */
+/* Returns whether to store `spec` without starting a task. A rollback or restore does this for
+ * jobs, and for services that have run to completion, so that they do not run twice.
+ *
+ * The result is always false in these cases:
+ *   - The job has a schedule, so a deploy does not start it anyway.
+ *   - A manager is too old to skip runs. It would start the task when it became the leader.
+ *   - The user has set LABEL_JOB_ON_ROLLBACK to "run". */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
     if (!(restores(r) || stack_is_being_restored(&r->st)) || periodic_is_wanted(spec) ||
@@ -145,9 +148,9 @@ const struct service_spec *deploy_spec_of(const struct run *r, const struct stac
                                                   : NULL;
 }
 
-/* Returns whether an automatic image update may replace the service's image. It must not replace an
- * image that a user has set meanwhile. So the service must still have the image of the last
- * successful revision or, during an undo, the image that the update has set. */
+/* Returns whether the service still has the image that an automatic image update expects. If not, a
+ * user has changed the image, and the update must leave it alone. The update expects the image of
+ * the last successful revision. While the update is being undone, it expects the new image. */
 static bool has_image_to_replace(const struct run *r, const char *name)
 {
     uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;
@@ -159,12 +162,13 @@ static bool has_image_to_replace(const struct run *r, const char *name)
            strcmp(was->spec->task.container->image, live->spec.task.container->image) == 0;
 }
 
-/* Starts a step: sends its spec if the spec has changed, and decides whether to wait for the
- * service. A scheduled job is never awaited, because its next run may be hours away.
+/* Starts a step: submits the spec if it has changed, and decides whether the deploy waits for the
+ * service. A deploy never waits for a scheduled job, whose next run may be hours away.
  *
- * Returns 1 if the spec is refused. The step then fails, unless the transaction already holds the
- * specs of other steps. Failing would discard those specs too, so in that case the step is tried
- * again in a later transaction. */
+ * Returns 1 if the spec is refused. What happens to the step then depends on the transaction:
+ *   - If the transaction was empty, the step fails.
+ *   - Otherwise the step is retried later, because a failure would discard the other steps'
+ *     specs. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);

@@ -49,9 +49,9 @@ NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct
  * because it restores as much as it can. */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
-/* Redeploys the stack with a new image for some services, and changes nothing else. The keys of
- * `images` name those services; every value is the same new image. `volumes` lists the paths that
- * the image declares with VOLUME. */
+/* Redeploys the stack with a new image for some services, and changes nothing else. `images` maps
+ * service names to the new image, which must be the same for all of them. `volumes` lists that
+ * image's VOLUME paths. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 
@@ -89,15 +89,16 @@ bool stack_has_deployed_key(const struct store *s, const struct service_spec *sp
 /* --- Reading. Results are borrowed; NULL: none. */
 
 const struct stack *stack_named(const struct store *s, const char *name);
-/* Whether a deploy is in progress that a new deploy should wait for. There is no need to wait for a
- * deploy whose canary tasks await the user's approval, nor for one that was started with --detach
- * and has already sent all its changes. */
+/* Returns whether a new deploy should wait for the stack's current deploy. An unfinished deploy
+ * does not make the stack busy in two cases:
+ *   - It is waiting for the user to approve its canary tasks.
+ *   - It was started with --detach, and has applied all its changes. */
 bool stack_is_busy(const struct stack *st);
 /* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
-/* Returns the service's configured update delay, which the caller adds to the step's timeout.
- * Returns 0 if the service has no update, or if the update was already complete when the step last
- * made progress. */
+/* Returns the time to add to the step's timeout, because a rolling update pauses between tasks.
+ * This is the service's update delay. Returns 0 if the service has no update, or if the update had
+ * finished by step->progressed_at. */
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
 /* Estimates how long the deploy may need, at a slow rate, to copy, fetch or rewind its volumes. The

@@ -1,13 +1,12 @@
-/* Keeps a stack's `survive` and backup labels when it is deployed by a client that ignores the keys
- * `survive` and `backup` of the Compose file.
+/* Keeps a stack from losing settings when an older client deploys it.
  *
- * A current client turns the keys into labels of each service. An older client omits those labels
- * even when the file has the keys, so missing labels do not prove that the user has removed the
- * keys.
+ * A current client turns `survive` and `backup` in the Compose file into labels on each service. An
+ * older client ignores both, and sends specs without the labels. The user may still want those
+ * settings, so the managers put the labels back.
  *
- * An older client also interprets the files as Swarm does, even if the stack was deployed with
- * Docker Compose's semantics. A service of such a stack keeps its default host name and restart
- * policy. If the service would lose another setting, such as a mount, the deploy is refused. */
+ * An older client also reads every Compose file by Swarm's rules. If the stack was deployed by
+ * Docker Compose's rules, the managers put back each service's default host name and restart
+ * policy. If a service would lose anything else, such as a mount, they refuse the deploy. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -133,9 +132,9 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* Keeps the restart policy `on-failure` if the new spec, `next`, sets no policy. Under Compose
- * semantics, a service without `restart` gets `on-failure` by default. Any other policy came from a
- * line that the user has now removed, so it is not kept. */
+/* If `next` has no restart policy, carries `on-failure` over from `now`. That policy is the default
+ * for a stack with Compose semantics. Other policies are not carried over: they need an explicit
+ * `restart:` in the Compose file, so the user must have deleted that setting. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||

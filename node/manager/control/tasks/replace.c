@@ -290,9 +290,10 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
-/* Returns whether the node of the replacement task `t` was itself away and has just returned. It
- * must have returned after the replacement began, and within the last NODES_RETURN_WAIT_NS. The
- * result is always false unless the old task was lost with its node. */
+/* Returns true if all of these hold:
+ *   - `t` replaces a task whose node was lost.
+ *   - The node of `t` was down too, and came back after the replacement began.
+ *   - It came back less than NODES_RETURN_WAIT_NS ago. */
 static bool has_just_got_node_back(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);

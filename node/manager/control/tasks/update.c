@@ -179,8 +179,8 @@ static struct update_start first_start(const struct service *s)
     return o;
 }
 
-/* Returns whether `t` belongs to an earlier revision and was occupying a node when the update
- * started. `o` has the update's start time and revision. */
+/* Returns whether `t` is one of the old tasks that the update `o` started with. Such a task is from
+ * an earlier revision, has a node, and had not ended by the time o.at. */
 static bool was_there_at(struct plan *p, struct update_start o, const struct task *t)
 {
     const struct task *stored;

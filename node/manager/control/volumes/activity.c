@@ -62,7 +62,7 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
 /* clang-format on */
 
 static const struct {
-    const char *doing; /* completes "it ..." in a message about the volume */
+    const char *doing; /* follows the words "the volume" in error messages */
     /* activity_id() builds the operation ID from these two strings. */
     const char *kind, *instance;
 } names[ACTIVITY_LASTING_COUNT] = {
@@ -72,7 +72,7 @@ static const struct {
     [ACTIVITY_RESTORE] = { "is being restored", "restore", "" },
     [ACTIVITY_RESTORE_AS] = { "is being restored under another name", "restore", "" },
     [ACTIVITY_BACKUP] = { "is being backed up", "backup", "" },
-    /* The operation ID of a backup listing contains the job's ID instead of a fixed `instance`. */
+    /* `instance` is NULL here, so activity_id() uses the ID of the backup job in its place. */
     [ACTIVITY_LISTING] = { "is busy with a request to list its backups", "backup", NULL },
     [ACTIVITY_TRIAL] = { "is busy with a trial restore of a backup", "trial", "" },
     [ACTIVITY_REFRESH] = { "is being copied to its standby node", "standby", "" },
@@ -159,13 +159,11 @@ static const struct node *installing_node(const struct store *s, const struct vo
     return has_job(v, BACKUP_INSTALLING) ? store_node(s, &v->backup.job->node_id) : NULL;
 }
 
-/* Returns whether it is too late to interrupt the activity `present`.
- *
- * For a move or restore, it is too late once a node begins to install the data, because the old
- * data may already be replaced.
- *
- * For a mirror activity, such as a conversion, it is too late once the tasks begin to stop. The
- * remaining steps need to know whether the volume is mounted. */
+/* Returns whether it is too late to interrupt the activity `present`:
+ *   - A move or restore must finish once a node starts to put the new files in place. The old files
+ *     may already be gone.
+ *   - Work on a mirror, such as a conversion, must finish once it starts to stop the volume's
+ *     tasks. An interruption would leave it unclear whether the volume is mounted. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {
     if (present <= ACTIVITY_ADOPTION)
@@ -180,9 +178,9 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* Avoid a deadlock. A deploy that rewinds a volume pins the target point (protects it from
-     * deletion) until the rewind is done. Unmirroring waits until no point is pinned, so the rewind
-     * must not wait for unmirroring. */
+    /* A deploy's rewind must not wait for unmirroring, or each would wait for the other.
+     * Unmirroring waits until the deploy has released its rewind point (ACTIVITY_PIN), and the
+     * deploy releases the point only after the rewind. */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;

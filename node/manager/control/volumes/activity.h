@@ -13,8 +13,8 @@
 
 enum activity {
     ACTIVITY_MOVE,
-    /* A failover to a standby copy. A failover to a mirror is instant, so it is never in
-     * progress. */
+    /* The volume is switching to its standby copy. Switching to a mirror takes no time, and
+     * therefore has no entry in this enum. */
     ACTIVITY_FAILOVER,
     ACTIVITY_ADOPTION,
     ACTIVITY_RESTORE,
@@ -31,8 +31,8 @@ enum activity {
     ACTIVITY_FSCK,
     ACTIVITY_REWIND,
     ACTIVITY_VERIFICATION,
-    /* A stack is being cloned or rolled back. Meanwhile, the volume keeps the points (saved states)
-     * that are needed for that. */
+    /* A stack clone or rollback is using one of the volume's rewind points, so that point must not
+     * be deleted. */
     ACTIVITY_PIN,
     ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
     ACTIVITY_LASTING_COUNT,
@@ -44,13 +44,13 @@ enum activity {
     /* Stands for any work that is safe only while the volume's data is not being moved or replaced,
      * such as deleting an old copy. */
     ACTIVITY_AT_REST,
-    /* The scheduler mirrors or enlarges the volume because a label requests it. It does so when it
+    /* A label asks for a mirror, or for a larger size. The scheduler applies the label when it
      * places a task that mounts the volume. */
     ACTIVITY_LABELLED_SIZE,
     ACTIVITY_STANDBY_CHANGE,
     ACTIVITY_POINTS_CHANGE, /* a change of how long points are kept */
-    /* A user deletes the points that are set aside. Old points are set aside, instead of being
-     * deleted at once, when the retention limits are lowered. */
+    /* When a user lowers the retention limits, the rewind points beyond the new limits are kept for
+     * a while. This activity is the user's request to delete them now. */
     ACTIVITY_POINTS_FREEING,
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
@@ -80,8 +80,8 @@ struct activity_id {
 /* Returns the operation ID that users see for an activity in progress. */
 struct activity_id activity_id(const struct volume *v, enum activity a);
 
-/* A restore or an adoption ends by replacing the volume's files. Returns the state of that step, or
- * NULL if the volume is neither being restored in place nor adopting another volume's data. */
+/* An "installation" is the last step of an in-place restore or an adoption: it replaces the
+ * volume's files. Returns the state of that step, or NULL if neither activity is in progress. */
 const struct installation *volume_installation(const struct volume *v);
 
 /* Returns what happens if the activity `wanted` is requested while `present` is in progress. If the

@@ -8,11 +8,13 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* A new volume is sized in two stages. It starts at 1/EMPTY_SHARE of its node's free space. Once it
- * is more than USED_AT_PERCENT full, it grows to 1/USED_SHARE of the free space.
+/* The size of a new volume depends on the free space of its node. Before rounding, it is:
  *
- * Growing takes some seconds, in which a bulk import could fill a small volume. So a smaller
- * starting size is raised to IMPORT_ROOM, but never beyond the size of the second stage. */
+ *     at first                             free / EMPTY_SHARE, but at least IMPORT_ROOM
+ *     when more than USED_AT_PERCENT full  free / USED_SHARE
+ *
+ * The first size never exceeds the second. IMPORT_ROOM exists because growing takes some seconds,
+ * and a bulk import could fill a smaller volume in that time. */
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
@@ -36,8 +38,8 @@ static uint64_t room_of(const struct node *n)
 
 /* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX.
  *
- * If mirroring a volume has failed, it is retried whenever the computed size increases. Without
- * rounding, every small gain in free space would trigger a retry. */
+ * The rounding keeps the size stable while the free space varies. That matters after a failed
+ * attempt to mirror a volume, because each increase of the size triggers another attempt. */
 static uint64_t size_within(uint64_t bytes)
 {
     uint64_t size = EMPTY_SIZE_MAX;

@@ -34,8 +34,9 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
     const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
     const char *id;
 
-    /* `kept` is an old copy of the volume. Keep it while the volume's current data is unreachable,
-     * unconfirmed or being replaced, because `kept` may turn out to be the only copy left. */
+    /* The old copy `kept` may turn out to be the last one. Give it up only if the current data is
+     * safe: the holder is healthy, it reports that it has the volume, and nothing is moving or
+     * replacing the data. */
     if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
         node_copy(holder, v->name) == NULL || !volume_may_begin(s, v, ACTIVITY_AT_REST))

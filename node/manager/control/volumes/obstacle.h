@@ -19,8 +19,8 @@ struct obstacle activity_obstacle(const struct store *s, const struct volume *v,
  * it. To set data aside means to keep it under another name. */
 struct obstacle removal_obstacle(const struct volume *v);
 
-/* A leftover is old data of the volume that remains on a node. Returns the leftover to which the
- * error in v->leftover_obstacle refers, or NULL. */
+/* A "leftover" is old data of the volume that a node has yet to clear away. Returns the leftover
+ * for which a node has reported an error (v->leftover_obstacle), or NULL. */
 const struct volume_leftover *volume_stuck_leftover(const struct volume *v);
 
 /* Whether the mirror could finish a rewind in place of the holder. */

@@ -8,8 +8,8 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/deletion.h"
 
-/* Whether the store has a record of the volume `name`. The temporary record that a failed adoption
- * or restore leaves behind does not count, because it has no data. */
+/* Returns whether the cluster knows the volume `name`. A failed adoption or restore leaves a
+ * temporary placeholder in the store. Such a volume has no data, and counts as unknown. */
 static bool is_known(const struct store *s, const char *name)
 {
     const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));

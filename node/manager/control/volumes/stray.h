@@ -11,19 +11,19 @@
 struct stray_copy {
     const struct node *node; /* the node that has the copy; NULL if no copy was found */
     const char *name;        /* the copy's volume name, of the form NAME.copied-ID; borrowed */
-    bool is_pending;         /* the node has not turned the copy into a volume yet */
+    bool is_pending;         /* the copy is not yet listed by `volume ls` on its node */
 };
 
-/* Whether `name` has the form NAME.copied-ID, and the store has a record of neither that copy nor
- * the volume NAME. */
+/* Returns whether `name` is a stray copy. It must have the form NAME.copied-ID, and both NAME and
+ * NAME.copied-ID must be unknown to the store. */
 bool copy_is_stray(const struct store *s, const char *name);
 
-/* Returns the stray copy that keeps a task from mounting volume `w`. If there is none, the result's
- * `node` is NULL.
+/* Returns a stray copy of volume `w` if tasks must wait because of that copy. Otherwise the
+ * result's `node` is NULL.
  *
- * If some node already has a volume named w->name, the task normally uses that volume and does not
- * wait. It still waits if a stray copy has `is_pending` set, because the node may be listing the
- * copy's empty mount point as that volume. */
+ * Tasks need not wait if some node reports a volume named w->name, because they can use that
+ * volume. But such a report is not trusted while a copy has `is_pending` set: the reported volume
+ * may be just the copy's empty mount point. */
 struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
 
 /* Returns a text that says where the copy is and what the user can do. The caller must name the

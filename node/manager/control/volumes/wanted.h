@@ -12,7 +12,8 @@ struct wanted_volume {
     /* The size of the mirrored volume, or 0 for no mirror. It comes from the volume's label, or
      * else from the service's label. */
     uint64_t mirror_size;
-    uint64_t first_bytes; /* the size of the project's files that initially fill the volume */
+    /* A new volume may be filled with files from the Compose project. This is their total size. */
+    uint64_t first_bytes;
     bool is_mirrored_by_service;
     /* If set, Shoal chooses the size, and `mirror_size` is only the minimum. See mirror_size.h. */
     bool is_sized_by_shoal;

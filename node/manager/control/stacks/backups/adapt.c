@@ -99,7 +99,7 @@ static int rename_volumes(const struct stack_clone *names, const struct saved_vo
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
-        all->items[i].size = 0; /* a stack restored as a copy has no mirrored volumes */
+        all->items[i].size = 0; /* size 0: restore the volume without a mirror */
         rc = give_name(names, &all->items[i].name);
         for (size_t k = 0; rc == 0 && k < all->items[i].services.count; k++)
             rc = give_name(names, &all->items[i].services.items[k]);

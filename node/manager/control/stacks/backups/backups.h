@@ -68,9 +68,9 @@ NODISCARD int catalog_request_take_keys(const struct store *s,
 NODISCARD int catalog_request_complete(const struct store *s, struct catalog_request *r,
                                        struct errmsg *why);
 
-/* Builds the manifest of the backup in progress: all that a new cluster needs to run the stack. The
- * daemon later adds the snapshots, image digests and certificates. The caller owns *out, also after
- * an error. */
+/* Builds the manifest for the backup in progress. A manifest describes the stack fully enough to
+ * run it on a new cluster. The daemon adds the snapshots, image digests and certificates later. The
+ * caller owns *out, also after an error. */
 NODISCARD int manifest_capture(const struct store *s, const struct stack *st,
                                struct stack_manifest *out, struct errmsg *why);
 /* Appends the host names of the manifest's services. -ENOMEM */

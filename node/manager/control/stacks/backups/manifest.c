@@ -294,9 +294,9 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
     return 0;
 }
 
-/* Overwrites a service's backup labels in the manifest with `s`, the settings that this backup
- * actually uses. The user may have edited the labels, and they may now name a wrong password or
- * wrong credentials. A restored stack must not inherit that mistake. */
+/* Writes the settings `s` into a service's backup labels in the manifest. This backup uses `s`, so
+ * those settings are known to work. The labels may not work, for example if a user has just changed
+ * them to a wrong password. A restored stack must not inherit that mistake. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

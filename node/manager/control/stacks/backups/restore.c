@@ -27,11 +27,11 @@ static int warn(struct restore *r, const struct errmsg *text)
     return str_list_append(&r->answer->warnings, text->text);
 }
 
-/* If this request repeats a restore that has already begun, returns the stack revision that the
- * restore created. Otherwise returns NULL.
+/* Detects a retry. If an earlier request has already begun this restore, returns the stack revision
+ * that it created. Otherwise returns NULL.
  *
- * The two requests need not select the same backup. A request without a time selects the newest
- * backup, and the restored stack may have been backed up between the requests. */
+ * A request without a time asks for the newest backup. If the restored stack has been backed up
+ * meanwhile, the retry finds that newer backup. It still counts as a retry. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
@@ -106,12 +106,12 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
     return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
 }
 
-/* Adds the repository's password or credentials to the manifest as a temporary secret. The nodes
- * need it to fetch the volumes.
+/* Adds a temporary secret to the manifest, and writes its name to `name`. The secret holds the
+ * repository's password or credentials, so that the nodes can fetch the volumes.
  *
- * The secret is labelled as part of the stack, but is listed in none of the stack's revisions.
- * It is therefore removed as obsolete when the deploy ends, unless the stack's backup settings
- * use it by then. */
+ * The deploy removes the secret at its end, as it does with any secret that has the stack's label
+ * but appears in no revision. The secret stays only if the stack's backup settings use it by
+ * then. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {

@@ -166,8 +166,8 @@ static void follow_schedule(struct backup_pass *b)
     const bool is_settled = b->st.good != 0 && !stack_is_busy(&b->st) &&
                             stack_last(&b->st)->protection != STACK_PROTECTING;
 
-    /* Never wait beyond the next scheduled time. `next_at` can be too late if it was computed while
-     * the clock was ahead. */
+    /* If the clock was wrong when `next_at` was stored, `next_at` may lie far in the future. Bring
+     * it forward to the time that the schedule gives now. */
     if (next != 0 && next < all->next_at)
         all->next_at = next;
     if (!all->is_asked && !(is_settled && all->next_at != 0 && backups_are_due(b, all->next_at)))

@@ -20,9 +20,9 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* Finds a service from which to read the stack's backup settings. A deploy gives all its services
- * the same settings, so any service of the last deploy will do. The stack's other services may have
- * outdated settings. They are used only if all services of the last deploy are gone. */
+/* Finds a service whose labels hold the stack's backup settings. The services of the last deploy
+ * all have the same settings, so any of them will do. If none of them exists any more, this falls
+ * back to another service of the stack, although its labels may be outdated. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;

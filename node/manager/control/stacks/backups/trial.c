@@ -32,8 +32,8 @@ static bool is_trial_running(const struct store *s, const char *name)
 
 /* --- Removing */
 
-/* Removes the stack's networks, secrets and configs; those still in use stay for a later pass.
- * Returns whether the stack had any. */
+/* Tries to remove the stack's networks, secrets and configs. Any that are still in use stay for a
+ * later pass. Returns 1 if it found something to remove, 0 if nothing was left, or -ENOMEM. */
 static int remove_parts(struct admit *a, const char *stack)
 {
     struct store_iter it;
@@ -84,9 +84,8 @@ void trial_each_leftover(const struct store *s,
     }
 }
 
-/* Returns whether it is too early to delete the volume's record. That is so if a backup or
- * restore job is running on the volume, or if the volume's node has not yet confirmed that it
- * has created the volume. */
+/* Returns whether a node is still working on the volume: it is running a backup or restore job, or
+ * has yet to confirm the volume's creation. Meanwhile the volume's record must not be deleted. */
 static bool awaits_node(const struct store *s, const struct volume *v)
 {
     return v->backup.job != NULL ||

@@ -608,10 +608,12 @@ void runtime_volume_list(struct runtime *rt,
                          runtime_done done, void *owner);
 /*   ERR_IN_USE: a container, running or not, refers to it */
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner);
-/* Removes a volume like runtime_volume_remove(), but keeps its files in a new volume named `heir`.
- * The new volume is marked as retired, so that it expires, and gets the old volume's labels plus
- * `labels`. `done` receives the new volume, or NULL if there were no files or there is no room for
- * another volume. */
+/* Removes a volume like runtime_volume_remove(), but moves its files to a new volume named `heir`.
+ * The new volume has the old volume's labels plus `labels`. It is flagged as retired, which allows
+ * it to expire (see volume/retired.h).
+ *
+ * `done` receives the new volume. It receives NULL if the old volume was empty, or if there was no
+ * room for another volume. */
 void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *heir,
                               const struct str_map *labels, runtime_volume_done done, void *owner);
 /* The bytes of each named volume without options. It looks at every file. */

@@ -127,10 +127,12 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
-/* Returns whether a name should resolve to the task that sent the query. It should if the task
- * looks up its own service, and that service has no usable backend yet. The task's health check
- * may need the name in order to pass. The exception is a service that sends all connections to
- * one primary task: its name must resolve only to the primary. */
+/* Returns whether to answer a query with the address of `asker`, the task that sent it. This is
+ * done when a task looks up its own service before the service has a usable backend. The task's
+ * health check might never pass otherwise.
+ *
+ * Some services have one primary task and several standby replicas. The name of such a service
+ * never resolves to a replica. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

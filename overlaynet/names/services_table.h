@@ -61,8 +61,8 @@ struct service_group {
     struct list backends;                /* in the order in which they came */
     size_t ready_count;
     size_t primary_count; /* ready backends that are primaries */
-    /* The service itself is known, and not only its backends. The fields below are valid only if
-     * this is set. */
+    /* True once the table has the service's definition; its backends may be added earlier. The
+     * fields below are valid only if this is true. */
     bool is_stated;
     char stack[OVERLAY_NAME_MAX]; /* "" = none */
     enum overlay_service_mode mode;

@@ -1,7 +1,9 @@
-/* runtime/volume/retired.h - Flags a volume as retired, which means that a move, restore or
- * removal has set it aside. The flag is a file named `retired` beside the volume's data. That
- * file is removed when the volume is created again or mounted. All functions take the volume's
- * mountpoint, and block. */
+/* runtime/volume/retired.h - Flags a volume as "retired". Shoal does so when it sets a volume's old
+ * data aside after a move, a restore or a removal.
+ *
+ * The flag is a file named `retired` beside the volume's data. Mounting the volume or creating it
+ * again clears the flag. These functions identify a volume by its mountpoint. They do blocking
+ * I/O. */
 #ifndef RUNTIME_VOLUME_RETIRED_H
 #define RUNTIME_VOLUME_RETIRED_H
 

@@ -1,14 +1,16 @@
 /* Fills a volume with the files of a Compose project, and updates them on later deploys.
  *
- * An extended attribute on the volume's root directory records which version of the files the
- * volume has, or that the initial copy (the "first fill") is in progress. Each file that may be
- * updated has an attribute with the digest of its content as sent. A file is "pristine" while its
- * content still has that digest, which means that the application has not changed it.
+ * The state is kept in two extended attributes:
+ *   - VERSION_ATTRIBUTE, on the volume's root, says which version of the files the volume has.
+ *     During the initial copy (the "first fill"), its value is FILLING.
+ *   - DIGEST_ATTRIBUTE, on each updatable file, is the digest of the file that the deploy sent. A
+ *     file that still matches this digest is "pristine": the application has not changed it.
  *
  * Invariants:
  *   - After the first fill, only pristine files are replaced.
- *   - A file that the project no longer has is removed only if the whole volume is pristine.
- *     Otherwise the file could be application data that is merely missing from the user's checkout.
+ *   - When a file disappears from the project, it is deleted from the volume only if all files
+ *     there are pristine. If the application writes to the volume, the file may be part of its
+ *     data, which the user's checkout need not contain.
  *   - Symlinks in the volume are never followed, because other containers may change the volume at
  *     the same time. */
 #include "runtime/volume/sent_files.h"
@@ -249,9 +251,9 @@ static int update_file(const struct level *l, const char *from_name, const char 
                              : rc;
     if (!is_same(&now, &sent) && !is_same(&now, &next))
         return is_same(&sent, &next) ? 0 : report_kept(l->w, "the application has changed it");
-    /* If the file already has the new content, replace it only to make it executable. Other
-     * differences in mode are ignored, because an application may restrict the permissions of its
-     * configuration files. */
+    /* Keep a file that already has the new content, unless the new version adds the executable bit.
+     * The other permission bits are not compared, because an application may have tightened them on
+     * its configuration files. */
     if (is_same(&now, &next) && (next_st.st_mode & ~now_st.st_mode & S_IXUSR) == 0)
         return is_same(&now, &sent) ? 0 : record_digest(l->to, to_name, &next);
     next_st.st_uid = now_st.st_uid;
@@ -372,9 +374,9 @@ static int record_version(int volume, const char *version)
 /* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode
  * of the image's folder at the mount point, so that the application can write to it.
  *
- * An earlier fill from an empty folder may already have set the volume's permissions. To keep
- * them, this function changes only a volume that belongs to root:root and that only its owner
- * can write to. */
+ * Does nothing if the volume's owner is not root:root, or if the group or others may write to it.
+ * An earlier deploy may have set such permissions by sending an empty folder, and they must
+ * stay. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

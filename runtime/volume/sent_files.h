@@ -24,8 +24,9 @@ struct sent_files {
     /* If true, files from earlier deploys are updated. If false, files are copied only into an
      * empty volume. */
     bool updates;
-    /* The user that the container runs as. If the original ownership would not let this user
-     * write to the copied files, this user becomes their owner. */
+    /* The user and group that the container runs as. Copied files normally keep their owner. If
+     * this user has no write permission on the source, the copies are given to this user
+     * instead. */
     uid_t uid;
     gid_t gid;
     /* The image's directory at the volume's mount point, or -1. A volume that starts empty takes

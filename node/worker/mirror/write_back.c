@@ -22,15 +22,17 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* This process publishes its progress through a lock on LOCK_FILE, as described above. The
- * volume's image is used because creating a separate lock file would fail on a full disk. */
+/* The file that this process locks. The length of the locked range tells the daemon up to what time
+ * the volume is flushed. The existing disk image serves as this file, because a new file could not
+ * be created on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* How often the volume's limit on dirty data is set again. The limit drifts, because the kernel
  * stores it as a fraction of the host's limit, and the host's limit depends on the free memory. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
-/* If the kernel cannot limit the volume's dirty data, this process measures that data itself. It
- * does so CHECK_MS after fanotify reports a write, or every BLIND_CHECK_NS without fanotify. */
+/* If the kernel cannot limit the volume's dirty data, this process has to check the amount itself.
+ *   - With fanotify, it waits for a write, pauses for CHECK_MS, and then checks.
+ *   - Without fanotify, it checks at intervals of BLIND_CHECK_NS. */
 #define CHECK_MS       10
 #define BLIND_CHECK_NS (100 * NS_PER_MS)
 
@@ -119,8 +121,9 @@ static void limit_dirty_data(struct write_back *w)
         gauges_watch_writes(&w->gauges, w->target);
 }
 
-/* Reads the mount's settings. A previous write-back process that was killed during a flush may have
- * left the volume's writers throttled. If so, the next flush ends the throttling. */
+/* Updates `w` from the mount's current settings. The mount may already be throttled, if an earlier
+ * write-back process was killed during a flush. Recording that in `is_throttled` makes the next
+ * flush lift the throttling. */
 static void follow_mount(struct write_back *w)
 {
     const struct ext4_state fs = ext4_examine(w->target);

@@ -1,10 +1,10 @@
-/* node/worker/mirror/write_back.h - Flushes a mounted volume periodically. Even writes that no
- * program syncs thus reach the mirror within a set time, the write delay, regardless of the host's
- * settings for dirty pages.
+/* node/worker/mirror/write_back.h - Flushes a mounted volume periodically, so that every write
+ * reaches the mirror within a set time, the "write delay". This works even if the application never
+ * calls fsync(), and does not depend on the host's settings for dirty pages.
  *
- * Each mount has a separate write-back process for this. The process that serves the volume's image
- * cannot do the work, because a flush would wait for I/O that this same process must handle. Nor
- * can the daemon, because containers keep writing while the daemon is down. */
+ * Each mount has a dedicated write-back process, because neither existing process can do the job:
+ *   - The process that serves the disk image would deadlock, since it handles the flush's I/O.
+ *   - The daemon may be down while containers keep writing. */
 #ifndef NODE_WORKER_MIRROR_WRITE_BACK_H
 #define NODE_WORKER_MIRROR_WRITE_BACK_H
 

@@ -24,9 +24,12 @@ struct files_call {
     enum files_kind kind;
     const char *path; /* STAT, READ, WRITE; borrowed until the call has begun */
     unsigned flags;   /* WRITE: enum files_write_flag */
-    wall_ns time;     /* the time of the volume's point to read */
-    wall_ns later;    /* COMPARE_POINTS: the time of the second point; 0: the live files */
-    int socket;       /* of the archive; -1 for STAT, CHANGES and COPY_POINT */
+    /* Selects the point (saved state of the volume) that the call reads. */
+    wall_ns time;
+    /* FILES_COMPARE_POINTS compares the point at `time` with the point at `later`. If `later` is 0,
+     * it compares with the volume's present files. */
+    wall_ns later;
+    int socket; /* of the archive; -1 for STAT, CHANGES and COPY_POINT */
     void (*on_found)(void *owner,
                      const struct path_info *info); /* STAT, READ, and before bytes of points */
     void (*on_change)(void *owner, const char *path, enum file_change change); /* CHANGES */

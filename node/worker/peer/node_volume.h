@@ -4,26 +4,27 @@
 
 #include "base/fields/fields.h"
 
-#define VOLUME_QUESTION_FIELDS(X, S)                                                           \
-    X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED)                                            \
-    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)                                                \
-    /* The volume is from a trial restore, so its removal need not keep the data for a day. */ \
+#define VOLUME_QUESTION_FIELDS(X, S)                                                          \
+    X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED)                                           \
+    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)                                               \
+    /* A removed volume's data is normally kept for a day. This flag says that there is no */ \
+    /* need, because the volume was only created to test a restore. */                        \
     X(S, 3, BOOL, ANY, is_of_trial, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
 
 /* The answer to a volume_question. `err` and `message` are the container runtime's error, if any.
  * Fields 3 to 6 describe the volume, unless it was removed. */
-#define VOLUME_ANSWER_FIELDS(X, S)                                                           \
-    X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)                                     \
-    X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)                                         \
-    X(S, 3, STR, LEN(4095), mountpoint, NULL, OPTIONAL)                                      \
-    X(S, 4, MAP_STR, COUNT(1024), labels, NULL, OPTIONAL)                                    \
-    X(S, 5, MAP_STR, COUNT(1024), options, NULL, OPTIONAL)                                   \
-    X(S, 6, TIME, ANY, created, NULL, OPTIONAL)                                              \
-    /* Whether a removal keeps the data for a day. Older versions delete it at once. */      \
-    X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)                                           \
-    /* The new name under which a removed volume's files are kept. The name of a mirrored */ \
-    /* volume's disk image is not reported here. */                                          \
+#define VOLUME_ANSWER_FIELDS(X, S)                                                            \
+    X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)                                      \
+    X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)                                          \
+    X(S, 3, STR, LEN(4095), mountpoint, NULL, OPTIONAL)                                       \
+    X(S, 4, MAP_STR, COUNT(1024), labels, NULL, OPTIONAL)                                     \
+    X(S, 5, MAP_STR, COUNT(1024), options, NULL, OPTIONAL)                                    \
+    X(S, 6, TIME, ANY, created, NULL, OPTIONAL)                                               \
+    /* Whether a removal keeps the data for a day. Older versions delete it at once. */       \
+    X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)                                            \
+    /* After a removal, the name of the new volume that keeps the removed files. This does */ \
+    /* not cover the files inside a mirrored volume's disk image. */                          \
     X(S, 8, STR, LEN(255), set_aside_as, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_answer, VOLUME_ANSWER_FIELDS);
 

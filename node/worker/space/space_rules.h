@@ -31,13 +31,12 @@ uint64_t disk_limit_bytes(const struct disk_limit *limit, const struct disk_usag
 enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_usage *usage,
                               enum disk_level before);
 
-/* Returns how many bytes a volume's points (its saved past states) may use by default. The volumes
- * that have no limit in a label share one pool. The pool is half of the space that would be free if
- * they had no points. Each volume gets an equal part, and any unused space is divided among the
- * volumes that need more.
+/* Divides disk space among `count` volumes for their points (saved past states), and returns the
+ * share of volume 0 in bytes. Volumes whose label sets an explicit limit do not take part.
  *
- * `room` is the free space beyond the configured minimum. `used[i]` is the current size of the
- * points of volume i. The result applies to volume 0. */
+ * `room` is the free space above the configured minimum. `used[i]` is the space that the points of
+ * volume i use now. Together, the volumes get half of (`room` + the sum of `used`). The shares are
+ * equal, except that space which one volume does not use goes to the others. */
 uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count);
 
 struct image_limits {

@@ -106,9 +106,9 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
     return rc;
 }
 
-/* Lists the repository's newest snapshots in the job's report. If the job has backed up a single
- * volume, it removes the expired snapshots first. When a whole stack is backed up, the leader
- * removes them instead. */
+/* Asks the repository for its snapshots, and puts the newest ones into the job's report. After a
+ * backup of a single volume, this function also removes the expired snapshots. After a backup of a
+ * whole stack, that is the leader's job. */
 static int list(struct copy *c, const struct restic *r)
 {
     struct volume_backup newest = { 0 };

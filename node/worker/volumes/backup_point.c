@@ -107,9 +107,10 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     const struct path data = path_of("%s/data", c->dir.text);
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
-    /* Volumes that are backed up together must be saved as of the same instant. The backup of a
-     * whole stack ensures this by freezing the tasks. Any other backup ensures it by taking a point
-     * of all its volumes at once, which works only if every one of them keeps points. */
+    /* All volumes of one backup must be captured at the same instant. There are two methods:
+     *   - A backup of a whole stack freezes the tasks.
+     *   - Any other backup takes a point of each volume at the same time. This requires that all of
+     *     the volumes keep points. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 

@@ -25,7 +25,8 @@ struct changes {
     bool is_everything; /* there is no list */
     bool has_holes;     /* one of the files has a hole */
     uint64_t count, bytes;
-    /* `bytes` with each file rounded up to 4 KiB, plus 4 KiB per directory. */
+    /* An estimate of the disk space that the files occupy. Each file's size is rounded up to a
+     * multiple of 4 KiB, and each directory counts as 4 KiB. */
     uint64_t block_bytes;
     /* The number of inodes that the whole tree uses, including unchanged files. If a file has n
      * hard links, each link adds 1/n. */

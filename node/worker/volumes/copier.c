@@ -220,10 +220,11 @@ static const struct copy *image_of(const struct copy *c)
     return NULL;
 }
 
-/* Returns whether a job must wait before it replaces a mirrored volume's data. The job waits as
- * long as the managers want the volume unmounted. COPY_INSTALL also waits until the volume is
- * mounted; if mounting fails, the job starts and reports the failure. COPY_UNINSTALL skips this
- * second wait, because it may have nothing to revert. */
+/* Returns whether a job must wait before it replaces a mirrored volume's data.
+ *   - Every such job waits while the managers want the volume to be unmounted.
+ *   - COPY_INSTALL also waits until the mount has succeeded or failed. After a failure, the job
+ *     runs in order to report the error.
+ * COPY_UNINSTALL does not wait for the mount, because it may have nothing to revert. */
 static bool awaits_mount(const struct copy *c)
 {
     const struct copy *image = command_replaces_data(&c->wanted) ? image_of(c) : NULL;
@@ -574,9 +575,9 @@ static int note_pending(void *arg, UNUSED int dir_fd, const char *entry)
     return c == NULL ? 0 : str_set(&added->error, c->obstacle);
 }
 
-/* Scans MIRRORS_DIR before COPIES_DIR. When files are extracted from a mirrored volume's image, the
- * data moves from MIRRORS_DIR to COPIES_DIR. In the opposite order, both scans could miss data that
- * moves between them. */
+/* The order of the two scans matters. Another thread may be extracting a disk image, which moves
+ * its data from MIRRORS_DIR to COPIES_DIR. If COPIES_DIR were scanned first, the data could move
+ * right after that scan, and neither scan would find it. */
 int copier_list_pending(struct copier *c, const char *state_dir, struct pending_copy_list *out)
 {
     struct pending_search s = { c, path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), out };

@@ -33,12 +33,14 @@ struct copier {
     struct oldest_removed gives_way;
     /* The expired volumes that await the leader's confirmation that they may be deleted. */
     struct str_list expired;
-    /* Counts the pending callbacks: runtime calls, `readings`, and the timer's closing. */
+    /* How many callbacks the copier is waiting for. There is one for each call to the runtime, one
+     * for each entry of `readings`, and one while `timer` is being closed. */
     size_t calls;
     void (*on_closed)(void *ctx); /* non-NULL while the copier is closing */
     void *closed_ctx;
     bool has_swept;
-    bool may_lack_commands; /* the managers' list of commands was full, and may be truncated */
+    /* The managers' last list had COPY_COMMANDS_MAX commands, so some may have been left out. */
+    bool may_lack_commands;
 };
 
 /* A request about the past of a mirrored volume: points.c. */
@@ -93,8 +95,8 @@ struct copy {
     /* The disk space that the volume's points use, as last reported by the copy's process. */
     uint64_t points_used;
     bool has_reported;
-    /* The free space in bytes that the volume needs in order to grow. Points are dropped to provide
-     * it. */
+    /* While the volume waits for disk space in order to grow, this is how many bytes must be free.
+     * The node deletes points (saved past states) to make that room. */
     uint64_t awaited_room;
     /* When to give up on a direct connection to the mirror, and relay the traffic through the
      * daemons instead. 0 while the mirror is reachable. */
@@ -139,8 +141,8 @@ void copier_report(struct copier *c);
 /* Returns whether a job is replacing the files in `image`, the holder's replica of a mirrored
  * volume. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);
-/* Lets a job that failed to replace the files in `image` retry without the usual delay. Call it
- * after the volume has been remounted or has grown. */
+/* If a job has failed to replace the files in `image`, cancels the delay before its next attempt.
+ * Call this after the volume has been remounted or has grown. */
 void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* decrements `calls`; may free the copier */
 
@@ -178,8 +180,8 @@ int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 int run_point(struct background_job *bg);  /* points.c */
 
-/* Turns a complete copy into a volume of its own, so that its data is kept. Runs when the managers
- * no longer send a command for the copy. See names.c. */
+/* Runs when this node has a complete copy of a volume, but the managers' commands no longer mention
+ * that copy. Preserves the data as a new volume with another name. See names.c. */
 int keep_without_command(struct background_job *bg);
 /* Returns whether the files in `dir` were restored, either from a backup or from a point. See
  * backup.c. */

@@ -32,9 +32,9 @@ NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 
-/* Checks whether the files in `from` could replace the contents of the mirrored volume mounted
- * on `data_dir`. Returns 0 if they may fit. If they certainly do not fit, returns the result of
- * data_dir_refuse_as_too_small(). */
+/* Checks whether the files in `from` would fit into the mirrored volume on `data_dir` once its
+ * present files are gone. If not, fails with data_dir_refuse_as_too_small(). The check is an
+ * estimate, so a result of 0 does not guarantee that the files fit. */
 NODISCARD int data_dir_check_image(struct background_job *bg, const char *from,
                                    const char *data_dir);
 /* Reports that the mirrored volume is too small for the files in `from`, and returns -ENOSPC.

@@ -9,9 +9,8 @@
 
 /* The beginnings of tags */
 #define TAG_CLUSTER "cluster-"
-/* A backup of one volume may also save other volumes that the same tasks mount. The snapshots of
- * those other volumes get this tag instead of TAG_CLUSTER, and the --keep options do not count
- * them. */
+/* If a task mounts volumes A and B, a backup of A may save B too. That snapshot of B gets this tag
+ * instead of TAG_CLUSTER. It does not count towards retention limits such as --keep-last. */
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"

@@ -1,16 +1,16 @@
-/* node/worker/volumes/image_size.h - Estimates the size that a mirrored volume needs for a tree
+/* node/worker/volumes/image_size.h - Estimates how large a mirrored volume must be to hold a tree
  * of files.
  *
- * The estimate is generous, and exceeds any size that has proved too small. If the files still
- * do not fit, the caller can ask again and grow the volume further, until they do. */
+ * The estimate is generous, but can still be too low. The caller then asks again, passing the size
+ * that was too small, and always gets a larger estimate. */
 #ifndef NODE_WORKER_VOLUMES_IMAGE_SIZE_H
 #define NODE_WORKER_VOLUMES_IMAGE_SIZE_H
 
 #include "node/worker/volumes/changes.h"
 
-/* Returns the size in bytes of an ext4 image that can hold `files`. `too_small` is a size that is
- * known not to suffice. `inodes_per_group` is that of the file system to be grown, or 0 for a new
- * file system. */
+/* Returns the size in bytes of an ext4 image that can hold `files`. The result is always larger
+ * than `too_small`. To grow an existing file system, pass its number of inodes per block group as
+ * `inodes_per_group`. For a new file system, pass 0. */
 uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t inodes_per_group);
 
 /* As image_size_for(), for the file system that is mounted on `dir`. `image` is the path of its

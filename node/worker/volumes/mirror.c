@@ -32,8 +32,9 @@
 #include "runtime/volume/mirrored.h"
 
 #define ROUND_MS 1000
-/* The shorter polling interval, used for example while the mirror has lost contact with the holder.
- * A failover cannot begin until this node has reported that loss. */
+/* Replaces ROUND_MS as the polling interval when a change must be noticed quickly. For example,
+ * when the mirror loses contact with the holder, the failover has to wait for this node's
+ * report. */
 #define URGENT_MS  200
 #define MOUNTER_MS 10
 #define ANSWER_MS  8000
@@ -329,9 +330,9 @@ static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
-    /* A rewind saves the data that it overwrites, so that it can be undone. If the copy's process
-     * still runs Shoal 0.14.0 (protocol below 4), that data must fit into the disk budget for
-     * points. In later versions, the budget does not limit a rewind. */
+    /* A rewind saves the data that it overwrites, so that it can be undone. `budget` limits the
+     * size of that data. A limit is needed only if the process that serves the volume runs Shoal
+     * 0.14.0 (protocol below 4). There, the data must fit into the space allowed for points. */
     const uint64_t budget =
         w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;
 
@@ -473,9 +474,9 @@ static void refresh(struct watch *w)
 
     w->has_mount = has_mount(w);
     if (w->has_mount) {
-        /* Read the write delay first, and the time of the last flush second. When the delay is
-         * shortened, the write-back process flushes before it publishes the new delay. So in this
-         * order, a new, short delay is never paired with an old flush time. */
+        /* Read `delay_s` before `flushed_until`. When the delay is shortened, the write-back
+         * process first flushes and then publishes the new delay. If we read in the opposite order,
+         * we could get the old flush time with the new delay, and the flush would seem overdue. */
         const uint32_t delay_s = write_back_delay(w->dir.text);
         const mono_ns flushed_until = mirror_keep_writing_back(w->copy, w->data_dir.text);
 

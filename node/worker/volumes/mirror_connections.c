@@ -1,7 +1,9 @@
-/* Each of a mirrored volume's two copies is served by its own process. When the other node
- * connects, this file passes the connection to the local process. Normally one copy connects
- * directly to the other's node. If that fails in both directions, the two daemons relay the
- * traffic over their own connection. */
+/* Connects the holder and the mirror of a volume. Each of the two runs in a process of its own,
+ * outside its node's daemon.
+ *
+ * Normally, one process connects directly to the daemon on the other node, and that daemon hands
+ * the socket to its local process. If neither process can connect, the two daemons relay the
+ * traffic between them. */
 #include <unistd.h>
 
 #include "base/err.h"

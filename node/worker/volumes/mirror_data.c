@@ -436,9 +436,9 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* Returns whether the managers have cancelled the conversion back to a plain volume. They cancel it
- * by telling this node to keep a mirrored replica again. Once all files have been extracted from
- * the disk image, it is too late to cancel. */
+/* A mirrored volume is converted to a plain one by extracting the files from its disk image.
+ * Returns whether that conversion is cancelled: the managers want the volume mirrored after all
+ * (`room` is not 0), and the extraction has not finished yet. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

@@ -17,7 +17,8 @@ struct mirror_support {
     bool lacks_rsync;
     /* Preallocating a file in the state directory reserves no space, as on ZFS. */
     bool reserves_nothing;
-    bool grows_unmounted; /* a volume must be unmounted to grow, for lack of CAP_SYS_RESOURCE */
+    /* The daemon lacks CAP_SYS_RESOURCE, so it must unmount a volume in order to grow it. */
+    bool grows_unmounted;
     mono_ns retry_at;
 };
 

@@ -167,9 +167,9 @@ static int retire(void *job)
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
     int rc;
 
-    /* Refuse if the volume used to be mirrored and its disk image is still mounted here. The
-     * image could be unmounted while we are moving files out of it. Refusing loses no data:
-     * after the unmount, the image's files are saved as a volume with another name. */
+    /* A volume that is no longer mirrored may still have its disk image mounted. Refuse in that
+     * case, because the mount could disappear while we are moving files out of it. No data is lost:
+     * once the image is unmounted, its files are saved as a separate volume. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
         return errmsg_set(&bg->errmsg, ERR_IN_USE,
                           "cannot set aside the volume's data yet. The volume used to be mirrored, "
@@ -350,9 +350,10 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* Returns whether an empty `command->source` may replace the data of `command->volume`. An empty
- * source is normally a mistake. It is accepted only if it is a leftover copy (NAME.copied-ID) and
- * the destination is empty too. */
+/* Returns whether to accept an empty volume as `command->source`. Replacing a volume's data with
+ * nothing is normally a mistake, so both of these must be true:
+ *   - The source is a volume named NAME.copied-ID, which keep_without_command() creates.
+ *   - The destination, `command->volume`, is empty too. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -533,10 +534,11 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Reverts COPY_INSTALL by putting the volume's former data back. If COPY_INSTALL has already
- * changed the volume, the volume must be mounted and unused. If nothing has changed yet, neither
- * is required: an unmounted or busy volume may be the very reason why COPY_INSTALL was
- * cancelled. */
+/* Reverts COPY_INSTALL by putting the volume's former data back. This normally requires that the
+ * volume is mounted and that no container uses it.
+ *
+ * Those two checks are skipped if COPY_INSTALL has not changed the volume. It may have been
+ * cancelled because it failed the same checks, and the undo must still succeed. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

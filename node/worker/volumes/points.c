@@ -166,8 +166,8 @@ static int send_path(struct point_call *c, const char *files)
 /* --- Comparisons */
 
 /* Mounts the volume as it was at `time`, and returns a descriptor of its root directory. The mount
- * is detached at once, because a comparison may need the same mount path for a second state. The
- * files stay readable through the descriptor. */
+ * is detached at once, but its files stay readable through the descriptor. This frees the mount
+ * path, which the caller needs again when it compares two points. */
 static int open_point(struct point_call *c, wall_ns time, struct point_view *view)
 {
     const uint64_t room = reserve_room(c->dir.text, &c->copier->cfg.min_free);
@@ -348,9 +348,9 @@ static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
     if (rc == 0)
         rc = copy_files(&c->job, c->copier, view.files.text, c->dir.text);
     rc = point_view_close(&view, rc, why);
-    /* Create an empty "labels" file. It tells copy_is_fetched() that these files came from a
-     * backup or a point. If `shoal stack clone` is cancelled, such files are deleted instead of
-     * being kept as a volume. */
+    /* Create an empty "labels" file, so that copy_is_fetched() returns true for this directory. If
+     * `shoal stack clone` is cancelled, the directory is then deleted. Without the file, it would
+     * be kept as a volume. */
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, slice_of_str(""), 0600);
     return rc < 0 ? rc

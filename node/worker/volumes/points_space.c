@@ -61,9 +61,10 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* If `follows_disk` is false, the budget from the managers is a fixed limit. If it is true, that
- * budget equals the volume's size and is only a minimum: the points may use the volume's share
- * of the disk if that is larger. */
+/* The meaning of `points->budget` depends on `points->follows_disk`:
+ *   - If false, `points->budget` is a fixed limit.
+ *   - If true, it is a guaranteed minimum, equal to the volume's size. The result is that minimum
+ *     or the volume's share of the disk, whichever is larger. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

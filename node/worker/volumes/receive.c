@@ -29,9 +29,9 @@ int run_prepare(struct background_job *bg)
     c->lacks_copy = refusal != NULL;
     if (refusal != NULL)
         return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
-    /* If a user has removed the mirrored volume, release its disk image without deleting it. The
-     * copier's cleanup will later save the files in the image as another volume. They are not saved
-     * here, because the managers could cancel this job halfway through. */
+    /* If a user has removed the mirrored volume, stop serving its disk image, but leave the image
+     * on disk. The cleanup in copier.c later extracts the files into another volume. This job does
+     * not extract them itself, because the managers could cancel it halfway through. */
     if (c->report.command.discards && mirror_is_removed(c))
         return mirror_release(c);
     if (c->report.command.discards)

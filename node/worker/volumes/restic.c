@@ -390,8 +390,8 @@ int restic_reach(const struct restic *r)
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_PROBE(r, "cat", "config", "--no-lock");
 }
 
-/* Creates the repository with --repository-version 1. restic before 0.14 rejects that option, so
- * retry without it. Those releases always create version 1 anyway. */
+/* Creates a repository in format version 1. Releases of restic before 0.14 always use that format,
+ * and reject the option that selects it. For them, the command is repeated without the option. */
 int restic_init(const struct restic *r)
 {
     const int rc = RESTIC_PROBE(r, "init", "--repository-version", "1");

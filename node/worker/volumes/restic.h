@@ -41,7 +41,8 @@ NODISCARD int restic_run(const struct restic *r, const char *const *args);
  * if none answers: restic itself would try for 15 minutes. */
 NODISCARD int restic_probe(const struct restic *r, const char *const *args);
 #define RESTIC_PROBE(r, ...) restic_probe(r, (const char *const[]){ __VA_ARGS__, NULL })
-/* Checks that a remote repository is reachable, by a read-only command through restic_probe(). */
+/* Checks that a remote repository is reachable. Uses restic_probe() to read the repository's
+ * configuration, and changes nothing. */
 NODISCARD int restic_reach(const struct restic *r);
 
 /* Creates the repository, in the format that every version of restic reads. */

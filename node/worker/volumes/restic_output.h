@@ -13,7 +13,7 @@
 #define RESTIC_WORDS_LEN 400
 /* The time limit for the first restic command, which tests whether a repository is reachable. */
 #define RESTIC_PROBE_NS (90 * NS_PER_S)
-/* The shorter limit that applies to that command once restic reports that it is retrying. */
+/* Replaces RESTIC_PROBE_NS as the time limit once restic has begun to retry a failed request. */
 #define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
 /* When restic retries a failed request, the status shows the error for this long. This is twice
  * the longest pause that restic makes between two attempts. */

@@ -5,8 +5,9 @@
 
 #include "node/worker/volumes/restic.h"
 
-/* Sets `is_expired` on each snapshot in `h` that has all of `tags` and is not retained by any
- * --keep option. */
+/* Applies the retention rules in `s` (`keep_last`, `keep_daily` and so on) to the snapshots in `h`.
+ * Sets `is_expired` on those that no rule keeps. Only snapshots with all of `tags` are considered.
+ * If `s` has no rules, nothing expires. */
 NODISCARD int retention_mark(const struct restic *r, const struct backup_settings *s,
                              const struct id *cluster, const char *tags, struct backup_history *h);
 

@@ -154,11 +154,12 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* If the volume is empty and owned by root, gives it the owner of `image_fd`, the image's empty
- * folder at the mount point.
+/* `image_fd` is the empty folder of the image on which the volume will be mounted. Copies that
+ * folder's ownership to the volume, if the volume is empty and belongs to root.
  *
- * Any other owner is kept, because a running container may have set it. Docker Compose never
- * overwrites such an owner either, since it sets up all volumes before it starts any container. */
+ * If the volume belongs to another user, a running container may have chosen that owner, so it is
+ * kept. Docker Compose has the same result, because it sets up all volumes before any container
+ * runs. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -183,10 +183,11 @@ bool mirror_apply(struct replica *r, struct entry *e)
 
 /* --- Steps */
 
-/* Tells the holder which extents to compare: those in BITMAP_MARKS, which may differ between the
- * copies, and those in BITMAP_DIRTY, which were written in about the last minute. The dirty extents
- * matter if the holder's disk was reset to a very recent snapshot. Such a reset can go undetected,
- * and it erases the holder's own record of the latest writes. */
+/* Tells the holder which extents (fixed-size ranges of the image) to compare. There are two kinds:
+ *   - Extents in BITMAP_MARKS, where the two copies may differ.
+ *   - Extents in BITMAP_DIRTY, which were written in about the last minute. The holder's disk may
+ *     have been reset to a very recent snapshot without Shoal noticing. The holder has then lost
+ *     its latest writes, and only the mirror knows where they were. */
 static void send_marks(struct replica *r)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];
@@ -232,8 +233,9 @@ static void answer_flush(struct replica *r)
     s->syncing.kind = 0;
 }
 
-/* At shutdown, records that this mirror must not be promoted, and tells the holder to continue
- * alone. This does not involve the managers, which may be shutting down too. */
+/* Tells the holder to continue alone, because this mirror is shutting down. The mirror will miss
+ * writes, so it first records on disk that it must not take over as the holder. The managers are
+ * not asked, because they may be shutting down too. */
 static void leave(struct replica *r)
 {
     if (!record_being_behind(r))

@@ -4,11 +4,11 @@
 /* The number of failures after which the status reports that the volume cannot be mounted. One
  * failure is not enough: the process serving the image may simply have died at that moment. */
 #define FAILURES_MAX 2
-/* The status reports the lag: how long writes stay unflushed. When the lag drops, the status keeps
- * the higher value for this long, because each change of the status costs a Raft log entry. */
+/* The "lag" is how long writes stay unflushed. After a peak in the lag, the status keeps reporting
+ * the peak for this long. Reporting every change would cost too many Raft log entries. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* A request for a point (a saved state of the volume) lowers the write delay to one second, so that
- * recent writes are flushed in time. The delay stays low for this long after the requested time. */
+/* A point (a saved state of the volume) contains only flushed writes. So when a point is requested
+ * for time T, writes are flushed within one second until T + AFTER_POINT_NS. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
@@ -104,9 +104,9 @@ static void end_mount(struct mounting *m, bool has_succeeded)
 
 static void end_fsck(struct mounting *m, enum fsck_outcome outcome)
 {
-    /* If the kernel had found a file system error, the volume's tasks were restarted for this
-     * check. To explain that restart, report a repair even if e2fsck only had to clear the error
-     * flag. */
+    /* `has_errors` means that the kernel found a file system error, which forces the volume's tasks
+     * to restart. The user needs an explanation for that restart. So report FSCK_REPAIRED in that
+     * case, even if e2fsck did nothing but clear the error flag. */
     m->fsck =
         (struct fsck_result){ m->running_for,
                               m->has_errors && outcome == FSCK_CLEAN ? FSCK_REPAIRED : outcome };

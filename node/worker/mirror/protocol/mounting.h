@@ -34,8 +34,10 @@ enum mount_action {
  * Initialise it with zeros. */
 struct mounting {
     enum mount_action running;
-    /* The argument of the running action: the volume's size, the write delay to set, or the ID of a
-     * file system check. */
+    /* The argument of the running action:
+     *   - for ACTION_SET_DELAY, the new write delay;
+     *   - for a file system check, the ID of the check;
+     *   - for other actions, the volume's size. */
     uint64_t running_for;
     unsigned failures; /* failed mounts and checks since the last successful mount */
     bool has_errors, must_look_for_flag, cannot_grow;
@@ -59,18 +61,21 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 void mounting_begin(struct mounting *m, enum mount_action action,
                     const struct mirror_command *command, wall_ns now);
 
-/* Records the outcome of the running action, if there is one. Actions other than fsck use the same
- * enum: FSCK_CLEAN means success, FSCK_FAILED means failure, and FSCK_DAMAGED means that a rewind
- * could not read its target point. */
+/* Records the outcome of the running action, if there is one. Despite its name, `enum fsck_outcome`
+ * is used for all actions. If the action is not a file system check, the values mean:
+ *   - FSCK_CLEAN: the action succeeded.
+ *   - FSCK_FAILED: the action failed.
+ *   - FSCK_DAMAGED: a rewind could not read the saved state that it was to restore. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
 
 /* Records the mount's actual write delay, `delay_s`, and computes the delay that it should have. */
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now);
 
-/* Updates the lag in the status, which is how long writes stay unflushed. `delay_s` is the write
- * delay in effect. All writes made before the time `flushed_until` are flushed. That time is
- * MONO_NEVER if the mount has no write-back process. */
+/* Updates `m->lag_s`, which reports how long writes actually stay unflushed.
+ *   - `delay_s` is how long writes are allowed to stay unflushed.
+ *   - `flushed_until` is the time up to which all writes are flushed. Pass MONO_NEVER if no
+ *     write-back process is running for the mount. */
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now);
 

@@ -3,10 +3,10 @@
  * each copy verify the files that store its points. points/transfer.h defines the requests.
  *
  * Once the mirror has caught up, either copy can ask the other for one point at a time. The point
- * is sent in portions, and the receiver must ask for each portion. A flush on the same connection
- * therefore never waits behind much of this data:
- *
- *     ASK ->   <- RECORD.. ANSWER (paused)   MORE ->   <- RECORD.. ANSWER */
+ * is sent in small portions, so that it does not hold up flushes on the same connection:
+ *   - The receiver requests the point with ASK.
+ *   - The sender replies with one portion: some RECORD messages, and then an ANSWER.
+ *   - If the ANSWER says "paused", the receiver requests the next portion with MORE. */
 #include "base/byte_order.h"
 #include "node/worker/mirror/points/transfer.h"
 #include "node/worker/mirror/protocol/impl.h"
@@ -15,8 +15,8 @@
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
-/* A point is sent to the peer in portions. A portion has `write_len_max` bytes while the
- * application uses the volume, and is this many times larger while the volume is idle. */
+/* A point is sent to the peer in portions. While the volume is idle, a portion has PORTION_WRITES *
+ * `write_len_max` bytes. While the volume is busy, it has `write_len_max` bytes. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)
@@ -187,9 +187,10 @@ static void send_portion(struct replica *r)
 
 /* --- Checks */
 
-/* Starts to verify the files that store this copy's points. The holder first takes a new point, and
- * asks the mirror to verify the mirror's files too. The new point ensures that the copies share a
- * point even if the previous one turns out to be damaged. */
+/* Starts to check this copy's point files for damage. The holder does two more things first:
+ *   - It takes a new point. The two copies then have a point in common, even if the check finds
+ *     that the previous point is damaged.
+ *   - It tells the mirror to run the same check. */
 void past_begin_check(struct replica *r)
 {
     if (r->cfg.points == NULL)
@@ -225,9 +226,10 @@ bool past_end_check(struct replica *r)
 
 /* --- Events */
 
-/* Returns whether past_receive() should handle the message. On the mirror, this excludes
- * MESSAGE_CHECK, which must wait its turn in the backlog: the holder announces a point just before
- * the check, and the mirror has to take that point first. */
+/* Returns whether past_receive() should handle the message.
+ *
+ * A mirror must not handle MESSAGE_CHECK on arrival, and queues it instead. The holder sends a
+ * MESSAGE_POINT just before it, and the mirror has to process the two in order. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
     return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||

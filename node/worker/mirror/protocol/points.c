@@ -6,16 +6,17 @@
  * point's time. All volumes of a machine therefore get points of the same instant, without having
  * to coordinate.
  *
- * Each replica keeps its points in its own undo log. A point is "current" until the next write
- * changes the image. The holder announces each point to the mirror twice, in order with the writes:
- * when it takes the point, and just before the next write, when the point's end time is known.
+ * Each replica keeps its points in its own undo log. A point is "current" for as long as it equals
+ * the image, and "ends" at the next write. The holder announces each point to the mirror twice:
+ * when the point is taken, and when it ends. These messages keep their order among the writes.
  *
  * Invariants:
  *   - The mirror takes a point only when its image equals the holder's, so it takes none while it
  *     catches up.
  *   - During a rewind no point is taken, because the image is then a mixture of two states.
- *   - While the image carries the marker of an unfinished rewind, the undo point (the state before
- *     that rewind) is kept, even if the managers do not know of the rewind. */
+ *   - The state before a rewind is saved as the "undo point". An unfinished rewind leaves a marker
+ *     in the image. While the marker is there, the undo point is kept, even if the managers do not
+ *     know of the rewind. */
 #include <string.h>
 
 #include "base/byte_order.h"
@@ -24,12 +25,11 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define BACKGROUND_PAUSE_NS (10 * NS_PER_MS)
-/* The longest that the holder waits to take a point that was requested for a future time. The
- * managers ask only a few seconds ahead, but that time can seem much further away if the holder's
- * clock is behind. */
+/* The managers request a point a few seconds in advance, and the holder waits until the requested
+ * time. MARK_WAIT_NS limits this wait, in case the holder's clock is far behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* The timestamps of points come from a separate clock, which ignores brief jumps of the wall clock.
- * It follows a jump only after this many point intervals (normally minutes). */
+/* When the wall clock jumps, the timestamps of new points ignore the jump until it has lasted this
+ * long. The unit is the interval between points, which is normally one minute. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -81,13 +81,12 @@ static bool is_named_by(const struct point *p, const struct message *m)
     return p != NULL && (uint64_t)p->since == m->at && p->epoch == be_get(m->data.ptr, 8);
 }
 
-/* When a mirror connects, it tells the holder which point matches the mirror's image. This function
- * records that point, and returns false if the message is malformed.
+/* Runs on the holder when a mirror connects. The message `m` names the point that equals the
+ * mirror's image. Remembers that point for points_connected(). Returns false if `m` is malformed.
  *
- * A point covers the time from when it was taken until the next write. If the mirror was
- * disconnected during that write, it does not know when the point ended, so points_connected()
- * sends it the end time. Without that, the mirror's point would cover a single instant, even if the
- * volume stayed unchanged for days. */
+ * Example: a point is taken on Monday, and the volume stays unchanged until Friday. If the mirror
+ * is offline on Friday, it does not learn that the point is valid for all the days in between.
+ * points_connected() therefore sends it the point's end time. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
@@ -290,18 +289,19 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
     return (time / interval + 1) * interval;
 }
 
-/* Takes a point of the volume's present state. The point begins at `time`, or just after the last
- * write if that is later.
+/* Saves the volume's present state as a point. The point's timestamp is `time`, or just after the
+ * last write if that is later.
  *
- * If the clock was set back, the same time can occur twice. So that two points do not get the same
- * start time, one nanosecond is subtracted from `time` for each backward jump so far. */
+ * Timestamps must be unique, but the same time can occur twice if the clock is set back.
+ * `steps_back` counts how often the clock was set back, and `time` is reduced by that many
+ * nanoseconds. */
 static void take(struct replica *r, wall_ns time, const enum point_purpose *purpose)
 {
     struct point_log *log = r->cfg.points;
     struct points *p = &r->points;
 
-    /* The next point is due at the next full minute. If nothing has been written by then, this
-     * point is announced again instead, in case the mirror had no room for it the first time. */
+    /* Run again at the next full minute, even if nothing is written until then. That run repeats
+     * the announcement of this point, in case the mirror had no room to store the point. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
         if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
@@ -349,9 +349,9 @@ static void take_due_points(struct replica *r)
 
     if (!may_take_points(r))
         return;
-    /* A rewind first saves the present state as its undo point, and returns to that point if it
-     * fails. rewind_copy() works only while the undo point is the newest point. So take no further
-     * point, even if the repair of a damaged sector has changed the image. */
+    /* When a rewind begins, take exactly one point: the undo point, which is restored if the rewind
+     * fails. rewind_copy() requires the undo point to be the newest point. So no other point may
+     * follow it, even if a sector repair changes the image. */
     if (p->command.step == REWIND_MARKING) {
         if (!p->has_taken_undo_point)
             take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
@@ -376,10 +376,11 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* Gives a new request for a point its deadline, and discards a request that has expired.
- *
- * After a restart, the managers may repeat a request whose time is long past. Such a request is
- * discarded too, because the point was presumably taken before the restart. */
+/* `m` is a request to take a point. Sets its deadline if it has none yet. Discards the request in
+ * two cases:
+ *   - The deadline is long past.
+ *   - The request came with the first command after a restart, and the requested time is long past.
+ *     The point was then presumably taken before the restart. */
 static void watch_mark(struct replica *r, struct mark_request *m)
 {
     const int64_t interval = point_log_interval(r->cfg.points);
@@ -392,8 +393,9 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* Corrects timestamps after the wall clock has jumped by `step`. This affects only the points of
- * the current epoch that were taken between the previous jump and this one. */
+/* Shifts the timestamps of recent points by `step`, the amount by which the wall clock has just
+ * jumped. A point is left alone if it was taken before the previous jump, or before this holder
+ * began to serve (in an earlier epoch). */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);

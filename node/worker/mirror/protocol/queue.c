@@ -31,8 +31,8 @@
  * parts, so that the application's requests need not wait for the entire read. */
 #define YIELDING_PARTS 8
 
-/* A request is slow if it takes at least this long. A slow request halves the window, which limits
- * the bytes queued for writing. A write that takes less than half this time can widen it. */
+/* `queue.window` limits how many bytes may be queued for writing. The limit is halved when a disk
+ * request takes at least SLOW_REQUEST_NS. It can grow when a write takes less than half as long. */
 #define SLOW_REQUEST_NS (400 * NS_PER_MS)
 
 #define BUFFER_AT(it) CONTAINER_OF(it, struct buffer, link)
@@ -197,8 +197,10 @@ void load_release(struct replica *r, struct buffer **load)
         b->is_released = true;
 }
 
-/* Submits the next part of a read, or returns false if none is left. One bad sector fails a whole
- * request, so a failed read is retried block by block, and a failed block sector by sector. */
+/* Submits the next part of a read, or returns false if none is left.
+ *
+ * A single bad sector makes a whole disk request fail. After an error, the range is therefore read
+ * again, one block at a time. If a block fails too, its sectors are read one at a time. */
 static bool read_on(struct replica *r, struct buffer *b, int err)
 {
     const struct disk_request *last = &b->operation.request;
@@ -346,12 +348,13 @@ static bool has_overdue_request(const struct replica *r)
            r->now - CONTAINER_OF(oldest, const struct operation, link)->began_at >= REQUEST_NS;
 }
 
-/* Returns whether the disk is hung. It is hung in either of two cases. In the first, some request
- * has run for REQUEST_NS. In the second, a read or a bitmap save has run for `patience`, and no
- * other request has completed in that time.
+/* Returns whether the disk is hung, which means one of the following:
+ *   - A request of any kind has been running for REQUEST_NS.
+ *   - A request to read data or to save a bitmap has been running for `patience`, and no other
+ *     request has completed in that time.
  *
- * The second case leaves out writes and syncs. holder.c notices when those stall, by comparing the
- * progress of the two copies. */
+ * `patience` does not apply to writes and syncs. holder.c detects that they have stalled by
+ * comparing the progress of the two copies. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;
@@ -369,8 +372,9 @@ bool queue_hangs(const struct replica *r, mono_ns patience)
     return false;
 }
 
-/* Returns whether the operation counts as progress towards a flush. The application's reads do not,
- * because a disk can serve reads while writes hang, as when its file system is frozen. */
+/* Returns whether completing this operation brings a flush closer to its end. A read for the
+ * application does not count, because reads can succeed while all writes hang. That happens, for
+ * example, when the host's file system is frozen. */
 static bool brings_flush_nearer(struct operation *o)
 {
     if (o->request.verb == VERB_READ)

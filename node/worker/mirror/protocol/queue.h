@@ -10,9 +10,10 @@
 
 #include "node/worker/mirror/protocol/replica.h"
 
-/* Each kind of work takes buffers from its own pool. With a shared pool, one kind could use up the
- * memory and block another for ever. Below, "backlog" means the queue of writes and messages that
- * have yet to be applied (backlog.c). */
+/* Buffers come from four separate pools. If there were only one, writes could, for example, take
+ * all the memory and block reads for ever.
+ *
+ * The "backlog" is the queue of writes and messages that have yet to be applied; see backlog.c. */
 enum pool_name {
     /* Holds the data of backlog entries until that data is on the disk. */
     POOL_WRITES,
@@ -48,8 +49,8 @@ struct buffer {
     uint64_t offset; /* in the image */
     size_t len;
     size_t blockers; /* how many earlier, conflicting buffers must finish first */
-    /* Identifies the sync of the undo log that this write must wait for. That sync makes the old
-     * content of the range durable before it is overwritten (points/log.h). */
+    /* A write may start only after the old data in its range has been synced to the undo log.
+     * `hold` says which sync to wait for; see points/log.h. */
     uint64_t hold;
     bool is_before_sync; /* the pending sync covers this write */
     bool has_failed;     /* a part of the read has failed */
@@ -59,7 +60,8 @@ struct buffer {
 struct pool {
     size_t sectors;
     uint8_t *is_used; /* a byte for each sector */
-    /* One slot per sector. If a buffer's memory starts at sector i of the pool, it uses slot i. */
+    /* An array of `sectors` elements. buffers[i] describes the buffer that starts at sector i of
+     * `data`, if there is one. */
     struct buffer *buffers;
     uint8_t *data;
 };

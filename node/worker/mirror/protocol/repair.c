@@ -193,12 +193,12 @@ static bool load_block(struct replica *r)
     return load_range(r, POOL_BACKGROUND, &r->repair.load, r->repair.block, block_len(r));
 }
 
-/* Overwrites the block's damaged sectors with the intact ones that the mirror has sent. Does
- * nothing until the local block has been read, and the block's extent is flagged in the bitmaps
- * on disk.
+/* Overwrites the block's damaged sectors with the intact data that the mirror has sent. Does
+ * nothing until the block has been read from the local disk, and replica_prepare_bits() has
+ * recorded the coming write on disk.
  *
- * The repair is written before any writes that the application has queued. In the opposite
- * order, the repair would overwrite their newer data. */
+ * The mirror's data is written ahead of the application's queued writes. Those writes are newer, so
+ * the repair must not overwrite them. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -253,9 +253,9 @@ static bool mirror_may_connect(const struct replica *r)
 
 /* Asks the mirror for the damaged block, and applies the answer.
  *
- * Repaired sectors stay in a table in memory until they have been read back correctly (see
- * substitutes.c). The request is therefore sent only when that table has room. If the table
- * fills up with sectors that the disk could not store, the disk is treated as failed. */
+ * The request waits until there is room for the answer in the table of substitutes (see
+ * substitutes.c). That table keeps each repaired sector in memory until the disk has returned it
+ * correctly. If the table is full of sectors that failed this test, the disk counts as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;
@@ -296,9 +296,9 @@ void repair_step(struct replica *r)
     if (can_fetch(r)) {
         fetch(r);
     } else if (!is_connected(r) && !p->has_reader) {
-        /* The mirror is disconnected and no read is waiting for this repair, so abandon the repair.
-         * Otherwise, reads of the block's intact sectors would have to wait for the mirror too. The
-         * repair is repeated when the mirror reconnects. */
+        /* A running repair holds up all reads of its block, even reads of intact sectors. This
+         * repair cannot proceed without the mirror, and no read needs it yet. So cancel it; it
+         * starts again when the mirror reconnects. */
         repair_reset(r);
     } else if ((is_connected(r) || !mirror_copy_is_made(replica_peer(r)) ||
                 !mirror_may_connect(r)) &&

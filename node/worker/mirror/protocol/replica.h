@@ -21,10 +21,10 @@
 
 /* The state that a copy keeps on disk, besides its image, checksums and bitmaps.
  *
- * Old releases know only fields 1 and 2, and write to the image without updating the checksums. A
- * downgrade is still safe. Before its first write, the old release saves this state without the
- * other fields, and so resets `summed_extents` to 0. After the next upgrade, the outdated checksums
- * are therefore ignored. */
+ * Old releases write to the image without updating the checksums, so a downgrade makes the
+ * checksums stale. This is safe. An old release saves this state before its first write, and keeps
+ * only fields 1 and 2. After the next upgrade, `summed_extents` thus reads as 0, which means that
+ * no checksum is valid. */
 #define REPLICA_STATE_FIELDS(X, S)                                                      \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                    \
     X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)                                      \
@@ -56,12 +56,12 @@ struct replica_io {
     bool (*has_cached_checksums)(void *ctx, uint64_t offset, size_t len);
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
-    /* The next four functions block on the disk. They are therefore called only when the role or
-     * the connection changes, or when damaged data was found.
+    /* The next four callbacks block until the disk has finished. So they are called rarely: when
+     * the replica's role or connection changes, or when damaged data is found.
      *
-     * `save_state` and `save_bits` first wait for all saves that were started through `submit`.
-     * Only `save_state` is atomic. If a crash interrupts one of the others, each byte has either
-     * its old or its new value. */
+     * `save_state` and `save_bits` first wait for any asynchronous saves that `submit` has started.
+     * `save_state` is atomic. The other three callbacks are not: a crash can leave a mixture of old
+     * and new bytes. */
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
@@ -93,9 +93,8 @@ struct replica_config {
     /* The maximum length of one read or write, and of the data of a message. */
     size_t write_len_max;
     size_t queue_depth; /* how many writes or messages can wait for the disk */
-    /* Three buffer pools have this many bytes each: the pool for queued writes, the pool for the
-     * old data that they replace, and the pool for reads. The value must be at least the length of
-     * an extent, and at least 4 * `write_len_max`. */
+    /* The size in bytes of each of the buffer pools POOL_WRITES, POOL_BACKLOG and POOL_READS (see
+     * queue.h). It must be at least the length of an extent, and at least 4 * `write_len_max`. */
     size_t queue_len;
     /* If a sync would cover only one write, submit the two as a single synchronous write. */
     bool joins_syncs;
@@ -116,9 +115,8 @@ NODISCARD int replica_new(const struct replica_config *cfg, struct replica **out
 /* Accepts NULL. The disk must have finished with all requests. */
 void replica_free(struct replica *r);
 
-/* Applies a command from the managers. The command's `set` says which copy is the holder and which
- * the mirror. It is applied only if it is newer than the saved `set` and contains this copy's
- * key. */
+/* Applies a command from the managers. `command->set` assigns the roles of holder and mirror. That
+ * assignment is ignored unless it is newer than the saved one and gives this copy a role. */
 void replica_command(struct replica *r, const struct mirror_command *command);
 void replica_end_request(struct replica *r, struct disk_request *request, int err);
 mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */

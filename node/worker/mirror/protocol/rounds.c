@@ -1,8 +1,8 @@
 /* Decides when the dirty data of a mounted volume is flushed. Each such flush is called a round.
  *
- * A write made just after a round has begun is flushed only by the end of the next round. To flush
- * every write within a second, no round may therefore take more than half a second. The amount of
- * dirty data is limited to keep rounds that short. */
+ * A write that just misses one round must wait for that round and the next one to finish. The goal
+ * is to flush every write within a second, so a round may take at most half a second. To keep
+ * rounds that short, the amount of dirty data is limited. */
 #include "node/worker/mirror/protocol/rounds.h"
 
 #include "base/attr.h"
@@ -12,17 +12,17 @@
 /* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* Newer kernels enforce a limit on a volume's dirty data (DIRTY_BYTES in ext4.c). On older
- * kernels, Shoal throttles the writers itself once DIRTY_MAX bytes are dirty. DIRTY_MAX is half
- * of DIRTY_BYTES, because more data becomes dirty between Shoal's periodic checks. */
+/* Shoal throttles a volume's writers once this many bytes are dirty. This is needed only on old
+ * kernels; newer ones enforce a limit themselves (see DIRTY_BYTES in ext4.c). Shoal checks only
+ * periodically and so reacts late, which is why DIRTY_MAX is only half of DIRTY_BYTES. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
 {
-    /* `delay_s` is the time within which each write must be flushed. A value above 1 s is meant for
-     * slow disks, so start the flush after three quarters of that time. The last quarter is left
-     * for the flush to finish. */
+    /* Each write must be flushed within `delay_s`. Delays above 1 s are meant for slow disks, and a
+     * quarter of such a delay is reserved for the flush itself. With a delay of 20 s, for example,
+     * a round begins every 15 s. */
     const mono_ns period = delay_s > 1   ? delay_s * NS_PER_S / 4 * 3
                            : r->was_idle ? IDLE_PERIOD_NS
                                          : BUSY_PERIOD_NS;
@@ -30,8 +30,9 @@ mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
     return MAX(r->began + period, r->ended + PAUSE_NS);
 }
 
-/* The volume's own count of dirty data omits overwrites of existing blocks. Those show up only in
- * the total for the whole host, so assume that any growth of that total comes from this volume. */
+/* When a program overwrites existing blocks, the dirty data is not counted in `b.unallocated`. It
+ * is counted only in `b.of_host`, the total of all file systems. To be safe, any growth of that
+ * total is attributed to this volume. */
 bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now)
 {
     r->least_of_host = MIN(r->least_of_host, b.of_host);

@@ -10,8 +10,8 @@
 
 #include "base/units.h"
 
-/* Estimates of a volume's dirty data, in bytes. They are used if the kernel cannot limit that
- * data. */
+/* Two measurements, in bytes, from which Shoal estimates how much dirty data a volume has. They are
+ * needed only on kernels that cannot enforce a limit per volume. */
 struct dirty_data {
     /* The volume's dirty bytes for which no disk blocks are allocated yet. This count is exact,
      * but it does not include data that overwrites existing blocks. */

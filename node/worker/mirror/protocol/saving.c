@@ -4,8 +4,9 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* All-zero space ahead of a run of sequential writes is saved to the undo log in advance, which
- * costs almost nothing. The saved range is at most this many times as long as the run. */
+/* Saving zeros to the undo log costs almost nothing. So when sequential writes run into space that
+ * is all zeros, that space is saved in advance. After N bytes of such writes, up to
+ * BLANK_AHEAD_FACTOR * N further bytes are saved. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -22,10 +23,11 @@ static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t
     if (unsaved == 0)
         return false;
     damaged = checksums_read(r, load, offset, r->points.block, len);
-    /* A damaged sector is saved as a tombstone (the pattern for a lost sector), so that a rewind
-     * cannot restore its content as valid data. The loop below skips a damaged sector in two cases:
-     * - The sector is only being saved in advance, and no write is replacing it yet.
-     * - The write repairs the sector, and so restores exactly the content that the points need. */
+    /* Do not save a damaged sector in these two cases:
+     *   - No write is replacing the sector yet (`next` is NULL).
+     *   - The write repairs the sector, so the new content equals the content before the damage.
+     * Any other damaged sector is saved as a tombstone, a pattern that means "data lost". This
+     * prevents a rewind from restoring the damaged content as valid data. */
     for (size_t i = 0; i < len / sector_len; i++)
         if ((damaged >> i & 1) != 0 &&
             (next == NULL || checksums_confirm(r, offset + i * sector_len, next + i * sector_len)))
@@ -49,11 +51,11 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
     return has_saved;
 }
 
-/* A long range is split into several undo records. Returns how many bytes go into the first one.
+/* The undo log stores a long range as several records. Returns the length in bytes of the first.
  *
- * Records are limited to half of POINT_RECORD_SECTORS because of FUSE. A rewind writes each
- * record back through FUSE from an unaligned buffer. If the record were longer, FUSE would split
- * that write in the middle of a sector. */
+ * A record gets at most POINT_RECORD_SECTORS / 2 sectors. The reason is that a rewind restores each
+ * record with one write through FUSE. The buffer of that write is unaligned, so FUSE would split a
+ * longer write in the middle of a sector. */
 static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
     const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
@@ -121,10 +123,12 @@ static bool has_points(const struct replica *r)
     return r->cfg.points != NULL && point_log_points(r->cfg.points)->count > 0;
 }
 
-/* Reads the old content that a write will overwrite, unless that content is already in the undo log
- * or is all zeros. For a sequential write, the following sectors are read too, to be saved in
- * advance. Without that, a database that appends to its write-ahead log would wait for a sync of
- * the undo log at every commit. */
+/* Reads the data that the write `e` will overwrite, so that it can be saved to the undo log. Skips
+ * the read if that data is saved already or is all zeros.
+ *
+ * If the write is sequential, the sectors after it are read and saved too. The next writes then
+ * need not wait for a sync of the undo log. A database that appends to its write-ahead log would
+ * otherwise have that wait at every commit. */
 enum readiness points_prepare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at, end = offset + e->message.data.len;

@@ -12,9 +12,10 @@
 /* A run of sequential writes is considered finished after this long without a write. */
 #define ENDED_NS NS_PER_S
 
-/* Returns whether to evict stream `a` rather than `b` from the table. If either stream has ended,
- * the one that has been idle longer is evicted. Otherwise the shorter one is, so that scattered
- * writes do not evict the long stream of a database's log. */
+/* Returns whether to evict stream `a` rather than `b` from the table.
+ *   - If either has been idle for ENDED_NS, evict the stream that has been idle longer.
+ *   - If both are active, evict the shorter stream. This keeps random writes from pushing out a
+ *     long stream, such as a database's write-ahead log. */
 static bool is_worth_less(const struct replica *r, const struct write_stream *a,
                           const struct write_stream *b)
 {
@@ -44,9 +45,10 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Call this after taking a point. The longer a run of sequential writes (a stream) is, the more
- * sectors ahead of it are copied to the undo log before they are overwritten. Those copies may never
- * be needed, so each stream counts as short again after a point. */
+/* Resets the length of each stream (run of sequential writes) to 0. Call this after taking a point.
+ *
+ * A stream's length determines how many sectors saving.c copies to the undo log in advance. Without
+ * the reset, a long stream would fill each new point with sectors that may never be overwritten. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

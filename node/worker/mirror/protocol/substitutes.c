@@ -1,15 +1,13 @@
-/* Keeps repaired sectors in memory until they have been read back correctly from the holder's disk.
- * Such a sector in memory is called a substitute. repair.c defines "repair", and replica.c the
- * other terms.
+/* The holder repairs a damaged sector by overwriting it with data from the mirror (see repair.c). A
+ * bad disk may fail to store that data, so this file also keeps it in memory, as a "substitute".
+ * Reads use the substitute, and so succeed even if the sector on disk is still damaged. See
+ * replica.c for the other terms.
  *
  * Once the write of a repaired sector is flushed, the sector is read back:
  *   - If the disk returns the right data, the substitute is removed and the sector counts as
  *     repaired.
  *   - Otherwise the substitute is flagged as "refused", and stays until the sector is written
  *     again.
- *
- * Reads use the substitute instead of the sector on disk. A read therefore needs only one repair,
- * even if the disk fails to store the repaired sector.
  *
  * Invariants:
  *   - A substitute has the present content of its sector, because each write removes the
@@ -44,8 +42,9 @@ bool substitutes_have_room_for_block(const struct replica *r)
     return r->substitutes.count + r->cfg.block_sectors <= SUBSTITUTE_BLOCKS * r->cfg.block_sectors;
 }
 
-/* Keeps a repaired sector in memory until it has been read back from the disk. Call this right
- * after writing the sector, because it assumes that the next flush makes that write durable. */
+/* Keeps a repaired sector in memory until it has been verified on disk. Call this right after
+ * writing the sector: the verification follows the next flush, so that flush must include the
+ * write. */
 void substitutes_add(struct replica *r, uint64_t offset, struct slice sector)
 {
     struct substitutes *all = &r->substitutes;

@@ -182,8 +182,8 @@ struct api_config {
     struct runtime *runtime;    /* borrowed until api_close's on_closed; ready. NULL: none */
     struct local *local;        /* the same. NULL, for tests: the host's network stays untouched */
     struct api_backend backend; /* copied */
-    /* Lists or restores stack backups on a manager: see catalog_ask() in
-     * node/daemon/catalog/catalog.h. NULL if that is not supported. */
+    /* Lists or restores stack backups, which only a manager can do. See catalog_ask() in
+     * node/daemon/catalog/catalog.h. The pointer is NULL if the program lacks this feature. */
     void (*ask_catalog)(void *ctx, enum catalog_use use, const struct catalog_request *request,
                         const char *author, catalog_done done, void *owner);
     void *catalog_ctx;

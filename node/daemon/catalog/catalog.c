@@ -116,8 +116,9 @@ static struct catalog_order order_of(const struct store *s, const struct catalog
     return id_equal(&order.id, &j->id) ? order : (struct catalog_order){ 0 };
 }
 
-/* Returns whether the leader may start another job. Only one of its jobs runs per repository,
- * because removing old backups needs exclusive access to the catalog. */
+/* Returns whether the leader may start the job `order` now. A job may remove old backups, which
+ * requires exclusive access to the catalog. So the leader never starts two jobs on the same
+ * repository. Jobs requested by clients are exempt from that rule. */
 static bool may_start(const struct catalog *c, const struct store *s, struct catalog_order order)
 {
     LIST_EACH (link, &c->jobs) {

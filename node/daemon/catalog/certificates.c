@@ -111,9 +111,9 @@ static void ask(struct background_job *bg, void *question)
         on_end(q, rc, "", 0);
 }
 
-/* Stores the certificates from `text` in the backup's manifest, leaving out those that do not fit
- * completely. After a restore, the proxy requests the missing ones from the certificate
- * authority. */
+/* Stores the certificates from `text` in the backup's manifest. If `text` exceeds
+ * SAVED_CERTIFICATES_LEN_MAX, it is cut after the last certificate that fits. After a restore, the
+ * proxy requests the omitted certificates from the certificate authority. */
 static int keep(struct catalog_job *j, struct buf *text)
 {
     static const char end[] = "\n@crt\n";

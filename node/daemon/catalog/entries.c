@@ -82,9 +82,11 @@ static struct errmsg names_of(const struct catalog_row_list *all)
     return names;
 }
 
-/* Times are compared in whole seconds, so that a time copied from a listing finds its backup. A
- * backup that is dated in the future was made with a wrong clock. If the request names no time,
- * such a backup is chosen only if the stack has no other. */
+/* Chooses the newest backup that was made at or before the requested time. Fractions of a second
+ * are ignored, because the user may have copied the time from a listing.
+ *
+ * If no time is requested, chooses the newest backup. A wrong clock may have dated some backups in
+ * the future; those are chosen only as a last resort. */
 int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r, wall_ns now,
                    const struct catalog_row **out, struct errmsg *why)
 {
@@ -160,12 +162,14 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* Marks the unneeded restic snapshots of one volume as expired. Each snapshot has a tag that names
- * its stack backup.
+/* Marks the unneeded restic snapshots of one volume as expired. Each snapshot belongs to a stack
+ * backup, and expires with that backup.
  *
- * If the catalog does not list that backup, the snapshot is normally left over from a failed
- * backup, and expires. But it is kept if it is older than all snapshots that the catalog knows. It
- * may then belong to an earlier catalog that was lost, and be all that remains of its backup. */
+ * A snapshot is an orphan if the catalog does not list its backup. There are two cases:
+ * - The orphan is newer than the snapshot of some listed backup. It was left by a failed backup, so
+ *   it expires.
+ * - Otherwise the orphan is kept. An earlier catalog may have been lost, and the orphan may be all
+ *   that remains of a backup. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

@@ -1,15 +1,19 @@
 /* node/daemon/catalog/entries.h - Decides which backup to restore, and which restic snapshots are
- * no longer needed. Both decisions use the snapshots' tags in the catalog, the repository that
- * lists a stack's backups. Pure. */
+ * no longer needed. Pure.
+ *
+ * The catalog is a restic repository with one snapshot for each stack backup. The decisions are
+ * based on the tags of the snapshots. */
 #ifndef NODE_DAEMON_CATALOG_ENTRIES_H
 #define NODE_DAEMON_CATALOG_ENTRIES_H
 
 #include "node/shared/object/catalog.h"
 #include "node/worker/volumes/history.h"
 
-#define TAG_TAKEN  "taken-"  /* when the data was captured, in nanoseconds */
-#define TAG_IMAGES "images-" /* on a snapshot of images: a hash of their digests */
-#define TAG_USES   "uses-"   /* on a backup: the ID of the snapshot with its images */
+#define TAG_TAKEN "taken-" /* when the data was captured, in nanoseconds */
+/* Each snapshot of images has this tag. The value is a hash of the images' digests. */
+#define TAG_IMAGES "images-"
+/* A backup with images has this tag. The value is the ID of the snapshot that contains them. */
+#define TAG_USES "uses-"
 
 /* Returns the last snapshot with the tag `prefix` + `value`, or NULL. The result is borrowed. */
 const struct snapshot_record *entries_find(const struct backup_history *h, const char *prefix,

@@ -288,11 +288,11 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
                   : 0;
 }
 
-/* Loads the backup's images that this node does not have.
+/* Loads images from the backup, unless this node has them already.
  *
- * A trial restore (a test of the backup) only downloads the archive, without loading it. A trial
- * does not need the images, because the cluster still has them. Besides, images from a backup
- * repository are trusted only when an admin asks to restore them. */
+ * A trial restore (a test of the backup) downloads the image archive but does not load it. The
+ * cluster still has the images, so loading is unnecessary. It would also mean trusting the
+ * repository's contents, which Shoal does only when an admin requests a real restore. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;

@@ -49,9 +49,11 @@ static inline struct catalog_job *job_of(struct background_job *bg)
 
 /* --- job.c */
 
-/* Returns this node's manager. Call it only on the event loop, from a callback of
- * background_job_call(). Returns NULL if the job cannot continue; background_job_call() then
- * fails. */
+/* Returns this node's manager. Call it only on the event loop, in a function that was passed to
+ * background_job_call().
+ *
+ * Returns NULL if the job was cancelled or the manager is stopping. It has then made
+ * background_job_call() fail with ERR_UNAVAILABLE, so the caller only needs to return. */
 struct manager *job_manager(struct background_job *bg);
 
 /* Changes the cluster's state: runs `decide` on the event loop to build a transaction, and proposes

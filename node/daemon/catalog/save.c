@@ -58,7 +58,8 @@ int catalog_test_keys(struct catalog_job *j)
                              strcmp(j->record.settings->repository, j->request.repository) == 0;
     int rc = RESTIC_PROBE(&j->restic, "cat", "config");
 
-    /* A locked catalog is not a failure, because a previous leader may have left the lock. */
+    /* -EBUSY means that the catalog is locked, perhaps by a previous leader. That is no reason to
+     * reject the password or the credentials. */
     if (rc == -EBUSY)
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)

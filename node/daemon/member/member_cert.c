@@ -70,9 +70,10 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     saver_request(m, SAVE_WITH_IDENTITY);
 }
 
-/* Puts this node's certificate and the root CA keys into use, once they have been saved. If the
- * root CA keys have changed, every connection to another node verifies its peer again. From then
- * on, nodes receive the new keys when they join or renew their certificates. */
+/* Starts to use this node's certificate and the root CA keys, now that they are on disk.
+ *
+ * If the root CA keys have changed, the peers of all open connections are verified again. A node
+ * that later joins or renews its certificate through this node receives the new keys. */
 void cert_on_saved(struct member *m, int err)
 {
     const struct cert *cert = &m->identity.cert;

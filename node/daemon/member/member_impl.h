@@ -85,10 +85,10 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    /* Whether the disk may hold pending copies of volumes; see copier_list_pending(). A copy is
-     * pending if the managers have sent no command for it, for example because it is left from a
-     * former cluster. No new ones appear while the node is in the cluster, so once this flag is
-     * false, it stays false. */
+    /* Whether the disk may hold pending copies; see copier_list_pending(). A pending copy is volume
+     * data that the managers have not asked this node to store, such as a mirror from a former
+     * cluster. Such data cannot appear while the node is in the cluster, so the flag never changes
+     * back to true. */
     bool may_have_pending;
     bool is_open, is_outdated;
 };
@@ -283,8 +283,8 @@ void volumes_commanded(struct member *m, const struct copy_command_list *command
 void volumes_tick(struct member *m);
 void volumes_close(struct member *m);
 
-/* member_own_images.c: keeps the list of this node's images (m->description.images) up to date, and
- * fetches the images that the leader has told it to keep (m->record.kept_images). */
+/* member_own_images.c lists this node's images in m->description.images. It also fetches the images
+ * in m->record.kept_images, which the leader wants this node to keep. */
 void own_images_open(struct member *m);
 void own_images_turn(struct member *m); /* call at each tick, and when m->record changes */
 void own_images_on_registry_answer(void *member, const char *image);

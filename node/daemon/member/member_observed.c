@@ -1,10 +1,9 @@
-/* node/daemon/member/member_observed.c - Maintains the `observed` part of the description that this
- * node reports to the managers. They use it to predict what would still work if another node
- * failed.
- *
- * It lists the managers that this node reaches without a relay, and the round-trip times to
- * managers. It also says which sources exist here. A source is something that a service needs from
- * its host, such as the path of a bind mount. */
+/* node/daemon/member/member_observed.c - Collects facts from which the managers predict the effect
+ * of a node failure. This node reports them in the `observed` field of its description:
+ * - which managers it reaches directly, without another node as a relay;
+ * - the round-trip times to the managers;
+ * - which sources exist on this host. A source is something that a service needs from its host,
+ *   such as the path of a bind mount. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,8 +16,8 @@
 #include "node/worker/host/source_check.h"
 
 #define DIAL_EVERY_NS timer_scaled(300 * NS_PER_S)
-/* A link to a manager is reported as relayed only after this delay. A new link may go through a
- * relay node merely because the manager was still starting. */
+/* How long to wait before reporting that a manager is reachable only through a relay (a third
+ * node). The direct connection may have failed merely because the manager was still starting. */
 #define RELAY_SETTLES_NS   (4 * NS_PER_S)
 #define DISTANCE_PERIOD_NS (3600 * NS_PER_S)
 /* How long to ignore the round trips of a new link, which is busy at first. */
@@ -51,12 +50,13 @@ struct watched_source {
 
 /* --- Managers */
 
-/* Returns whether `link`, a direct connection to a manager, proves that this node could still reach
- * that manager after some other node fails.
- * - If this node is a manager, any link proves it, because managers dial each other.
- * - A worker has to dial a new leader itself, so only a link that the worker has dialed counts.
- * - A worker's link to the current leader always counts, since it stays open if another node
- *   fails. */
+/* `link` is a direct connection to a manager. Returns whether this node can count on reaching that
+ * manager after a third node fails. It can in three cases:
+ * - This node dialed the link, so it can dial again.
+ * - This node is a manager too. Managers dial each other, so either direction will do.
+ * - The link goes to the current leader, so it stays open after the failure.
+ *
+ * Any other incoming link proves nothing, because a worker must dial a new leader itself. */
 static bool proves_direct_way(const struct member *m, const struct link_info *link)
 {
     return link->is_outgoing || m->observations.is_of_manager ||
@@ -189,8 +189,9 @@ static bool needs_relay(const struct member *m)
 
 /* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
 
-/* How long to wait before dialing again after a refused connection. Every refusal is logged, so the
- * pause keeps the log short. `shoal doctor` shows a refusal for 30 s, which covers the pause. */
+/* How long to wait before dialing again after a refused connection, so that refusals do not flood
+ * the log. `shoal doctor` shows only the refusals of the last 30 s, so the pause must be shorter
+ * than that. */
 #define REFUSED_PAUSE_NS (20 * NS_PER_S)
 
 static bool was_just_refused(const struct member *m, const struct id *node)
@@ -204,9 +205,9 @@ static bool was_just_refused(const struct member *m, const struct id *node)
     return false;
 }
 
-/* Connects to the other node if this node manages a cluster of two. The other node may have started
- * its own cluster with `shoal recover --take-over`. It would then never connect here again, so this
- * is how the manager finds out. */
+/* In a cluster of two nodes, makes the manager dial the other node to detect a takeover. After
+ * `shoal recover --take-over`, the other node has its own cluster and never dials its former
+ * manager again. */
 static void dial_only_peer(struct member *m)
 {
     if (m->manager == NULL || member_list_count_others(&m->members, &m->identity.cert.node) != 1)
@@ -252,7 +253,8 @@ static void collect_check(struct watched_source *s, mono_ns now)
 
     if (r == NULL && now - s->began_at < CHECK_HANGS_NS)
         return;
-    /* Discard the previous result: the current check has either finished or is hanging. */
+    /* If the check has finished, its result replaces the previous one. If the check hangs, the
+     * state of the source is unknown, so the previous result is dropped in that case too. */
     source_check_free(s->ended);
     s->ended = NULL;
     if (r == NULL)

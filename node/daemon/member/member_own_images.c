@@ -54,9 +54,10 @@ static bool lists(const struct member *m, uint64_t key)
     return node_image_find(&m->description.images, key) != NULL;
 }
 
-/* Returns whether this node lacks an image that the leader has told it to keep. If `takes_tag` is
- * set, also returns true when only the tag is missing. A tag that refers to another image counts as
- * present, because it must not be overwritten. */
+/* The leader has told this node to keep the image `kept`. Returns true if:
+ * - the node does not have the image; or
+ * - the node is meant to tag the image (`takes_tag`), and no local image has that tag yet. A tag is
+ *   never taken away from another image. */
 static bool is_lacking(const struct member *m, const struct kept_image *kept)
 {
     return !lists(m, image_key(kept->reference)) ||
@@ -263,7 +264,7 @@ void own_images_on_registry_answer(void *member, const char *image)
         return;
     if (resolved->count == RESOLVED_MAX)
         memmove(resolved->items, resolved->items + 1, --resolved->count * sizeof(key));
-    /* If the key cannot be added, the image is just treated as being in no registry. */
+    /* A failure is harmless: this node then just does not report that a registry has the image. */
     IGNORE(image_keys_add(resolved, key));
     m->own_images.is_outdated = true;
     own_images_turn(m);

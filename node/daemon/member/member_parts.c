@@ -468,9 +468,9 @@ int member_activate(struct member *m)
     int rc = member_describe(m, &m->description);
 
     memcpy(m->description.issuer, m->identity.cert.issuer, CLUSTER_KEY_LEN);
-    /* This disk may hold copies of volumes from a former cluster, or other copies for which the
-     * managers have sent no command. List them now, because a deploy right after `init` may come
-     * before the first periodic listing of volumes. */
+    /* The disk may hold volume data that the managers have not asked this node to store, such as a
+     * mirror from a former cluster. List that data now. The periodic listing could come too late
+     * for a deploy right after `shoal init`. */
     if (rc == 0)
         rc = copier_list_pending(NULL, m->cfg.options->state_dir, &m->description.volumes.pending);
     if (rc == 0)

@@ -12,8 +12,8 @@
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
 
-/* Writes the files of the current save. Both the worker thread and the loop may call this; only
- * the first call writes. */
+/* Writes the files of the current save, unless they have been written already. The background
+ * thread normally does this, but saver_finish() may get here first from the event loop. */
 static void write_once(struct member *m)
 {
     struct saver *s = &m->saver;

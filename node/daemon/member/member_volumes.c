@@ -224,11 +224,11 @@ static void on_listed(void *owner, int err, UNUSED const char *message)
     call_free(c);
 }
 
-/* Lists the pending copies on this disk: copies of volumes that the managers have not asked for,
- * such as those left from a former cluster.
+/* Lists the pending copies on this disk. A pending copy is volume data that the managers have not
+ * asked this node to store, such as a mirror from a former cluster.
  *
- * The node may turn a pending copy into an ordinary volume at any time. Call this before listing
- * the volumes; in the opposite order, both lists could miss that copy. */
+ * Call this before listing the ordinary volumes. A pending copy may become an ordinary volume
+ * between the two listings. If the volumes were listed first, it would be in neither list. */
 static void find_pending(struct member *m, struct volume_call *c)
 {
     if (!m->volumes.may_have_pending)

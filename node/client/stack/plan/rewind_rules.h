@@ -18,8 +18,9 @@ struct last_rewind {
     bool is_earlier;
 };
 
-/* Sets `is_earlier` of each volume. Returns false if it is unknown which volumes the last successful
- * rewind has changed. */
+/* Finds the volumes that took part in the last successful rewind, and sets `is_earlier` on the
+ * others. Returns false if that cannot be determined, because a later, failed rewind has
+ * overwritten a volume's record. */
 bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
 
 /* --- Rollbacks with data */
@@ -29,7 +30,9 @@ struct rollback_aim {
     /* The services already have the specs of `revision`, because the last deploy was rolled back
      * automatically. Only the data must be rewound. */
     bool has_specs;
-    wall_ns time; /* the time to rewind to; 0 if the deploy being reverted took no point */
+    /* The time to rewind to. This is when the unwanted deploy saved the state of the volumes as a
+     * point. It is 0 if that deploy saved no point. */
+    wall_ns time;
 };
 
 /* Returns the target of a rollback that also rewinds volumes: the revision for the services, and

@@ -388,11 +388,12 @@ static int name_volumes(struct request *r, const struct pin *p, const struct ser
     return rc;
 }
 
-/* Mounts a named volume at each path that the service's images declare as a VOLUME, so that the
- * data outlasts a task. Applies only to services with Compose semantics.
+/* Under Docker Compose, the data in an image's VOLUME paths outlasts the container. If the service
+ * is meant to behave as under Compose, this function mounts a named volume at each of those paths.
  *
- * Returns false if the caller must stop: either an error reply has been sent, or an image lookup
- * has begun, after which the request's handler is called again. */
+ * Returns false if the caller must stop, which happens in two cases:
+ * - An error reply has been sent.
+ * - An image is being looked up. The request's handler is called again afterwards. */
 static bool keep_volumes(struct request *r, struct pin *p, const struct service *now,
                          struct service_spec *spec)
 {

@@ -20,8 +20,8 @@ struct pruning {
     wall_ns until;
     struct service_images services;
     bool are_services_unknown;
-    /* Holds the configuration of each image that was built for a service. The configuration reveals
-     * the base image, which must not be pruned. */
+    /* A JSON array with one image configuration for each image that was built for a service. It is
+     * used to recognize their base images, which must not be pruned. */
     json_t *built;
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */

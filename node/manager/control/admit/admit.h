@@ -105,9 +105,9 @@ NODISCARD int admit_volume_unbind(struct admit *a, const char *name);
 enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER, REQUEST_PROTECT };
 NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
                                 const char *node, int64_t interval, struct id *out_move);
-/* Evens out the nodes' load by moving some mirrored volumes to the nodes of their mirrors. Appends
- * each move that it starts to `out`, which may have entries even after an error. If `out` stays
- * empty, there is nothing to commit. */
+/* Evens out the nodes' load by swapping the holder and the mirror of some volumes. Each swap is a
+ * move, and is appended to `out`. If `out` stays empty, there is nothing to commit. `out` may have
+ * entries even after an error. */
 struct begun_move_list;
 NODISCARD int admit_volume_rebalance(struct admit *a, struct begun_move_list *out);
 struct mirror_request;

@@ -36,9 +36,9 @@ static bool uses_secret(const struct store *s, const struct volume *v, const str
                               id_equal(&b->job->command.credentials_id, id));
 }
 
-/* Returns whether the stack to which `spec` belongs still uses the secret `name` for its backups.
- * When a deploy changes the backup secrets, the stack keeps using the previous ones until a test
- * shows that the new ones can open the repository. */
+/* Returns whether the backups of the service's stack still use the secret `name`. They may do so
+ * even after a deploy has replaced that secret, because the old secrets stay in use until the new
+ * ones have passed a test. */
 static bool stack_keeps_secret(const struct store *s, const struct service_spec *spec,
                                const char *name)
 {

@@ -375,12 +375,13 @@ static struct ip_prefix subnet_avoiding(struct allocator *a, struct plan *p,
     return found;
 }
 
-/* Chooses a subnet for network `n`. It tries to avoid the whole /16 around each host's address,
- * because the hosts' private network often has more subnets there. The routing table does not show
- * those subnets, since they are reached by the default route.
+/* Chooses a subnet for network `n`, preferably far from the hosts' addresses. For example, if a
+ * host has the address 10.0.1.5, all of 10.0.0.0/16 is avoided. The hosts' private network often
+ * has more subnets in that range. A host reaches them by its default route, so its routing table
+ * does not reveal them.
  *
- * If nothing else is free, it chooses a subnet inside such a /16 and accepts the risk of an
- * overlap. `shoal doctor` reports overlaps. */
+ * If no other subnet is free, the risk of an overlap is accepted. `shoal doctor` reports
+ * overlaps. */
 static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
 {
     struct ip_prefix found = subnet_avoiding(a, p, n, 16);

@@ -25,8 +25,9 @@ struct host_overlap {
 /* The worst one. */
 struct host_overlap host_overlap_find(const struct node *node, const struct network *network);
 
-/* Lists the networks that the nodes' hosts use. A single host address is listed as the subnet
- * around it, with the prefix length `address_bits`. The caller frees *out. May return -ENOMEM. */
+/* Lists the networks that the nodes' hosts use. A single address is widened to the prefix length
+ * `address_bits`: with 16, the address 10.0.1.5 becomes 10.0.0.0/16. The caller frees *out. May
+ * return -ENOMEM. */
 NODISCARD int host_networks_list(const struct store *s, uint8_t address_bits,
                                  struct ip_prefix **out, size_t *out_count);
 

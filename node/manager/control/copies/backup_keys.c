@@ -93,8 +93,9 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
     const struct backup_settings *present = v->backup.settings;
     struct keys_test *t = &v->protection.keys;
     const uint64_t keys = backup_keys_hash(p->store, wanted);
-    /* The keys for a new repository are accepted at once. If they are wrong, earlier_backups.c
-     * finds out when it lists that repository. */
+    /* `accepted` is the hash of the keys that need no test. If the repository itself is new, its
+     * keys are not tested here: earlier_backups.c lists every new repository, which reveals wrong
+     * keys anyway. */
     uint64_t accepted = keys;
 
     if (present != NULL && strcmp(present->repository, wanted->repository) == 0)

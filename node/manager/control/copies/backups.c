@@ -198,8 +198,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
-    /* If the plan ran out of memory earlier, the caller may have failed to cancel the volume's
-     * previous job. Do not begin a new job in that case. */
+    /* Also fail if an earlier change to the plan ran out of memory. That change may have been meant
+     * to cancel the volume's previous job, so the previous job may still exist. */
     if (v == NULL || p->err < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
@@ -428,9 +428,9 @@ static bool keeps_points(const struct volume *v)
     return volume_is_mirrored(v) && points_are_kept(&v->mirror->points);
 }
 
-/* Returns the ID of the snapshot that the job has saved, or "" if it is not known. A snapshot is
- * dated when restic starts, which is after the job has captured the data. The list is sorted by
- * time, so take the first snapshot at or after `taken_at`. */
+/* Returns the ID of the snapshot that the job has saved, or "" if it is not known. The job captures
+ * the data at `taken_at`, and then starts restic, which stamps the snapshot with the current time.
+ * So the job's snapshot is the first one at or after `taken_at`. The list is sorted by time. */
 static const char *saved_snapshot(const struct volume_backup *b)
 {
     if (!str_is_empty(b->job->error))

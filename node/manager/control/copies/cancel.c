@@ -97,11 +97,13 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
     } else {
         const enum mirror_phase phase = m->phase;
 
-        /* Cancelling does not shrink an image that has already grown. Its file system grows to
-         * match at the next mount. */
+        /* If the volume's disk image has already grown, it keeps its new size. The file system
+         * inside is enlarged at the next mount. */
         m->growth = a == ACTIVITY_GROWTH ? GROWTH_NONE : m->growth;
         mirror_refuse_change(p, m, WAS_CANCELLED);
-        m->phase = phase; /* keep the phase, since another activity may need the volume unmounted */
+        /* mirror_refuse_change() has just reset the phase. Put it back, because another activity
+         * may need the volume to stay unmounted. */
+        m->phase = phase;
     }
     copy_set_error(p, &m->failure, WAS_CANCELLED);
     return 0;

@@ -134,9 +134,10 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     /* Nodes before 0.15 drop this field. */
     as_read.may_grow = command->may_grow && m->command->may_grow;
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* A node's report repeats the command that it answers, but an older node leaves out the fields
-     * that it does not know. So do not compare those fields for COPY_INSTALL. Otherwise the command
-     * would never finish if its node were downgraded in the meantime. */
+    /* For COPY_INSTALL, exclude `set` and `backup` from the comparison. A node echoes the command
+     * in its report, but omits any field that its version does not know. If the node were
+     * downgraded during the command, its report would never match, and the command would never
+     * finish. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)

@@ -31,8 +31,8 @@ NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struc
  * yet to undo it. */
 NODISCARD int activity_cancel(struct plan *p, const struct volume *v, enum activity a,
                               struct errmsg *why);
-/* Stops asking a node to set aside its outdated copy of the volume, and leaves that copy in place.
- * Returns ERR_CONFLICT unless the node is stuck on that request. */
+/* Cancels the removal of an outdated copy of the volume, so the copy stays on its node. This is
+ * allowed only if the node keeps failing to remove the copy. Otherwise returns ERR_CONFLICT. */
 NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errmsg *why);
 
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's

@@ -78,8 +78,8 @@ struct rank {
     bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
     bool awaits_reboot; /* the node is yet to be rebooted, which would move the volume again */
     bool needs_copy;    /* false on the mirror's node, which has the data already */
-    /* After a mirrored volume has moved, this node would be the holder, and the old holder would
-     * have the mirror. This field rates that pair of nodes. */
+    /* Rates the two nodes that a mirrored volume would use after the move: the target as its
+     * holder, and the current holder as its mirror. */
     struct pair_rating pair;
     size_t load;
 };

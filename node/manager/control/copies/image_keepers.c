@@ -1,16 +1,17 @@
-/* Makes sure that the cluster does not lose a needed image that is in no registry. For each such
- * image, it chooses some nodes as keepers. A keeper fetches the image if necessary, and never
- * removes it as unused. The choice depends only on the nodes' reports and the current keepers, so
- * it survives a change of leader.
+/* Protects needed images that cannot be pulled from a registry. For each such image, some nodes are
+ * chosen as keepers. A keeper fetches the image if necessary, and never prunes it. The choice
+ * depends only on the nodes' reports and the current keepers, so a new leader makes the same
+ * choice.
  *
  * Invariants:
- * - An image has two keepers per architecture, provided that a live node has the image for that
- *   architecture and two nodes can store it. A keeper whose fetch has failed tries again, but does
- *   not count as one of the two.
- * - Until two keepers have the image, every live node that has the image must keep it.
+ * - If a live node has the image for some architecture, the image gets two keepers of that
+ *   architecture. It gets fewer only if too few nodes can store it.
+ * - A keeper that fails to fetch the image tries again, but does not count as one of the two.
+ * - Until two keepers have the image, no live node may prune it.
  * - A node is told to fetch an image only if another node can send it.
- * - A keeper does not tag its copy, because the user may later give the tag to another image on the
- *   original node. The exception is a tag that would otherwise exist only on drained nodes. */
+ * - A keeper stores the image without its tag. The user may later move the tag to a newer image,
+ *   and the keeper's tag would then be stale. As an exception, keepers do set the tag if only
+ *   drained nodes have it. */
 #include "node/manager/control/copies/image_keepers.h"
 
 #include <errno.h>
@@ -189,8 +190,9 @@ static void add_keeper(struct pass *w, const struct node *n, struct needed_image
                                       .base_of = need->base_of };
 }
 
-/* Chooses the nodes that must keep the image, and records them in `w`. Node `source` has the image;
- * only nodes whose architecture can run that copy are considered. */
+/* Chooses the nodes that must keep the image, and records them in `w`. Node `source` already has
+ * the image. The keepers must have the same architecture as `source`, unless the image is
+ * independent of the architecture. */
 static void add_keepers(struct pass *w, struct needed_image *need, const struct node *source,
                         bool takes_tag)
 {
@@ -274,10 +276,10 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
 
 /* Writes into each node's record which images the node must keep.
  *
- * Also stores the list of images that are known to be in a registry, because the node that
- * reported this fact may forget it or be removed. The list goes into the first manager's record.
- * It is safe there: a manager must be demoted before it is removed, and the list then moves to
- * the next manager. */
+ * Also stores which images have been found in a registry, because the node that found an image may
+ * forget it or be removed. This list is stored in the record of the first manager. Removing that
+ * manager does not lose the list: the manager must be demoted first, and the list then moves to the
+ * next manager. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

@@ -21,8 +21,11 @@ bool node_changed_only_images(const struct node *before, const struct node *afte
  * its images to the managers. */
 bool node_may_keep_images(const struct node *n);
 
-/* Whether the image's tag would be lost if the drained nodes left the cluster. That is so if the
- * tag refers to this image on `n`, and only drained nodes have the tag. */
+/* Whether the image's tag would be lost if the drained nodes left the cluster. This is true if all
+ * of these hold:
+ * - Node `n` is drained.
+ * - Node `n` has the image under that tag.
+ * - The tag is missing on every node that passes node_may_keep_images(). */
 bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
                           const struct node *n);
 

@@ -82,9 +82,9 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* Looks for the base images in two places: the images that each node reports, and those that it
- * was told to keep. The reports alone are not enough. A node reports a base only while it has
- * both the base and `image`, and that node may be gone. */
+/* A node that has both `image` and a base of it reports that relationship. But the only such node
+ * may have left the cluster since. So this function also searches each node's `kept_images`, where
+ * the leader has recorded the relationship in `base_of`. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

@@ -1,10 +1,13 @@
 /* node/manager/control/copies/image_needs.h - Finds the images that the cluster needs. Pure.
  *
- * The needed images are:
- * - the images of each service and its sidecars;
- * - the images in which files from a Compose project are shipped to those containers;
- * - both kinds of image in previous specs, and in the stored revisions of services and stacks;
- * - the base images from which a needed image was built. */
+ * A service spec needs:
+ * - the images of its main container and its sidecars;
+ * - the images that carry its project files (Shoal delivers the files of a Compose project to the
+ *   nodes by packing them into an image);
+ * - the base images from which any of these were built.
+ *
+ * Old specs count too: the previous spec of each service, and the stored revisions of services and
+ * stacks. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H
 #define NODE_MANAGER_CONTROL_COPIES_IMAGE_NEEDS_H
 

@@ -20,7 +20,9 @@ bool node_has_image(const struct store *s, const struct node *n, uint64_t key);
 /* Whether other nodes can fetch images from this node's daemon. */
 bool node_serves_images(const struct node *n);
 
-/* Whether node `from` has the image `key` in a form that suits the architecture of node `to`. */
+/* Whether node `to` could use the image `key` after fetching it from node `from`. It could if the
+ * two nodes have the same architecture, or if `from` reports that the image is independent of the
+ * architecture. This does not check that `from` has the image. */
 bool image_suits_node(const struct node *from, const struct node *to, uint64_t key);
 
 struct image_question {

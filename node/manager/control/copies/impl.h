@@ -104,8 +104,8 @@ NODISCARD int check_undoes(const struct plan *p, const struct id *node, struct e
 struct installation installation_begin(struct plan *p, const struct volume *v,
                                        const struct id *node);
 void installation_note_need(struct plan *p, const struct volume *v, const struct copy_report *r);
-/* A restore or `volume adopt` may find a mirrored volume too small for its files. Returns whether
- * the volume has since grown enough, or is about to. */
+/* Returns true if the mirrored volume was too small for the files of a restore or `volume adopt`,
+ * but has now grown enough or is about to. */
 bool installation_gets_room(const struct volume *v);
 /* Checks that the volume is large enough for the files of its restore or adoption. Returns 1 if it
  * is, 0 if it is about to grow, or ERR_CONFLICT if it cannot grow. */
@@ -135,10 +135,11 @@ void earlier_backups_drop_listing(struct volume *v);
 
 /* backup_keys.c
  *
- * backup_keys_follow() tests a changed password, credentials or host key before backups use them.
- * Until the test succeeds, it replaces them in `wanted` with the previous values. The plan owns
- * those strings. `v` must come from plan_edit_volume(), and its backups must be configured by
- * labels. */
+ * The keys of a backup repository are its password, credentials and SSH host key. If `wanted` has
+ * new keys, backup_keys_follow() has them tested. Until the test succeeds, it writes the old keys
+ * back into `wanted`, as strings that the plan owns.
+ *
+ * `v` must come from plan_edit_volume(), and its backups must be configured by labels. */
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
 void backup_keys_forget(struct volume *v);
 

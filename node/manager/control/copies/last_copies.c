@@ -1,12 +1,13 @@
 /* Decides whether a node has the last copy of a volume or image. This matters when the node is
  * drained, is removed, or leaves the cluster.
  *
- * If the node is up, a volume is safe only if it has an in-sync mirror on a live node. An image
- * is safe only if it has a copy on a live node that is not drained. These rules are strict
- * because the newest data can still be moved.
+ * While the node is up, its data can still be rescued, so the rules are strict:
+ * - A volume must have an in-sync mirror on another live node.
+ * - An image must exist on another live node that is not drained.
  *
- * If the node is down, any other copy or a backup is enough for a volume. For an image, a copy
- * on any live node is enough. */
+ * Once the node is down, less is required:
+ * - A volume must have a backup or some other copy, even an outdated one.
+ * - An image must exist on some live node. */
 #include "node/manager/control/copies/last_copies.h"
 
 #include <stdio.h>
@@ -73,12 +74,11 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
               : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
         return false;
-    /* If the node is down, its copy counts as the last only if there is no other copy and no
-     * backup.
+    /* If the node is down, any other copy or a backup is enough to let the node go.
      *
-     * It never counts as the last while the volume has a backup job or a move. A restore or
-     * adoption may be waiting for this node, and only removing the node ends that wait. A last
-     * copy would block the removal. */
+     * The node may also go if the volume has a backup job or a move in progress. That could be a
+     * restore or `volume adopt` which waits until this node is removed. Refusing the removal would
+     * make it wait forever. */
     if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
@@ -229,8 +229,8 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* For a tag, wait only while another node is copying it. Tasks can run without the tag, so
-     * it must not block a drain or removal forever. */
+    /* Reporting a last copy blocks the node's drain or removal. Tasks can run without a tag, so a
+     * tag must not block for long: report it only while another node is copying it. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

@@ -536,9 +536,9 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     }
     rewind_reconcile(p, v);
-    /* Advance a resize, or a conversion between plain files and a disk image. Wait if the nodes
-     * have yet to confirm which copies are in sync, because the holder's image might be outdated. A
-     * volume that has no image yet need not wait. */
+    /* step_phase() resizes the volume's disk image, or converts between plain files and a disk
+     * image. It must not work on an outdated image. So if an image exists, wait until the nodes
+     * have confirmed which copies are in sync. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
     /* After a mirror is replaced, `former` identifies the old mirror's data. Delete that data

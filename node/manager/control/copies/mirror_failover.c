@@ -72,11 +72,13 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     str_clear(&m->missing);
 }
 
-/* Assigns the volume to its new holder, which v->mirror->set already names.
+/* Assigns the volume to its new holder. The caller has already stored that holder in
+ * v->mirror->set.
  *
- * `is_whole` means that the new holder has every acknowledged write. The standby copy, if any,
- * is then refreshed from the new holder. If `is_whole` is false, the missing writes may survive
- * only in old copies on other nodes, so any pending deletion of those copies is cancelled. */
+ * `is_whole` says whether the new holder has every acknowledged write:
+ * - If it does, the volume's standby copy (if any) is refreshed from the new holder from now on.
+ * - If not, old copies on other nodes may have the missing writes. Those copies are kept, even if
+ *   they were due to be deleted. */
 static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 {
     const struct id former = v->node_id;
@@ -233,8 +235,9 @@ static bool still_flushes(const struct plan *p, const struct volume *v, const st
            v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
 }
 
-/* Returns whether the holder is down but may be about to return. This is assumed if the mirror's
- * node has only just returned, because the same outage may have hit both nodes. */
+/* Returns whether the holder, which is down, is likely to come back soon. This is assumed for a
+ * short time after the mirror's node has come back. For example, after a power cut, the holder may
+ * just be slower to boot. */
 static bool may_return_too(const struct plan *p, const struct volume *v, const struct node *holder)
 {
     const struct node *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);
@@ -604,9 +607,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     follow_file_system(m, s);
     if (s->wish != WISH_NONE)
         two_machines_doubt_mirror(p, v);
-    /* Ignore the holder's requests while the managers are unsure which copies are in sync, as
-     * after a restore of the cluster. The nodes' reports normally settle that question. They
-     * never will if both nodes have lost the disk image, so mirroring ends in that case. */
+    /* The managers may not know which copies are in sync, for example after a restore of the
+     * cluster. If so, ignore the holder's requests until the nodes have reported the state of their
+     * disk images. If both images are gone, there is nothing to wait for, so stop mirroring. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
             mirror_give_up(p, v,
@@ -623,9 +626,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
     } else if (!(s->is_behind && m->of_mirror.went_back)) {
-        /* Grant the holder's request to change which copies count as in sync. The condition
-         * above excludes the case in which both copies are missing writes, because a user must
-         * then choose one. */
+        /* The holder may have asked to change which copies count as in sync. Grant that request. If
+         * both copies have lost writes, this branch is skipped, and a user must choose between
+         * them. */
         (void)mirror_set_grant(&m->set, s);
     }
 }

@@ -33,12 +33,12 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* A volume moves to another node if it has no room to grow on the holder's disk. A move restarts
- * the tasks, so it is put off until the volume is this full.
+/* If a volume cannot grow because the holder's disk lacks room, the volume moves to another node. A
+ * move restarts the tasks, so it is put off until this percentage of the volume is used.
  *
- * This threshold does not apply if the mirror's disk lacks room. The mirror is replaced as soon
- * as the volume is due to grow: when it is over 50% full, or over 70% if it is larger than
- * 16 GiB. See mirror_size.c. */
+ * If it is the mirror's disk that lacks room, the mirror is replaced as soon as the volume needs to
+ * grow. A volume of up to 16 GiB needs to grow when over 50% is used, and a larger one when over
+ * 70% is used; see mirror_size.c. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -281,9 +281,9 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Chooses a better node for the mirrors of group `g`, although they still work. Each candidate
- * is rated as a partner for `holder`. Returns no node if it is unsafe to drop the current
- * mirrors, or if the volumes might lack room to grow on the best candidate. */
+/* Chooses a new node for the mirrors of group `g`, assuming that `holder` holds the volumes. The
+ * current mirrors still work, so the change is optional. No node is returned if dropping the
+ * current mirrors is unsafe, or if the best candidate might lack room for the volumes to grow. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {
@@ -322,9 +322,10 @@ void mirror_forget_relays(struct volume_mirror *m)
     m->relayed_nodes = (struct id_list){ 0 };
 }
 
-/* Replaces a mirror that the holder can reach only through a third node (a relay). Records the
- * old mirror's node, so that it is not chosen again. The record is needed because a relay can be
- * detected reliably only while the two nodes are connected. */
+/* Replaces a mirror that the holder can reach only through a third node (a relay).
+ *
+ * The rejected node is added to `relayed_nodes`. Once the holder has disconnected from that node,
+ * nothing else reliably shows that it needs a relay, and it could be chosen again. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;

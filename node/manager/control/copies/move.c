@@ -100,9 +100,9 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
-        /* All volumes of a task move together, so each must have its data on its holder and must
-         * not be moving already. The code above cancels an earlier move only for the requested
-         * volume, so one of the other volumes may still be moving. */
+        /* All volumes of a task move together, so refuse if any of them has no data to move or is
+         * moving already. The requested volume's earlier move was cancelled above, but another
+         * volume may be part of a different move. */
         if (each->state != VOLUME_BOUND || each->move != NULL)
             return errmsg_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
                               each->move != NULL

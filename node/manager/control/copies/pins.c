@@ -1,16 +1,19 @@
-/* A rollback or clone needs certain points (saved past states of a volume). This file pins them, so
- * that they are not deleted. It also fills the cloned volumes from those points.
+/* Pins the points (saved past states of a volume) that a rollback or clone needs, so that they are
+ * not deleted. Also creates the volumes of a cloned stack from those points.
  *
- * A cloned volume is first recorded in the store, to reserve its name. The node then copies the
- * point's files and installs them as the volume's data. If the deploy of the cloned stack ends
- * before the volume has any data, the record is removed. The volume is provisional until that stack
- * has been deployed successfully, so a retry of the clone may replace it.
+ * A volume is cloned in three steps:
+ * - The new volume is recorded in the store, which reserves its name.
+ * - A node copies the files of the point.
+ * - The node installs those files as the new volume's data.
+ *
+ * If the clone's deploy ends before the volume has data, the record is removed. Until the cloned
+ * stack has been deployed successfully, another attempt at the clone may replace the volume.
  *
  * Invariants:
- * - A pin exists only while its deploy needs it, whether that deploy succeeds or fails. The same
- *   is true of a command that tells a node to fill a clone.
- * - While a volume has a pin, the limits for its points stay fixed; see protection.c.
- * - No task mounts a volume that is being filled.
+ * - When a deploy ends, even in failure, its pins are removed and the nodes stop copying for it.
+ * - While a volume has a pin, the time and space limits for its points do not change; see
+ *   protection.c.
+ * - No task mounts a cloned volume before its files are installed.
  * - Cloning never deletes a volume. It replaces only volumes left by a failed clone, and keeps
  *   their data under another name. */
 #include "node/manager/control/copies/pins.h"
@@ -175,8 +178,9 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
 
     if (rc < 0)
         return rc;
-    /* If the source volume's holder has already been asked for the copy, wait for it. After a
-     * failover or move of the source, the copy begins again on the new holder. */
+    /* If the current holder of `source` has already been told to copy the files, wait for its
+     * result. If `source` has since moved or failed over, the code below starts again on the new
+     * holder. */
     if (seen != NULL && id_equal(&seen->clone.owner, to->owner) &&
         id_equal(&seen->node_id, &source->node_id))
         return await_action(seen, why);

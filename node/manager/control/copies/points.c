@@ -1,6 +1,8 @@
-/* Records what a volume's holder and mirror report about their points (saved past states). Also
- * tells whether one is still fetching points from the other. The source of such a fetch must be
- * kept, or those points would be lost. */
+/* Records what a volume's holder and mirror report about their points (saved past states).
+ *
+ * Either node may lack older points, and fetch them from the other node. This file tells callers
+ * whether such a transfer is in progress. Until it ends, the sending node must keep its copy of the
+ * volume, or those points would be lost. */
 #include "node/manager/control/copies/mirror.h"
 #include "node/shared/object/points_wish.h"
 

@@ -258,7 +258,8 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     }
     if (changes)
         earlier_backups_configure(p, v, w->backups.service != NULL ? &w->settings : NULL);
-    /* After a stack is restored, the backup that it came from is its volumes' last backup too. */
+    /* If the volume was restored from the stack's last backup and has not been backed up since,
+     * count that backup as the volume's last good one. */
     if (own->is_saved_with_stack && is_from_last_backup && b->good_at == 0)
         v->backup.good_at = w->stack_saved_at;
     if (b->settings != NULL && p->err == 0)
@@ -378,9 +379,9 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* Returns whether both the holder and the mirror have deleted the points that were set aside.
- * Points are set aside for a while when a user lowers their time or space limit. A node deletes
- * them early if its disk is full. */
+/* When a user lowers the time or space limit for points, the excess points are "set aside": they
+ * are kept for a grace period. A node deletes them early if its disk is full. This function returns
+ * whether both the holder and the mirror have deleted them. */
 static bool has_dropped_points_aside(const struct volume_mirror *m)
 {
     const wall_ns since = m->points.aside.since;

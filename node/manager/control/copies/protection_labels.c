@@ -106,8 +106,8 @@ int protection_read_backups(struct plan *p, const struct service *s, struct back
     };
     if (str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT) != NULL)
         out->trial_timeout = label_number(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT);
-    /* The trial restore of a whole stack reads its command directly from the label, so the volume's
-     * settings need no command. */
+    /* If the stack is backed up as a whole, `trial_cmd` is not needed. The code that tests a
+     * stack's backup reads LABEL_BACKUP_TRIAL_CMD itself. */
     if (protection_is_of_stack(spec))
         out->trial_cmd = NULL;
     if (check_values(p->store, spec, LABEL_BACKUP_PREFIX, why) < 0)

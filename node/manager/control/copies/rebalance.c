@@ -1,17 +1,16 @@
 /* Evens out the nodes' load after a failover, by swapping the roles of holders and mirrors. A swap
  * copies nothing, but it restarts the volume's tasks. So it begins only when a user asks for it, or
- * within a time window that a user has set. policy/rebalance.c moves the tasks that have no
- * volumes.
+ * within a time window that a user has set. For tasks without volumes, see policy/rebalance.c.
  *
- * Volumes are swapped in units called parts. A part consists of the volumes of one stack that have
- * the same holder and the same mirror node, plus any volumes that share a task with them. Outside a
- * stack, the volumes that share tasks form a part.
+ * Volumes are swapped in groups called parts. Two volumes are in the same part if:
+ * - a task mounts both; or
+ * - they have the same stack, the same holder and the same mirror node.
  *
  * Invariants:
- * - The volumes of a part move together, and all parts start at the same time, so each stack is
- *   interrupted only once.
- * - Every swap either gives its part a more suitable holder, or reduces the difference in load
- *   between two nodes. So volumes cannot swap back and forth forever. */
+ * - All volumes of all chosen parts start to move at the same time, so each stack is interrupted
+ *   only once.
+ * - A part is swapped only if the new holder suits it better, or if the load of the two nodes
+ *   becomes more even. So volumes cannot swap back and forth forever. */
 #include "node/manager/control/copies/rebalance.h"
 
 #include <errno.h>
@@ -227,7 +226,8 @@ void rebalance_in_window(struct plan *p)
     next = cron_next(&window, &(struct time_zone){ 0 }, minute - 1);
     if (next == 0 || !plan_is_due(p, next - next % MINUTE_NS))
         return;
-    /* Run again in a minute, to find the next window once this one is over. */
+    /* The window is open now. Run again each minute. The first run after the window has closed sets
+     * the timer for the next window. */
     plan_wake_at(p, minute + MINUTE_NS);
     swaps = rebalance_choose(p, REBALANCE_IN_WINDOW);
     for (size_t i = 0; i < swaps.count; i++)

@@ -27,11 +27,13 @@
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
-/* A user may rewind several times in search of the right moment. The field `present` records the
- * volume's state before the search began, so that the user can return to it.
+/* A user may rewind several times in search of the right moment. The field `present` of struct
+ * volume_points identifies the state before the first of these rewinds, so that the user can return
+ * to it.
  *
- * If the user works with the rewound data for longer than KEPT_AFTER_NS, that search is over. A
- * rewind to a moment after that period starts a new search, and replaces `present`. */
+ * A rewind starts a new search, and overwrites `present`, if its target time is more than
+ * KEPT_AFTER_NS after the previous rewind. The user has then worked with the rewound data for long
+ * enough to have accepted it. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -231,9 +233,11 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
-/* Cancels a rewind. The first call marks the rewind as failed, which makes the holders restore the
- * data from before the rewind. If a holder fails to restore it, a second call hands the volume over
- * to its mirror, which restores the data instead. */
+/* Cancels the rewind of `v` and of all volumes that are being rewound with it. The rewind is marked
+ * as failed, so each volume's holder puts the original data back.
+ *
+ * If a holder fails to do that, the user can cancel again. The volume then fails over to its
+ * mirror, and the mirror's node puts the data back. */
 int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_rewind(p, &rewind_of(v)->id);
@@ -360,9 +364,9 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
 
 /* Enables the packed storage format for points once all live nodes support it.
  *
- * A node that is downgraded to 0.14.0 loses every packed point, and with it all older points. So
- * a volume starts packing only after its points from before the upgrade have expired. That way,
- * a downgrade never loses a point that the old version saved. */
+ * Version 0.14.0 cannot read a packed point, nor any point that is older than a packed one. So
+ * packing also waits until the points from before the upgrade have expired. Otherwise a downgrade
+ * would lose points that 0.14.0 itself had saved. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
     if (points->packs || points->keep == 0 ||

@@ -1,6 +1,8 @@
-/* Backs up the volumes of a stack, with one job for each volume. A job briefly freezes the tasks
- * that use its volume. A node can do that for only one set of jobs at a time, so all of the stack's
- * jobs on one node are joined into one set. */
+/* Backs up the volumes of a stack, with one job for each volume.
+ *
+ * A job briefly freezes the tasks that use its volume. Jobs can be joined into a "set", which
+ * shares a single freeze. A node allows only one freeze at a time, so all of the stack's jobs on a
+ * node are joined into one set. */
 #include "node/manager/control/copies/stack_parts.h"
 
 #include <errno.h>
@@ -23,8 +25,10 @@ static int check_version(const struct node *n, struct errmsg *why)
                             node_name(n));
 }
 
-/* Whether the stack's backup includes the volume. A volume is omitted if `volume unbind` has given
- * up its data, if no task has used it yet, or if `volume backup --off` has excluded it. */
+/* Whether the stack's backup includes the volume. A volume is left out if:
+ * - a user has abandoned its data with `volume unbind`;
+ * - no task has used it yet; or
+ * - a user has turned its backups off with `volume backup --off`. */
 static bool is_worth_saving(const struct volume *v)
 {
     return v->state != VOLUME_UNBOUND && (v->state != VOLUME_NEW || v->epoch > 1) &&

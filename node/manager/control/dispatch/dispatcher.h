@@ -65,9 +65,10 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
-/* The dispatcher sends each node an assignment, which says what the node should run and know.
- * Each assignment has a version number. This function adds up the latest version numbers of all
- * connected nodes. A version counts once it is sent, even if it has not arrived yet. */
+/* The dispatcher tells each node what to run in a message called an assignment, which has a rising
+ * version number. This function takes the last version sent to each connected node, and returns the
+ * sum. Tests compare it with the sum of the versions received, to see whether an assignment is
+ * still in transit. */
 uint64_t dispatcher_versions_sent(const struct dispatcher *d);
 
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */

@@ -155,12 +155,12 @@ static bool is_starting(const struct derivation *d, const struct task *t)
     return t->desired_state >= TASK_RUNNING && !is_ready(d, t) && is_reachable(d, t);
 }
 
-/* Whether a task that is not healthy yet may get traffic on `network` as a fallback, when its
- * service has no ready task. This imitates Compose, where containers are reachable whatever their
- * health. Otherwise two services whose health checks call each other could never become healthy.
+/* Whether task `t`, which is not healthy yet, may get traffic on `network` while its service has no
+ * ready task. Compose allows such traffic too. Without it, two services whose health checks call
+ * each other could never become healthy.
  *
- * The fallback does not apply to published ports. Nor does it apply to a task with a readiness
- * check or a primary check, since these checks decide which tasks get traffic. */
+ * Traffic from published ports never goes to such a task. A task is also excluded if the user has
+ * configured a command that decides when it gets traffic (a readiness check or primary check). */
 static bool is_fallback(const struct derivation *d, const struct task *t, const struct id *network)
 {
     const struct network *n;

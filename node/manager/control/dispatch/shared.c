@@ -205,8 +205,8 @@ void shared_changed(struct shared_rows *s, const struct store_change *c)
         if (c->after == NULL)
             note_removed_network(s, id);
         break;
-    /* A stack's published ports stay closed during a restore, so the services must be updated
-     * when a restore begins or ends. */
+    /* A stack's published ports stay closed during a restore. So when a restore begins or ends,
+     * recompute what the nodes are told about the services. */
     case OBJECT_STACK:
         if (stack_is_being_restored(object_stack(c->before)) !=
             stack_is_being_restored(object_stack(c->after)))

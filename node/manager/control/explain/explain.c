@@ -174,9 +174,9 @@ static void add_node_errors(struct explainer *e, struct why_reason *r, const str
     }
 }
 
-/* Adds details about the task's volumes to `r`: the errors that nodes report for the volumes, and
- * which nodes still keep copies of the data. The task's status lacks these details, because the
- * nodes' reports about volumes do not update it. */
+/* For each volume of the task, appends to r->message the errors that nodes have reported, and the
+ * nodes that still have a copy of the data. These details have to be looked up here, because they
+ * are not copied into the task's status. */
 static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct wanted_volumes all = volumes_of_task(&e->p, t);

@@ -323,8 +323,9 @@ static void check_refused_link(struct checkup *c, const struct node_report *r,
     struct errmsg message, remedy;
     char time[TIME_TEXT_MAX];
 
-    /* Skip a peer that has formed a new cluster with `shoal recover --take-over`. The advice
-     * below would wrongly tell the user to remove the peer from that cluster. */
+    /* If the peer has taken over with `shoal recover --take-over`, it now runs the cluster that the
+     * user wants to keep. Skip the advice below, which could tell the user to run `shoal leave`
+     * there. */
     if (finding_find(c->out, FINDING_TAKEN_OVER, &link->node) != NULL)
         return;
     time_format(seconds(r->time) * (wall_ns)NS_PER_S, time);

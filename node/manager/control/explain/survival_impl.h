@@ -20,7 +20,8 @@ struct verdict {
     /* True if the real cost could not be determined. `cost` is then COST_SECONDS, and `reason` also
      * tells the user how to resolve the uncertainty. */
     bool is_uncertain;
-    bool may_repeat; /* retries of the task may be placed on the same node, and fail again */
+    /* True if the scheduler may keep retrying the task on the node where it fails. */
+    bool may_repeat;
     struct errmsg reason, remedy;
 };
 
@@ -79,8 +80,9 @@ struct verdict needs_from_lost_server(struct rehearsal *r, const struct service 
 /* --- survival_way_in.c */
 
 void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
-/* Judges how the node's loss affects clients that reach the service through the floating address
- * `a`. `v` is the verdict for the address itself. */
+/* Judges how the node's loss affects clients that reach service `s` through the floating address
+ * `a`. The caller has already judged whether `a` could move to another node, and passes the result
+ * in `v`. */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v);
 /* Judges whether the service has a port that is open only on an address of the lost node. */

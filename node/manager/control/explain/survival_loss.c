@@ -92,8 +92,9 @@ static bool is_gone(const struct rehearsal *r, const struct id *node)
     return n != NULL && (n == r->lost || is_cut_off(&r->reach, r->lost, n));
 }
 
-/* Adjusts the verdict `v`, which was computed as if `node` itself were lost. If `node` is only cut
- * off from the managers, its data survives, so the cost is limited to an outage. */
+/* `v` says what the loss of `node` would cost. Returns `v` unchanged if `node` is the lost node.
+ * Otherwise `node` has only lost its route to the managers. Its data still exists, so the returned
+ * verdict is at worst an outage. */
 static struct verdict on_node(const struct rehearsal *r, const struct id *node, struct verdict v)
 {
     if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
@@ -125,16 +126,16 @@ static struct verdict waits_for_new_mirror(const struct volume *v)
                            "writes to volume %s would wait for a new mirror", v->name);
 }
 
-/* Returns the volume's write delay: how many seconds unsynced writes may take to reach both copies.
- * Returns 0 unless a label has raised the delay above the default. */
+/* A label can give a volume a longer write delay, which is the time that unsynced writes may take
+ * to reach both copies. Returns that delay in seconds, or 0 if the volume uses the default. */
 static uint32_t long_delay_s(const struct volume *v)
 {
     return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
 }
 
-/* Judges the loss of the node that holds the volume. `v` is the volume's record in the store.
- * Volumes that are mounted together fail over together, so the simulation may already have moved
- * this volume in the plan. */
+/* Judges the loss of the volume's holder. `v` is the real state of the volume, and `planned` is its
+ * simulated state. `planned` may have a new holder already, because the failover of one volume also
+ * moves the other volumes of its tasks. */
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
     const struct volume *planned = plan_get_volume(&r->p, &v->id);
@@ -158,9 +159,9 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "volume %s could not fail over: %.400s", v->name, why.text);
-    /* Count an outage if the mirror's node cannot run all of the volume's tasks. The exact result
-     * cannot be predicted: the order of scheduling decides which tasks restart, and a task that
-     * uses another volume may even block the failover. */
+    /* If the mirror's node cannot run all tasks that use the volume, assume an outage. A more exact
+     * prediction is impossible, because it depends on which tasks are scheduled first. The failover
+     * might even be blocked by a task that uses another volume. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "some tasks that use volume %s could not restart: %.400s", v->name,
@@ -370,14 +371,17 @@ static bool is_tried_again(const struct service *s)
            restart_attempts_max(s) == 0;
 }
 
-/* Judges whether task `t` would find the images, paths and devices that it needs. On entry, *node
- * is the node that the scheduler chose. The other suitable nodes are judged too, because a slightly
- * different load could send the task there. On return, *node is where the task would end up. */
+/* Judges whether task `t` would find the images, paths and devices that it needs on *node, the node
+ * that the scheduler chose. The other eligible nodes are judged too, because the scheduler might
+ * choose differently after a real loss.
+ *
+ * If the task would fail on *node and a retry would do better on another node, sets *node to that
+ * node. */
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
-    /* A cost of `lasting` or more is permanent. Data loss is always permanent. An outage is
-     * permanent only if the task is not retried, since a retry may succeed on another node. */
+    /* `lasting` is the lowest cost that a retry on another node cannot repair. A retry can end an
+     * outage, but cannot bring back lost data. Without retries, even an outage is permanent. */
     const enum loss_cost lasting = is_tried_again(s) ? COST_DATA : COST_OUTAGE;
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */
@@ -560,9 +564,12 @@ static const struct node *find_relayed(const struct rehearsal *r, const struct s
     return NULL;
 }
 
-/* Records how the node's loss affects the service's scheduled runs, network shares, ports and
- * relayed traffic (traffic that a third node forwards). Relayed traffic is at risk only if the
- * managers lose their quorum, because otherwise the leader can act as the relay. */
+/* Records the indirect effects of the node's loss on service `s`. The loss may affect:
+ * - the next run, if the service is a scheduled job;
+ * - network shares that the lost node exports;
+ * - ports that are bound to an address of the lost node;
+ * - container traffic that the lost node relays between other nodes. This matters only without a
+ *   quorum, because otherwise the leader can take over as the relay. */
 static void lose_surroundings(struct rehearsal *r, const struct service *s)
 {
     const struct node *relayed = has_quorum(r) ? NULL : find_relayed(r, s);

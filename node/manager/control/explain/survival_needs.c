@@ -22,9 +22,9 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* Returns `v`, with `may_repeat` set if `v` is an outage. When a task fails because a node lacks
- * an image or a bind-mounted path, the scheduler avoids that node at once. After any other
- * failure it may pick the same node again; use this function for those failures. */
+/* If `v` is an outage, notes in it that the scheduler may retry the task on the same node. Do not
+ * use this for a missing image or a missing bind-mount path, because the scheduler avoids a node
+ * after those failures. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -46,9 +46,10 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* Picks a reference node for `source` (such as a host path), with which other nodes are compared.
- * Normally the task's own node is the reference, but a job has no such node between its runs.
- * Prefers a node where the path has content. Returns NULL if no node reports the source. */
+/* To judge `source` (such as a host path) on a new node, the caller compares that node with the
+ * task's current node. A job has no current node between its runs, so this function picks a
+ * substitute. It prefers a node where the path is not empty. Returns NULL if no node has reported
+ * on the source. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;

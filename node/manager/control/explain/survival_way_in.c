@@ -163,9 +163,9 @@ static bool is_of_a_node(const struct store *s, const char *address)
     return false;
 }
 
-/* Reports a port whose IP address no node lists as its own. Nodes list only their IPv4 addresses,
- * so this one may still belong to a single node and be lost with it. The result is therefore "not
- * known", even if LABEL_WAY_IN is set. */
+/* Reports a port that is bound to an IP address with no known owner. Nodes report only their IPv4
+ * addresses, so the address may still belong to one node, and disappear if that node fails. The
+ * result is therefore "not known", even if LABEL_WAY_IN is set. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle;
@@ -278,11 +278,13 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
         add_narrow_entrance(&d, "the host's network", "uses the network of its host");
 }
 
-/* Returns what the loss of a node means for clients that reach service `s` through the floating
- * address `a`. `v` is the verdict for the address itself.
+/* `v` says whether the floating address `a` would survive the node's loss. That affects service `s`
+ * only if its clients use `a`. They are assumed to do so if:
+ * - a port of the service is bound to `a`; or
+ * - the service listens on all addresses, and `a` is the first floating address that works.
  *
- * Clients are assumed to use the first floating address that works, or the address to which a port
- * is bound. Any other floating address may have no clients, so its outage counts as "not known". */
+ * If the service listens on all addresses and `a` is a later one, Shoal cannot tell whether clients
+ * use `a`. An outage of `a` is then reported as "not known". */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v)
 {

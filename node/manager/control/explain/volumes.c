@@ -73,10 +73,10 @@ bool claim_is_in_use(const struct store *s, const struct volume *v)
 
 struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now)
 {
-    /* Estimate when the data was created. `made_at` is the creation time of its directory, but a
-     * move creates a new directory, so use the creation time of the volume's record if that is
-     * earlier. A `made_at` of 1 is not a time: it means that the volume exists, but its age is
-     * unknown. */
+    /* Estimate when the data was created, by taking the earlier of two times:
+     * - v->created_at is when the managers first recorded the volume.
+     * - v->made_at is when the volume's directory was created, so a move resets it. The special
+     *   value 1 means that the directory exists, but its age is unknown. */
     const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);

@@ -186,7 +186,8 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
     return slot;
 }
 
-/* Stores the volumes that the tag's current image declares. Returns false if out of memory. */
+/* Caches `volumes`, the VOLUME paths of the image that the tag now refers to. Returns false if out
+ * of memory. */
 static bool note_volumes(struct followed_tag *t, const struct str_list *volumes)
 {
     if (strcmp(t->described.text, t->digest.text) == 0)

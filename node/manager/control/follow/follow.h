@@ -20,9 +20,11 @@ struct tag_check {
     struct followed_tag *tag; /* NULL: this slot is free */
     const char *name;
     struct slice login; /* the encoded registry credentials; borrowed from the store */
-    /* The digest of the image whose VOLUME paths are cached, or "" if none are cached. If the
-     * registry returns another digest, the check must read that image's paths into
-     * tag_answer.volumes. NULL means that no service needs the paths. */
+    /* Tells the check whether to read the image's VOLUME paths into tag_answer.volumes:
+     * - NULL: do not read them, because no service needs them.
+     * - "": read them, because none are cached.
+     * - A digest: the paths of that image are cached. Read them only if the tag now has another
+     *   digest. */
     const char *described;
 };
 

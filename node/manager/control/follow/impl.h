@@ -10,7 +10,8 @@ struct followed_tag {
 
     /* The next fields summarize the services that follow this tag. They are recomputed on each pass
      * over the services. */
-    mono_ns interval;      /* their shortest check interval; 0 if there is no such service */
+    /* The shortest check interval among the services, or 0 if no service follows the tag. */
+    mono_ns interval;
     struct id service;     /* the service that supplies the registry login */
     uint64_t spec_version; /* the version of the spec that has the login */
     /* Set if a service that follows this tag was deployed with Docker Compose semantics. Such a
@@ -19,8 +20,8 @@ struct followed_tag {
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;
-    /* A webhook can request an extra check. This is the time at which the latest request was
-     * due. */
+    /* A webhook can schedule an extra check. This is the latest such scheduled time that has been
+     * reached. If it differs from `refreshed_for`, the extra check has yet to begin. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */

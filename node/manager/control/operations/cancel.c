@@ -12,10 +12,11 @@
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/stacks/stacks.h"
 
-/* Whether operation `op` refers to activity `a` of the volume. That is so if:
- *   - op->id equals the activity's ID from activity_id(); or
- *   - op->instance, the last part of the ID, is the ID of the move or backup job; or
- *   - `op` is a mirror operation without an instance, and the activity changes the mirror. */
+/* Whether the operation `op`, which a user has named, means activity `a` of the volume. A user can
+ * name an activity in three ways:
+ * - by the full ID that activity_id() returns;
+ * - for a move or a backup job, by an ID that ends with the move's or job's own ID (op->instance);
+ * - for any change to the mirror, by a mirror operation with an empty op->instance. */
 static bool names_activity(const struct operation *op, const struct volume *v, enum activity a)
 {
     const char *instance = str_or_empty(op->instance);

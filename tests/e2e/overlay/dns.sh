@@ -81,7 +81,7 @@ address=$(inside web ip -o -4 addr show | awk '$4 !~ /^127/ { sub("/.*", "", $4)
 inside client nslookup "$address" | grep -q 'web\.1\..*\.back' || fail "$address has no name: $(inside client nslookup "$address")"
 
 say "-- an outside name whose address lies in the task's own network"
-expect_absent 'but cannot reach' shoal 1 doctor
+expect_absent 'cannot reach the external host' shoal 1 doctor
 name_server 10.99.0.55 "${address%.*}.200"
 create --name hidden --dns 10.99.0.55 web:1 sleep 1d
 expect_running 1 hidden 1

@@ -117,5 +117,5 @@ expect_exit 0 shoal 3 image inspect base:1
 expect_success 'this stack was already restored' restore
 expect_absent restore-key shoal 3 secret ls
 expect_exit 0 shoal 3 stack backup shop
-expect_success 'another cluster' restore
+expect_success 'more than one cluster' restore
 say "a stack comes back"

@@ -70,8 +70,8 @@ TEST(test_ports)
         { WEB("ports: [{target: 70000}]"), REFUSED("a:4: ports") },
         { WEB("ports: ['10000-20000']"), REFUSED("can publish at most") },
         { WEB("ports: ['10000-10001']"), IS_QUIET },
-        { WEB("ports: ['127.1.1.1:1:1']"), WARNS("floating address"), COMPOSE },
-        { WEB("ports: ['[::1]:1:1']"), WARNS("floating address"), COMPOSE },
+        { WEB("ports: ['127.1.1.1:1:1']"), WARNS("`shoal address`"), COMPOSE },
+        { WEB("ports: ['[::1]:1:1']"), WARNS("`shoal address`"), COMPOSE },
         { WEB("ports: ['12.0.0.1:1:1']"), IS_QUIET, COMPOSE },
     };
 

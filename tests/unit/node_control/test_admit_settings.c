@@ -126,7 +126,7 @@ TEST(test_a_policy_must_be_possible_for_its_service)
 TEST(test_a_size_is_spelt_so_that_every_node_reads_it)
 {
 #define MIXED          " h2.engine.version=0.14.0 "
-#define IN_DOUBT(size) size ": the nodes have different versions"
+#define IN_DOUBT(size) size ": the nodes have different versions of Shoal"
     static const struct sketch_case cases[] = {
         { "one version", "| s1.log_driver.name=local .options[max-size]='20 MB'", "yes" },
         { "the old spelling", MIXED "| s1.log_driver.name=local .options[max-size]=20MiB", "yes" },

@@ -87,7 +87,9 @@ TEST(test_data_of_that_name_that_the_task_will_not_get_is_named)
           "that volume starts with an empty one;" },
         { "those that run were told before", LARGE(h1) "s2.replicas=2 s1" MOUNTS(s1, 0, v1), "" },
         { "a node keeps a stray copy", LARGE(h1) ".name=v1.copied-12345678",
-          "service s1 waits for volume v1: node h1 has what may be the last copy of the volume." },
+          "service s1 waits for volume v1: node h1 has what may be the last copy of the volume. "
+          "To use that copy, run `shoal volume adopt v1.copied-12345678`. To start with an "
+          "empty volume instead, run `shoal volume create v1`;" },
         { "a node keeps former data", LARGE(h1) ".name=v1.moved-12345678",
           "new v1 on any;volume v1 starts empty, although h1 keeps former data of it (3.0 MB, "
           "created 3 days ago);" },

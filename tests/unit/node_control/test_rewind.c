@@ -228,7 +228,7 @@ TEST(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo)
     ask_for_points();
     assert_false(points_command_of(&mirror_of("a")->points, 0).packs);
     assert_int_equal(ask_rewind_as(target, /*has_no_undo=*/true), ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "without an undo"));
+    assert_non_null(strstr(world_error.text, "too old to rewind with --no-undo"));
 }
 
 TEST(test_an_undo_that_exceeds_the_room_may_cost_earlier_points)

@@ -140,11 +140,11 @@ TEST(test_a_clone_takes_no_image_even_if_its_source_is_gone)
         { "a clone", "", "" },
         { "a clone of a clone", "s2.spec.task.networks.0.aliases.0=old_web .1=shop_web", "" },
         { "a service that a build would change", "s2.image=shoal.alt/shop-web:1",
-          "service try_web" },
+          "a service outside your stacks (try_web) uses this image" },
         { "a service with an image of its own", "s2.spec.task.networks.0.aliases.0=web",
-          "service try_web" },
+          "a service outside your stacks (try_web) uses this image" },
         { "the name of another service", "s2.spec.task.networks.0.aliases.0=shop_db",
-          "service try_web" },
+          "a service outside your stacks (try_web) uses this image" },
     };
 
     check_answers(SHOP IN(s2, try) " s2.spec.name=try_web s2.image=shoal.alt/shop-web:1@sha256:" A63

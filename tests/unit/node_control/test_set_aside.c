@@ -105,7 +105,7 @@ TEST(test_the_points_outlast_the_key_and_return_with_it_without_a_restart)
     relabel(NULL, NULL);
     assert_true(stays_mirrored());
     assert_int_equal(commanded_keep(), POINTS_OF_SURVIVOR_NS);
-    assert_true(doctor_says("the points of volume a will be deleted at"));
+    assert_true(doctor_says("volume a has points that will be deleted at"));
     relabel(LABEL_SURVIVE, "true");
     assert_false(doctor_says("set aside") || doctor_says("will be deleted"));
     assert_int_equal(commanded_keep(), POINTS_OF_SURVIVOR_NS);

@@ -93,7 +93,7 @@ TEST(test_the_quorum_needs_a_link_between_the_other_managers)
         report_ways(2, rows[i].third);
         expect_loss(0, rows[i].cost);
     }
-    expect_verdict("not known: h3 has not reported");
+    expect_verdict("not known: node h3 has not reported");
 }
 
 TEST(test_a_manager_whose_daemon_is_stopped_may_not_vote)

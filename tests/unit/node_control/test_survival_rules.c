@@ -18,14 +18,14 @@ static void tell_quorum(struct plan *p)
     struct errmsg doubt;
 
     reach_describe_doubt(p->store, lost, &doubt);
-    say("%s, %s: %.14s", words[reach_without(p->store, lost, REACH_AT_BEST).quorum],
+    say("%s, %s: %.20s", words[reach_without(p->store, lost, REACH_AT_BEST).quorum],
         words[reach_without(p->store, lost, REACH_AT_WORST).quorum], doubt.text);
 }
 
 TEST(test_the_quorum_at_best_and_at_worst)
 {
-#define NO_DOUBT ": some nodes mig"
-#define UNSTEADY "holds, too few: the manager h3"
+#define NO_DOUBT ": some nodes do not re"
+#define UNSTEADY "holds, too few: the manager h3 may b"
     static const struct sketch_case cases[] = {
         { "all is well", "", "holds, holds" NO_DOUBT },
         { "another is down", "h3.state=down h3.direct=", "too few, too few" NO_DOUBT },
@@ -37,10 +37,10 @@ TEST(test_the_quorum_at_best_and_at_worst)
         { "its log lags", "h3.log_lags", UNSTEADY },
         { "one word is enough", "h2.direct=", "holds, holds" NO_DOUBT },
         { "from either", "h3.direct=", "holds, holds" NO_DOUBT },
-        { "none is not", "h2.direct= h3.direct=", "holds, unlinked: h2 has not rep" },
-        { "they disagree", "h2.direct= h2.relayed.0=h3", "holds, unlinked: h2 has not rep" },
+        { "none is not", "h2.direct= h3.direct=", "holds, unlinked: node h2 has not repo" },
+        { "they disagree", "h2.direct= h2.relayed.0=h3", "holds, unlinked: node h2 has not repo" },
         { "one denies it", "h2.direct= h3.direct= h3.relayed.0=h2", "unlinked, unlinked" NO_DOUBT },
-        { "a silent worker", "h4", "holds, holds: h4 has not rep" },
+        { "a silent worker", "h4", "holds, holds: node h4 has not repo" },
         { "that is down", "h4.state=down", "holds, holds" NO_DOUBT },
         { "the lost node's links do not count", "h1.direct= h2.direct.0=h3 h3.direct.0=h2",
           "holds, holds" NO_DOUBT },
@@ -520,7 +520,7 @@ TEST(test_a_replacement_is_judged_on_each_node_that_it_may_try)
         { "but not from the lost node",
           READS_F HAS_F(h2) ".server=10.0.0.7 h1.status.addr=10.0.0.7", "outage",
           "file server is node h1" },
-        { "an unknown file server", SHARE, "not known", "address of the file server nas" },
+        { "an unknown file server", SHARE, "not known", "server nas. Shoal cannot tell" },
         { "one node knows it", SHARE SEES_NAS(h2, 2), "nothing", "" },
         { "only the next node reaches it", ON_H1 NOT_H3 SHARE SEES_NAS(h1, 0) SEES_NAS(h2, 2),
           "seconds", "on h2" },

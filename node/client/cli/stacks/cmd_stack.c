@@ -404,10 +404,11 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
     if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
         is_good = stack_report(
             "cannot use --with-data while a manager runs a version of Shoal older than 0.15.0. The "
-            "earlier revision of service %s may keep fewer points, so that manager could delete "
-            "the point that the rollback needs. Upgrade all managers and try again. To roll back "
-            "by hand instead, first run `shoal stack rewind %s --to TIME`. Then copy the service's "
-            "current labels into the older Compose file, and deploy that file",
+            "rollback may shorten the time for which service %s keeps points, and an old manager "
+            "could then delete the data that you want back. Upgrade all managers and try again. To "
+            "roll back "
+            "by hand instead, first run `shoal stack rewind %s --to TIME`. Then deploy the older "
+            "Compose file, with the service's current labels so that its points are kept",
             lowered, name);
     fields_deinit(&stack_content_type, &older);
     fields_deinit(&service_rows_type, &present);
@@ -519,7 +520,8 @@ static void warn_of_unkept(struct stack_api *api, const char *name)
 
     if (stack_status_read(api, name, &status) && unkept->count > 0)
         (void)stack_report(
-            "warning: stack %s was removed, but its definition was too large to save in full. If "
+            "warning: stack %s is being removed, but its definition is too large to save in full. "
+            "If "
             "you clone the stack later, `shoal stack clone` cannot recreate the latest version of "
             "%zu of its services, including service %s",
             name, unkept->count, unkept->items[0]);

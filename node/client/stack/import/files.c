@@ -184,7 +184,7 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
     buf_put_byte(out, '\0');
     buf_deinit(&ids);
     return (is_good && buf_error(out) == 0) ||
-           stack_report("cannot list the owners of the files in %s to undo the remapping of user "
+           stack_report("cannot list the owners of the files in %s to check the remapping of user "
                         "IDs by Docker. Either the search for the owners failed, or the "
                         "files have too many different owners",
                         path);

@@ -50,7 +50,8 @@
       "This node cannot take part in its cluster.", "correct that, and restart the daemon") \
     F(FINDING_NO_LEADER, "no_leader", SEVERITY_ERROR, "This manager has no leader.", \
       "bring more than half of the managers back. If they are lost for good, run `shoal " \
-      "recover` on a surviving manager. In a two-machine cluster, add `--take-over`") \
+      "recover` on a surviving manager. In a two-machine cluster, run " \
+      "`shoal recover --take-over` on the surviving node") \
     F(FINDING_EXCLUDED, "no_leader", SEVERITY_ERROR, "The other managers refuse this one.", \
       "if `shoal node ls` on another manager does not list this node, it was removed: run " \
       "`shoal leave --force` here, and join again") \

@@ -143,7 +143,7 @@ static void check_points_aside(const struct volume *v, struct cluster_health *ou
     if (aside->keep != 0)
         finding_add_with(
             out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
-            "the points of volume %s will be deleted at %s, or sooner if the disk fills up. The "
+            "volume %s has points that will be deleted at %s, or sooner if the disk fills up. The "
             "services that use the volume are now configured to keep fewer points, or none",
             v->name, until);
 }

@@ -181,11 +181,10 @@ static int check_service(struct scope_check *sc, const void *obj)
     int rc;
 
     if (!scope_owns_object_name(sc, OBJECT_SERVICE, str_or_empty(s->name)))
-        return errmsg_set(
-            sc->why, ERR_FORBIDDEN,
-            "grant %s is limited to certain stacks, and this service's name belongs to none of "
-            "them. Name the service STACK_SERVICE, where STACK is one of those stacks",
-            sc->grant->name);
+        return errmsg_set(sc->why, ERR_FORBIDDEN,
+                          "the grant %s is limited to certain stacks. Begin the service's name "
+                          "with the name of one of those stacks, followed by an underscore",
+                          sc->grant->name);
     rc = check_backups(sc, s);
     return rc < 0 ? rc : check_hosts(sc, str_map_get(&s->labels, LABEL_HTTPS_HOSTS));
 }

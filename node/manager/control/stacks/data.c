@@ -77,8 +77,8 @@ static int await_rewind(const struct plan *p, const struct stack_data *d, const 
 
     if (r == NULL || !id_equal(&r->id, &d->id))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the rollback was interrupted by another command, which removed the "
-                          "volume, rewound it, or unbound it from its node");
+                          "the rollback was interrupted because another command changed the "
+                          "volume, for example by removing or rewinding it");
     errmsg_set(why, 0, "%s", str_or(r->error, enum_text(&rewind_step_names, (int)r->step)));
     if (r->step != REWIND_NONE)
         return 0;

@@ -265,7 +265,7 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
         return rc;
     return errmsg_set(
         why, ERR_FULL,
-        "making this rewind reversible takes %.0f MB, which is more space than is available. "
+        "making this rewind reversible takes %.0f MB, which is more space than it may use. "
         "Either %s, or rewind with --no-undo, which gives up the present data "
         "and all points after the target time",
         (double)counted.written / 1e6,

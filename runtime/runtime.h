@@ -472,9 +472,9 @@ struct distribution_info {
     const char *digest, *media_type;
     uint64_t size;
     const char *const *platforms;
-    /* The normalized paths of the volumes that the image declares, or NULL if they are unknown. For
-     * a multi-platform image, finding the paths takes extra requests to the registry, so it is done
-     * only if the image reference includes a digest. */
+    /* The normalized paths of the image's volumes, or NULL if unknown. For a multi-platform image,
+     * the paths are fetched only if the image reference includes a digest. Fetching them takes
+     * extra requests to the registry. */
     const struct str_list *volumes;
     uint64_t namer; /* as in image_info; set by images_resolve() */
 };

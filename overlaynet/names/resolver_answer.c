@@ -127,12 +127,11 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
-/* Returns whether to answer a query with the address of `asker`, the task that sent it. This is
- * done when a task looks up its own service before the service has a usable backend. The task's
- * health check might never pass otherwise.
+/* Returns whether to answer a query with the address of `asker`, the task that sent it. A task gets
+ * this answer for its own service's name while the service has no usable backend. Its health check
+ * may use that name, and must pass before the task becomes a usable backend.
  *
- * Some services have one primary task and several standby replicas. The name of such a service
- * never resolves to a replica. */
+ * Standby replicas never get this answer, because their service's name must lead to the primary. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

@@ -7,13 +7,13 @@
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/services/services_impl.h"
 
-/* How long an unreachable name stays listed after its last lookup. A program that keeps failing
- * to connect repeats its lookup far more often, so the name stays listed while the problem
- * lasts. */
+/* How long an unreachable name stays listed after its last lookup. A failing program repeats its
+ * lookup well within this time, which keeps the name listed. */
 #define REMEMBERED_MS (30 * 60 * UINT64_C(1000))
 
-/* Records an external name if its address lies in the subnet of `network`, which makes it
- * unreachable. If the table is full, the least recently looked-up name is replaced. */
+/* Records an external DNS name if its address lies in the subnet of `network`. Containers on that
+ * network cannot reach such a host. If the list is full, the name with the oldest lookup is
+ * replaced. */
 void services_note_outside_name(void *services, const struct id *network, const char *name,
                                 const struct ip_addr *address)
 {

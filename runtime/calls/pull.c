@@ -423,9 +423,9 @@ static bool can_read(const struct inquiry *q, const struct descriptor *d)
     return !q->is_offline || blob_find(&q->pull.job.rt->images.blobs, &digest, &size) == 0;
 }
 
-/* Finds the volumes that a multi-platform image declares. All platforms declare the same volumes,
- * so only one is read: this host's if the index has it, and otherwise the first. After an error,
- * the volumes stay unknown. */
+/* Finds the volumes that a multi-platform image declares. All platforms are assumed to declare the
+ * same volumes, so only one platform's configuration is read. This host's platform is preferred;
+ * the fallback is the first in `index`. After an error, the volumes stay unknown. */
 static void inquire_volumes(struct inquiry *q, const struct manifest *index)
 {
     const struct descriptor *chosen = manifest_choose(index, manifest_host_platform());

@@ -1,5 +1,5 @@
-/* runtime/volume/retired.h - Flags a volume as "retired". Shoal does so when it sets a volume's old
- * data aside after a move, a restore or a removal.
+/* runtime/volume/retired.h - Flags a volume as "retired". A retired volume is left over from a
+ * move, a restore or a removal, and may be deleted automatically.
  *
  * The flag is a file named `retired` beside the volume's data. Mounting the volume or creating it
  * again clears the flag. These functions identify a volume by its mountpoint. They do blocking

@@ -38,9 +38,8 @@ struct walk {
     const struct sent_files *s;
     bool is_first;    /* the application has not used the volume yet */
     bool is_pristine; /* no entry visited so far was changed by the application */
-    /* A copied file normally keeps its owner. If `gives_away` is set, files that belong to `sender`
-     * are given to the container's user instead. `sender` is the user who owns the root of the
-     * source tree. */
+    /* If true, the container's user becomes the owner of copied files that belonged to `sender`.
+     * `sender` is the owner of the source tree's root. All other files keep their owner. */
     bool gives_away;
     uid_t sender;
     unsigned depth;
@@ -194,8 +193,8 @@ static int write_link(const struct level *l, const char *name, const struct stat
                : 0;
 }
 
-/* Copies the source file `name` to TEMPORARY in the volume's folder. During the initial copy into a
- * volume, files are not synced one by one, because a crash restarts that copy anyway. */
+/* Copies the source file `name` to TEMPORARY in the folder `l->to`. Skips fsync() while a volume is
+ * filled for the first time. After a crash, that whole fill is repeated anyway. */
 static int write_file(const struct level *l, const char *name, const struct stat *st)
 {
     const int from = openat(l->from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
@@ -252,8 +251,8 @@ static int update_file(const struct level *l, const char *from_name, const char 
     if (!is_same(&now, &sent) && !is_same(&now, &next))
         return is_same(&sent, &next) ? 0 : report_kept(l->w, "the application has changed it");
     /* Keep a file that already has the new content, unless the new version adds the executable bit.
-     * The other permission bits are not compared, because an application may have tightened them on
-     * its configuration files. */
+     * Ignore the other permission bits. The application may have tightened them on purpose, and
+     * replacing the file would undo that. */
     if (is_same(&now, &next) && (next_st.st_mode & ~now_st.st_mode & S_IXUSR) == 0)
         return is_same(&now, &sent) ? 0 : record_digest(l->to, to_name, &next);
     next_st.st_uid = now_st.st_uid;
@@ -371,12 +370,11 @@ static int record_version(int volume, const char *version)
                : 0;
 }
 
-/* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode
- * of the image's folder at the mount point, so that the application can write to it.
+/* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode of
+ * the image's folder at the mount point, so that the application can write to it.
  *
- * Does nothing if the volume's owner is not root:root, or if the group or others may write to it.
- * An earlier deploy may have set such permissions by sending an empty folder, and they must
- * stay. */
+ * Changes only a volume that belongs to root:root and is writable by its owner alone. Other
+ * permissions must stay: they may come from an empty folder that an earlier deploy sent. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;
@@ -429,8 +427,8 @@ static int apply_folder(struct walk *w, int volume)
     rc = is_new ? record_version(volume, FILLING) : 0;
     if (rc == 0)
         rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume);
-    /* After a failure, remove the partial copy. Another container might mount the volume without
-     * filling it, and mistake those files for the application's own data. */
+    /* After a failure, remove the files copied so far. Otherwise a container that mounts this as an
+     * ordinary volume would mistake them for the application's data. */
     if (rc < 0 && is_new)
         IGNORE(dir_clear(path_at(volume, ".").text));
     return rc < 0 ? rc : record_version(volume, s->version);

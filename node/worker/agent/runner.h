@@ -28,8 +28,8 @@ struct runner_container {
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
     bool unhealthy;
-    /* The container has failed its health check and has never passed it. It may keep running until
-     * the runner's `late_until`. */
+    /* True if the container is slow to start: its health check has only failed so far. The
+     * container may keep running until the deadline `late_until` in struct runner. */
     bool is_late;
     bool has_volumes; /* the container has anonymous volumes, including those of its image */
     bool exited, oom_killed, is_lost;
@@ -100,8 +100,8 @@ struct runner {
 
     unsigned attempts; /* failed attempts of the present operation */
     mono_ns retry_at;  /* the earliest time of the next attempt */
-    /* A container that fails its health check while starting may get extra time. If it has not
-     * passed by this deadline, it counts as unhealthy. This is 0 until extra time is given. */
+    /* The deadline for a slow-starting container (`is_late`) to pass its health check. After the
+     * deadline, the container counts as unhealthy. The value is 0 until a container is late. */
     mono_ns late_until;
 
     struct runner_prepull prepull;

@@ -132,9 +132,9 @@ static void step_hook(struct floating *f, struct entry *e, bool has_leader, mono
         e->has_hook && has_leader && e->holding.state == HOLDING_HELD ? e->wanted.epoch : 0, now);
 }
 
-/* Handles a floating address that is a DNS name. To move it to this node, it is enough to run the
- * --address-hook script. Unlike an IP address, a name is not assigned to an interface, and cannot
- * conflict with another machine on the LAN. */
+/* Handles a floating address that is a DNS name. The --address-hook script does all the work of
+ * directing the name to this node. Unlike an IP address, a name is not assigned to an interface,
+ * and cannot conflict with another machine on the LAN. */
 static bool step_name(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
 {
     const char *obstacle = f->cfg.hook == NULL

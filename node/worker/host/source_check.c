@@ -114,8 +114,8 @@ static bool accepts_connection(const struct addrinfo *a)
     return accepts;
 }
 
-/* Tries to connect to the file server. An IPv4 address is preferred here, as it is when the
- * share is mounted. */
+/* Tries to connect to the file server. Prefers the server's IPv4 address, because mounting a
+ * network share does the same. */
 static enum source_state check_server(struct source_check *c)
 {
     const char *host = strchr(c->name, ' ');

@@ -18,8 +18,8 @@
 FIELDS_ENUM_DEFINE(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 FIELDS_DEFINE(mirror_packet, MIRROR_PACKET_FIELDS);
 
-/* Listens on, or connects to, the socket in `dir`. It is addressed through /proc/self/fd, because
- * the path of `dir` may be too long for a socket address. */
+/* Listens on, or connects to, the Unix socket in `dir`. The path of `dir` may be too long for a
+ * socket address, so a short path through /proc/self/fd is used. */
 static int open_socket(const char *dir, bool listens)
 {
     struct sockaddr_un name = { .sun_family = AF_UNIX };

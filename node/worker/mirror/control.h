@@ -10,34 +10,35 @@ struct mirror_image;
 
 #define MIRROR_PROGRAM "shoal-mirror"
 
-/* `shoal-mirror fsck` exits with 0 if the file system is clean, with 1 if the check could not run,
- * and otherwise with one of these codes.
+/* Exit codes of `shoal-mirror fsck`, besides 0 (the file system is clean) and 1 (the check could
+ * not run).
  *
- * `shoal-mirror rewind` exits with MIRROR_EXIT_DAMAGED if it cannot read the target point, or if
- * the disk is too full to save the current data for an undo. */
+ * `shoal-mirror rewind` also exits with MIRROR_EXIT_DAMAGED, in two cases:
+ * - The requested rewind point cannot be read.
+ * - The disk is too full. A rewind first saves the current data, so that it can be undone. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 
 /* The descriptors that `shoal-mirror serve` is started with. */
 enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
 
-#define MIRROR_PACKET_KIND_LIST(E)                                                             \
-    /* Carries the managers' command; the copy's process replies with MIRROR_STATUS. */        \
-    E(MIRROR_COMMAND, 0, "command")                                                            \
-    E(MIRROR_STATUS, 1, "status")                                                              \
-    /* Tells the daemon that the status has changed since the last MIRROR_STATUS. */           \
-    E(MIRROR_CHANGED, 2, "changed")                                                            \
-    /* Carries the socket of an incoming connection from the volume's holder. */               \
-    E(MIRROR_CONNECTION, 3, "connection")                                                      \
-    /* Carries the /dev/fuse descriptor on which to serve the image. */                        \
-    E(MIRROR_ATTACH, 4, "attach")                                                              \
-    E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */                \
-    E(MIRROR_EXIT, 6, "exit")                                                                  \
-    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                                 \
-    /* Requests a point (a saved state of the volume) at the time `command.points.mark_at`. */ \
-    E(MIRROR_MARK, 8, "mark")                                                                  \
-    /* Carries the socket of an incoming connection from the volume's mirror. */               \
-    E(MIRROR_CALL_BACK, 9, "call-back")                                                        \
-    /* Passes a relayed connection, which reaches the other copy through the daemons. */       \
+#define MIRROR_PACKET_KIND_LIST(E)                                                           \
+    /* Passes the managers' command to `shoal-mirror`, which replies with MIRROR_STATUS. */  \
+    E(MIRROR_COMMAND, 0, "command")                                                          \
+    E(MIRROR_STATUS, 1, "status")                                                            \
+    /* Tells the daemon that the status has changed since the last MIRROR_STATUS. */         \
+    E(MIRROR_CHANGED, 2, "changed")                                                          \
+    /* Carries the socket of an incoming connection from the volume's holder. */             \
+    E(MIRROR_CONNECTION, 3, "connection")                                                    \
+    /* Carries the /dev/fuse descriptor on which to serve the image. */                      \
+    E(MIRROR_ATTACH, 4, "attach")                                                            \
+    E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */              \
+    E(MIRROR_EXIT, 6, "exit")                                                                \
+    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */                               \
+    /* Asks `shoal-mirror` to save a rewind point at the time `command.points.mark_at`. */   \
+    E(MIRROR_MARK, 8, "mark")                                                                \
+    /* Carries the socket of an incoming connection from the volume's mirror. */             \
+    E(MIRROR_CALL_BACK, 9, "call-back")                                                      \
+    /* Carries a socket to the volume's other copy. The nodes' daemons relay the traffic. */ \
     E(MIRROR_RELAY, 10, "relay")
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 

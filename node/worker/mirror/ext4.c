@@ -29,12 +29,12 @@
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
 #define OPTIONS    "errors=remount-ro,noinit_itable"
-/* A volume may have at most this many dirty bytes in the page cache. A single syncfs() may still
- * send twice as many to the mirror, because programs dirty new pages while it runs. */
+/* The limit on a volume's dirty bytes in the page cache. Programs keep writing during a syncfs(),
+ * so one such call may still send twice this amount to the mirror. */
 #define DIRTY_BYTES "16777216"
-/* A volume's write delay is how long unsynced writes may stay in memory. The journal's commit
- * interval is set this many seconds longer. So a delay of one second results in commit=5, the
- * default of ext4. */
+/* The seconds added to a volume's write delay to get the journal's commit interval. The write delay
+ * is how long unsynced writes may stay in memory. A delay of one second gives commit=5, the default
+ * of ext4. */
 #define COMMIT_MARGIN_S 4
 #define TOOL_MS         (UINT64_C(6) * 3600 * 1000)
 
@@ -62,8 +62,8 @@ static int run(const char *const argv[], int worst_exit, struct errmsg *why)
     return rc;
 }
 
-/* The ext4 features are listed explicitly, so that Linux 5.12 can mount the result whatever this
- * machine's mkfs defaults are. */
+/* Runs mkfs.ext4 with a fixed list of features. This machine's defaults might include features that
+ * Linux 5.12 cannot mount. */
 int ext4_format(const char *file, const char *contents, struct errmsg *why)
 {
     static const char features[] =
@@ -107,15 +107,15 @@ static void tune_device(int number)
         int value;
     } settings[] = {
         /* Limit the device's share of dirty memory. If the mirror fails, flushes stall until the
-         * managers decide to continue without it. Dirty pages must not fill the memory meanwhile,
-         * or the daemon could not receive that decision. */
+         * managers let this node continue alone. Without a limit, dirty pages could fill the memory
+         * meanwhile. The daemon would then stall too, and never get the managers' permission. */
         { "bdi/max_ratio", 10 },
         { "queue/nr_requests", EXT4_REQUESTS_MAX },
         { "queue/max_sectors_kb", EXT4_REQUEST_KIB },
-        /* Read ahead here, because the layers below the loop device do not. */
+        /* Enable read-ahead on the loop device, because the layers below it have none. */
         { "queue/read_ahead_kb", 1024 },
-        /* No writeback throttling, which would mistake the latency of durable writes for
-         * congestion. */
+        /* Disable writeback throttling. Durable writes are slow, and the kernel would mistake that
+         * for congestion. */
         { "queue/wbt_lat_usec", 0 },
     };
 
@@ -232,11 +232,11 @@ bool ext4_limit_dirty_data(const char *target)
            file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 }
 
-/* Remounts with or without synchronous writes, and ends any throttling.
+/* Remounts with or without the option `sync`, and undoes ext4_throttle().
  *
- * MS_RELATIME clears the flag nodiratime, which ext4_throttle() uses to label a throttled mount.
- * The label must not disappear before the sync mode changes. One mount() call ensures that, because
- * the kernel changes the sync mode first. */
+ * ext4_throttle() sets both `sync` and `nodiratime`. Passing MS_RELATIME clears `nodiratime`. That
+ * must happen last, because `sync` alone would look like the user's choice. Within one mount()
+ * call, the kernel makes the two changes in the right order. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),
@@ -253,10 +253,10 @@ int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
 
 /* Slows writers down by remounting with the option `sync`.
  *
- * A user can choose `sync` too, so a throttled mount also gets the option `nodiratime`, purely as a
- * label. Tasks use other mounts and are not affected by the label. It is set before `sync` and
- * cleared after `sync`. So even if this process is killed halfway, throttling is never mistaken for
- * the user's choice. */
+ * A user can choose `sync` too. To tell the two cases apart, a throttled mount also gets the option
+ * `nodiratime`. That option does not affect tasks, which use other mounts. `nodiratime` is set
+ * before `sync` and cleared after it. The cases thus stay distinct even if this process is killed
+ * halfway. */
 void ext4_throttle(const char *target)
 {
     const struct ext4_state fs = ext4_examine(target);

@@ -47,9 +47,9 @@ struct path ext4_device_of(const char *target);
  * Returns false if the kernel cannot set the limit. */
 bool ext4_limit_dirty_data(const char *target);
 
-/* Throttling slows writers down by making each write wait for a flush. Use it on kernels where
- * ext4_limit_dirty_data() fails. While it is on, ext4_examine() sets `is_throttled`. If
- * ext4_end_throttle() returns false, it has failed and must be called again. */
+/* These functions start and end throttling, which makes each write wait for a flush. Use them on
+ * kernels where ext4_limit_dirty_data() fails. ext4_examine() reports throttling in `is_throttled`.
+ * ext4_end_throttle() returns false on failure, and must then be called again. */
 void ext4_throttle(const char *target);
 bool ext4_end_throttle(const char *target);
 

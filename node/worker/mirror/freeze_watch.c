@@ -21,9 +21,9 @@ struct search {
     bool has_found;
 };
 
-/* Returns whether the thread is in uninterruptible sleep, as it would be if blocked in a freeze.
- * The caller skips all other threads, because reading a thread's `syscall` file in /proc can block
- * while that thread is in exec(). */
+/* Returns whether the thread is in uninterruptible sleep. A thread stuck in a freeze is always in
+ * that state. Test this before reading the thread's `syscall` file in /proc: that read can block
+ * during an exec(). */
 static bool is_in_disk_sleep(const char *thread)
 {
     char status[4096];

@@ -32,8 +32,8 @@ void gauges_follow(struct gauges *g, const char *target)
     g->counters = open(path_of("/sys/block/%s/stat", g->device.text).text, O_RDONLY | O_CLOEXEC);
 }
 
-/* With FAN_REPORT_FID, the kernel does not open a file on the volume for each event. With
- * FAN_MARK_FILESYSTEM, it reports writes through any mount of the volume. */
+/* Watches for writes with fanotify. FAN_REPORT_FID keeps the kernel from opening a file on the
+ * volume for each event. FAN_MARK_FILESYSTEM covers writes through any mount of the volume. */
 void gauges_watch_writes(struct gauges *g, const char *target)
 {
     if (g->writes < 0)

@@ -24,8 +24,8 @@
 #define MARKS_AT   4096
 #define STATE_LEN  (MARKS_AT + MIRROR_MARKS_LEN)
 
-/* The file `checksums` begins with a bitmap of the extents whose checksums may be outdated. The
- * checksums themselves start at this offset. */
+/* The offset of the first checksum in the file `checksums`. The file begins with a bitmap of the
+ * extents whose checksums may be outdated. */
 #define CHECKSUMS_AT MIRROR_MARKS_LEN
 #define KEPT_LEN_MAX (64 * MIB) /* the most disk space that the file `replaced` may use */
 
@@ -147,8 +147,8 @@ int mirror_image_shorten(const char *dir, uint64_t size)
 }
 
 /* Creates the file `checksums`. Every checksum starts as 0, the correct value for an all-zero
- * sector. The bitmap `written` shows which extents already contain data. They are flagged as
- * dirty, so that their real checksums are computed later. */
+ * sector. The bitmap `written` shows which extents already contain data. The checksums of those
+ * extents are flagged as outdated, to be computed later. */
 static int make_checksums(const char *dir, const uint8_t *written)
 {
     int rc =
@@ -325,9 +325,9 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
         openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_NOATIME | O_CLOEXEC, 0600);
     if (m->checksums_fd < 0)
         rc = -errno;
-    /* If the file is new or too short, mark the checksums as invalid before extending it. Extending
-     * fills it with zeros. In the opposite order, a crash between the two steps would leave zeros
-     * that pass for valid checksums. */
+    /* If the file `checksums` is new or too short, first record that its contents are invalid. Only
+     * then extend the file. Otherwise, after a crash, the added zeros could be mistaken for valid
+     * checksums. */
     if (rc == 0 &&
         lseek(m->checksums_fd, 0, SEEK_END) < (off_t)checksums_len(m->header.state.set.size))
         rc = forget_checksums(m);

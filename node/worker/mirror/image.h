@@ -13,8 +13,8 @@
 
 #include "node/worker/mirror/protocol/replica.h"
 
-/* A sector is lost if it is damaged in both copies of the volume. `shoal-mirror name-losses` finds
- * the files that contain such sectors, and writes their names to this file. */
+/* The name of a report that lists the volume's irreparable files. Each of them has a sector that is
+ * damaged in both copies. `shoal-mirror name-losses` writes the report. */
 #define MIRROR_LOST_FILES "lost-files"
 #define MIRROR_FSCK_LOG   "fsck.log" /* the output of the last e2fsck */
 /* This file is created if the volume could not be flushed at shutdown. */
@@ -22,12 +22,12 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                                 \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                           \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                          \
-    /* True if the undo log has recorded every write to the image. Rewind points can be trusted */ \
-    /* only then. This field detects a downgrade to a release that has no undo log: such a */      \
-    /* release saves the header without the field before it writes to the image. */                \
+#define MIRROR_HEADER_FIELDS(X, S)                                                               \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                         \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                        \
+    /* True if the rewind points can be trusted. They rely on each write saving the old data. */ \
+    /* Old releases of Shoal do not save that data. They also drop this field before their */    \
+    /* first write to the image, so the field is false after a downgrade. */                     \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -86,9 +86,9 @@ void mirror_image_bypass_cache(struct mirror_image *m);
  * image already bypasses the cache (`is_direct`). */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* In these two functions, `offset` and `len` give a byte range of the image. One tests whether the
- * checksums of that range are in the page cache, and the other loads them into it. If the file
- * system does not support the test, the result is true. */
+/* The first function tests whether checksums are in the page cache, and the second loads them. Both
+ * act on the checksums for `len` bytes of the image at `offset`. If the file system does not
+ * support the test, the first function returns true. */
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 

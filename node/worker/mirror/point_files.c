@@ -38,8 +38,8 @@ static void close_file(struct open_point_file *file)
     file->fd = -1;
 }
 
-/* Opens the file of point `number`, unless `file` has it open already. Returns the descriptor,
- * which `file` owns, or -errno. */
+/* Opens the file of the rewind point with the given number, unless `file` has it open already.
+ * Returns the descriptor or -errno. `file` owns the descriptor. */
 static int open_file(int dir_fd, struct open_point_file *file, uint64_t number, int flags)
 {
     if (file->fd >= 0 && file->number == number)
@@ -125,8 +125,8 @@ static int remove_file(void *files, uint64_t number)
     return unlinkat(f->dir_fd, name_of(number).text, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
-/* Drops most of a point's file from the page cache, because its records are seldom read again. The
- * header and the end stay cached, because they will be written again. */
+/* Drops most of a rewind point's file from the page cache, because the file is seldom read. Its
+ * header and its last MiB stay cached, because later writes go there. */
 static void uncache_synced_records(int fd)
 {
     const off_t len = lseek(fd, 0, SEEK_END);

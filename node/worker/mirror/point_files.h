@@ -8,8 +8,8 @@
 
 #define POINTS_MAX 4096
 
-/* Gives access to the files that store a volume's past states (points). Two of them are kept
- * open: the one that was read last, and the one that was written last. */
+/* Gives access to the files that store a volume's rewind points. The last file read and the last
+ * file written are kept open. */
 struct point_files {
     int dir_fd;
     struct open_point_file {
@@ -29,12 +29,12 @@ NODISCARD int point_files_sync(int dir_fd, struct point_sync which);
 /* Lists the points of the copy in `dir`. The caller frees out->items, also after an error. */
 NODISCARD int point_files_list(const char *dir, struct point_list *out);
 
-/* Deletes all points of the copy in `dir`. Use it when `has_recorded_writes` is false in the copy's
- * header: the points may then have missed some writes, and cannot be trusted. */
+/* Deletes all rewind points of the volume copy in `dir`. Use this when `has_recorded_writes` is
+ * false in the copy's header. Data that the rewind points need may then have been overwritten. */
 NODISCARD int point_files_remove(const char *dir);
 
-/* Sets `*out` to the point that holds the volume's state at `time`, or returns ERR_NOT_FOUND.
- * Either way, sets `*out_newest` to the newest point, if there is one. */
+/* Sets `*out` to the rewind point for `time`, or returns ERR_NOT_FOUND. Either way, sets
+ * `*out_newest` to the newest rewind point, if there is one. */
 NODISCARD int point_files_find(const char *dir, wall_ns time, struct point *out,
                                struct point *out_newest, struct errmsg *why);
 

@@ -18,8 +18,8 @@
 #define MARGIN_MAX   ((uint64_t)64 << 20)
 
 /* Returns the size limit for the view's temporary file: the free disk space, `room`, minus a margin
- * for other writers. If the disk filled up, the volume's oldest rewind points would be deleted
- * while the view might still need them. */
+ * for other writers. The disk must not fill up, because Shoal then deletes the oldest rewind
+ * points. The view might still be reading those. */
 static uint64_t without_margin(uint64_t room)
 {
     return room - MIN(room / 2, MARGIN_MAX);

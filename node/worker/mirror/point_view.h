@@ -21,14 +21,14 @@ struct point_view {
     struct path files;
 };
 
-/* Mounts the volume as it was at `time`. `dir` is the directory that contains the volume's
- * image, and also serves as the mount point.
+/* Mounts the volume as it was at `time`. `dir` is the directory that contains the volume's image,
+ * and also serves as the mount point.
  *
- * Blocks that have changed since `time` are kept in a temporary file in `dir`. That file may
- * grow to somewhat less than `room` bytes. If that is not enough, reads from the view fail.
+ * A temporary file in `dir` holds the old contents of blocks changed since `time`. The file is
+ * limited to somewhat less than `room` bytes. If it needs more, reads from the mount fail.
  *
- * Returns ERR_NOT_FOUND if no state was saved for `time`. Call point_view_close() even after an
- * error. */
+ * Returns ERR_NOT_FOUND if there is no rewind point for `time`. Call point_view_close() even after
+ * an error. */
 NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                               struct errmsg *why);
 

@@ -35,7 +35,7 @@ struct point_call {
     struct copier *copier;
     struct files_call call;
     struct path dir, path;
-    struct path in_use; /* where the volume is mounted, if it is */
+    struct path in_use; /* the mount point of the live volume; may be unmounted */
     struct channel channel;
 };
 
@@ -86,8 +86,8 @@ static int describe(const struct point_list *all, struct point_spans *out)
                                          .until = p->until,
                                          .is_marked = p->is_marked };
         }
-        /* A point's file holds the data that was overwritten after the point, so its length
-         * estimates how much has changed. */
+        /* Estimate the amount of change from the length of the rewind point's file. That file holds
+         * the old contents of the blocks that were overwritten afterwards. */
         if (out->spans.count > 0) {
             span = &out->spans.items[out->spans.count - 1];
             span->changed += len - MIN(len, POINT_HEADER_LEN);
@@ -166,8 +166,8 @@ static int send_path(struct point_call *c, const char *files)
 /* --- Comparisons */
 
 /* Mounts the volume as it was at `time`, and returns a descriptor of its root directory. The mount
- * is detached at once, but its files stay readable through the descriptor. This frees the mount
- * path, which the caller needs again when it compares two points. */
+ * is detached at once, but its files stay readable through the descriptor. The caller can then
+ * mount a second rewind point on the same path, to compare the two. */
 static int open_point(struct point_call *c, wall_ns time, struct point_view *view)
 {
     const uint64_t room = reserve_room(c->dir.text, &c->copier->cfg.min_free);
@@ -301,9 +301,9 @@ static void find_image(struct background_job *bg, void *dir)
     background_job_return(bg, copy_serves_points(image) ? 0 : ERR_UNAVAILABLE);
 }
 
-/* Waits until the mirrored volume's points can be read, and stores their directory in `out_dir`.
- * The wait is needed just after the daemon starts, until the process that serves the volume has
- * reported its status. */
+/* Waits until the volume's rewind points can be read, and stores their directory in `out_dir`.
+ * After the daemon starts, they are unavailable until the volume's `shoal-mirror` process reports
+ * its status. */
 static int await_image(struct background_job *bg, struct path *out_dir)
 {
     const mono_ns deadline = uv_hrtime() + IMAGE_WAIT_NS;
@@ -348,9 +348,9 @@ static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
     if (rc == 0)
         rc = copy_files(&c->job, c->copier, view.files.text, c->dir.text);
     rc = point_view_close(&view, rc, why);
-    /* Create an empty "labels" file, so that copy_is_fetched() returns true for this directory. If
-     * `shoal stack clone` is cancelled, the directory is then deleted. Without the file, it would
-     * be kept as a volume. */
+    /* Flag the directory as disposable by creating an empty file named "labels" (see
+     * copy_is_fetched()). If `shoal stack clone` is cancelled, a flagged directory is deleted
+     * instead of being kept as a volume. */
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, slice_of_str(""), 0600);
     return rc < 0 ? rc

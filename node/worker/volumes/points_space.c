@@ -7,8 +7,8 @@
 
 struct sharing {
     uint64_t room;
-    /* Each volume has a minimum budget for its points. `surplus` is the number of bytes used beyond
-     * that minimum, summed over all volumes. */
+    /* `budget` is one volume's share of the disk for rewind points, in bytes. Each volume also has
+     * a guaranteed minimum. `surplus` is the total that all volumes use above their minimums. */
     uint64_t budget, surplus;
 };
 
@@ -19,9 +19,9 @@ static const struct points_command *command_if_sharing(const struct copy *c)
     return m != NULL && m->points.follows_disk ? &m->points : NULL;
 }
 
-/* Computes how many bytes this volume may use for its points. Just after the daemon starts, some
- * volumes have not reported their usage yet. Until they all report, the budget is unlimited, so
- * that incomplete figures cannot cause points to be deleted. */
+/* Computes how many bytes the job's volume may use for rewind points. The budget is unlimited until
+ * all volumes have reported their usage to this daemon. A budget based on partial figures could be
+ * too low, and rewind points over the budget get deleted. */
 static void share_out(struct background_job *bg, void *sharing)
 {
     const struct copy *own = copy_of(bg);
@@ -61,10 +61,9 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* The meaning of `points->budget` depends on `points->follows_disk`:
- *   - If false, `points->budget` is a fixed limit.
- *   - If true, it is a guaranteed minimum, equal to the volume's size. The result is that minimum
- *     or the volume's share of the disk, whichever is larger. */
+/* Returns how many bytes the volume may use for rewind points. Without `points->follows_disk`, that
+ * is exactly `points->budget`. With the flag, it is the volume's share of the disk, but at least
+ * `points->budget` (the volume's size). */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

@@ -16,8 +16,8 @@ uint64_t reserve_room(const char *dir, const struct disk_limit *min_free);
 /* Whether `bytes` more on the file system of `dir` leave `min_free`, which may be NULL. */
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free);
 
-/* Returns how many milliseconds a program may keep writing to `dir` before the free space must be
- * checked again, or 0 if the free space is down to the reserved minimum. */
+/* Returns the milliseconds until the next check of free space, for use while a program writes to
+ * `dir`. Returns 0 if the free space is already down to `min_free`. */
 int reserve_wait_ms(const char *dir, const struct disk_limit *min_free);
 
 /* Whether the file system of `dir` accepts a request to allocate space, but allocates none, as ZFS does. */

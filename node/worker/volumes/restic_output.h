@@ -13,10 +13,10 @@
 #define RESTIC_WORDS_LEN 400
 /* The time limit for the first restic command, which tests whether a repository is reachable. */
 #define RESTIC_PROBE_NS (90 * NS_PER_S)
-/* Replaces RESTIC_PROBE_NS as the time limit once restic has begun to retry a failed request. */
+/* The shorter time limit for the reachability test, used once restic retries a failed request. */
 #define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
-/* When restic retries a failed request, the status shows the error for this long. This is twice
- * the longest pause that restic makes between two attempts. */
+/* How long an error stays in the status after restic retries the failed request. This is twice
+ * restic's longest pause between two attempts. */
 #define RESTIC_COMPLAINT_NS (180 * NS_PER_S)
 
 enum restic_cause {

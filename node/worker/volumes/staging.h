@@ -58,10 +58,11 @@ NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct ba
  * that volume's data directory. Afterwards, nothing is staged in `dir`. */
 NODISCARD int staging_give_back(const char *dir, const char *data_dir, struct background_job *bg);
 
-/* Whether staging_install() has begun, even if it then failed. */
+/* Whether staging_install() has begun to turn the copy in `dir` into a volume. Stays true if that
+ * call then fails. */
 bool staging_has_begun_install(const char *dir);
 
-/* Returns the path of the files that belong to the newest complete copy in `dir`. */
+/* Returns the path of the newest complete copy of the volume in the staging directory `dir`. */
 struct path staging_files(const char *dir);
 
 #endif /* NODE_WORKER_VOLUMES_STAGING_H */

@@ -154,12 +154,11 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* `image_fd` is the empty folder of the image on which the volume will be mounted. Copies that
- * folder's ownership to the volume, if the volume is empty and belongs to root.
+/* Gives an empty, root-owned volume the same owner as its mount point in the image. `image_fd` is
+ * that mount point, an empty folder.
  *
- * If the volume belongs to another user, a running container may have chosen that owner, so it is
- * kept. Docker Compose has the same result, because it sets up all volumes before any container
- * runs. */
+ * Any owner other than root is kept, because a running container may have chosen it. Docker Compose
+ * never overrides such a choice either: it sets up all volumes before any container runs. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

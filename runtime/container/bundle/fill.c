@@ -94,8 +94,8 @@ static int make_subpath(int volume_fd, const char *subpath)
     return rc;
 }
 
-/* Fills the volume under an exclusive lock. It locks the parent of the data directory, which
- * containers cannot open and therefore cannot lock. */
+/* Fills the volume under an exclusive lock. The lock is on the parent of the directory `volume`.
+ * Containers cannot open the parent, so they cannot hold the lock and block this function. */
 static int apply_alone(const struct sent_files *s, const char *volume, const char *subpath,
                        struct errmsg *f)
 {

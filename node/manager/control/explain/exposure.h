@@ -19,9 +19,9 @@ bool exposure_allows_node(const struct service_spec *spec, const struct node *n)
 
 /* Whether clients outside the cluster reach the service, by a published port or through the HTTPS proxy. */
 bool exposure_is_public(const struct service_spec *spec);
-/* Users may have their own means of redirecting clients when a machine fails. They declare it in
- * the cluster label LABEL_WAY_IN. Returns the label's value ("balancer", "tunnel" or "dns"), or
- * NULL if the label is unset or "none". */
+/* Returns how the user's own infrastructure redirects clients when a machine fails: "balancer",
+ * "tunnel" or "dns". The value comes from the cluster label LABEL_WAY_IN. Returns NULL if the label
+ * is unset or "none". */
 const char *exposure_own_way_in(const struct store *s);
 
 #define TO_DECLARE_WAY_IN                                                                    \

@@ -111,8 +111,8 @@ static struct range find(const struct search *s, const char *network, const char
     return (struct range){ bound(s, network, text, 0), bound(s, network, text, 1) };
 }
 
-/* Reports an ambiguous DNS name: `a` and `b` are the same name, but belong to different services.
- * `requester` is a service that sees both, because it shares a network with each. */
+/* Reports a DNS name that two services use. `a` and `b` are the two uses. `requester` is a service
+ * that shares a network with each of the two, so its lookups could return either. */
 static void report(struct search *s, const struct name *a, const struct name *b,
                    const struct id *requester)
 {

@@ -323,9 +323,9 @@ static void check_refused_link(struct checkup *c, const struct node_report *r,
     struct errmsg message, remedy;
     char time[TIME_TEXT_MAX];
 
-    /* If the peer has taken over with `shoal recover --take-over`, it now runs the cluster that the
-     * user wants to keep. Skip the advice below, which could tell the user to run `shoal leave`
-     * there. */
+    /* Give no advice about a peer that has run `shoal recover --take-over`. That peer now runs the
+     * cluster that the user wants to keep. The advice below could tell the user to run
+     * `shoal leave` on that peer. */
     if (finding_find(c->out, FINDING_TAKEN_OVER, &link->node) != NULL)
         return;
     time_format(seconds(r->time) * (wall_ns)NS_PER_S, time);

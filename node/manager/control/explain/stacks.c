@@ -15,9 +15,9 @@ static bool is_stuck(const struct store *s, const struct stack *st, wall_ns now)
     return now - st->updated_at > STUCK_NS + delay;
 }
 
-/* Reports a deploy that is stuck while it rewinds, clones or restores volumes. The advice is to fix
- * the cause or cancel the deploy. Another deploy or a plain rollback is not advised, because it
- * would leave the services running on data that does not match their version. */
+/* Reports a deploy that is stuck while it rewinds, clones or restores volumes. The report advises
+ * only fixing the cause or cancelling the deploy. After another deploy or a plain rollback, the
+ * services could run with the data of a different version. */
 static void add_stuck_data(const struct stack *st, struct cluster_health *out)
 {
     const char *reason = stack_last(st)->reason;

@@ -11,8 +11,8 @@
 
 #define SECONDS(n) ((int64_t)(n) * (int64_t)NS_PER_S)
 
-/* How long a node may keep failing to remove an outdated copy of a volume before that is reported.
- * Brief failures are normal, because tasks on the node may still be using the copy. */
+/* How long to wait before reporting that a node cannot remove its outdated copy of a volume. Brief
+ * failures are normal, because tasks on the node may still be using the copy. */
 #define REMOVAL_NS SECONDS(60)
 
 static int64_t silence_max(const struct volume *v)

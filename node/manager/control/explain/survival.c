@@ -203,8 +203,8 @@ static int compare_backups(const void *a, const void *b)
 
 /* --- Stacks that do not work now */
 
-/* Whether the service should run but has no running task. Simulating the loss of a node would
- * misleadingly show no harm to such a service. */
+/* Whether the service should run but has no working task. Such a service has no task to lose, so
+ * the simulation alone would wrongly report that it survives. */
 static bool is_idle(const struct plan *p, const struct service *s)
 {
     const struct task *newest = NULL;
@@ -231,9 +231,8 @@ static bool is_idle(const struct plan *p, const struct service *s)
     return !(has_failed ? has_steady : has_ready);
 }
 
-/* Whether all running tasks of the service have an outdated spec, for example during an update or
- * after an update has paused. A task that replaces a lost one would get the new spec, which is not
- * known to work. */
+/* Whether all ready tasks of the service still run an older spec, as in a paused update. After a
+ * node failure, replacement tasks would get the new spec, which might not work. */
 static bool is_untried(const struct plan *p, const struct service *s)
 {
     bool has_outdated = false;
@@ -267,8 +266,8 @@ static void check_service(struct plan *p, const struct service *s, struct stack_
                               s->spec.name, s->spec.name);
 }
 
-/* Notes a mirrored volume that is full or cannot grow. A failover would not help it, because writes
- * would fail for lack of space on the mirror too. */
+/* Adds a warning to the stack's report if a mirrored volume is full or cannot grow. Both copies
+ * have the same size, so a failover would not provide more space. */
 static void check_room(struct plan *p, const struct service *s, const struct volume *v,
                        struct stack_survival *stack)
 {
@@ -362,8 +361,8 @@ static void draw_verdict(struct plan *p, struct stack_survival *stack)
     stack->verdict = depends                    ? VERDICT_DEPENDS
                      : stack->unknown.count > 0 ? VERDICT_NOT_KNOWN
                                                 : VERDICT_SURVIVES;
-    /* A 0.14.0 client ignores VERDICT_NOT_KNOWN and shows only the `caveat` field, so put the first
-     * uncertainty there. */
+    /* Version 0.14.0 of the client ignores VERDICT_NOT_KNOWN and the `unknown` list, but shows
+     * `caveat`. Copy the list's first message to `caveat`, so that such clients warn too. */
     if (stack->verdict == VERDICT_NOT_KNOWN && str_is_empty(stack->caveat) &&
         str_set(&stack->caveat, stack->unknown.items[0]) < 0)
         p->err = -ENOMEM;

@@ -69,8 +69,8 @@ FIELDS_ENUM(survival_verdict, SURVIVAL_VERDICT_LIST);
     X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */         \
     X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */ \
     X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */      \
-    /* `shoal doctor` and 0.14.0 clients show only this one message from `unknown`. */            \
-    /* If a message says that the stack may become unreachable, that one is chosen. */            \
+    /* One message from the `unknown` list, for `shoal doctor` and 0.14.0 clients to show. */     \
+    /* A warning about an unreachable port or host name takes priority. */                        \
     X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL)                                                 \
     /* one message for each thing that could not be determined, with advice for the user */       \
     X(S, 7, LIST_STR, COUNT(0), unknown, "Unknown", OPTIONAL)                                     \

@@ -28,7 +28,7 @@ struct verdict {
 struct rehearsal {
     struct plan p;
     struct survival *all;
-    /* The node whose loss is simulated. This is the store's record, not the plan's changed copy. */
+    /* The node whose loss is simulated. This record has its real state, not the simulated one. */
     const struct node *lost;
     struct reach reach;
     struct schedule *schedule; /* NULL until a task is placed */
@@ -38,8 +38,8 @@ struct rehearsal {
 
 /* Returns the entry in `all` for the service's stack, or NULL if it has none. `s` may be NULL. */
 struct stack_survival *survival_row_of(const struct survival *all, const struct service *s);
-/* Returns the service at `index` in v->services. Returns NULL if that service no longer keeps data
- * in the volume. */
+/* Returns the service listed at `index` in v->services, the users of volume `v`. Returns NULL if
+ * that service no longer keeps data in `v`. */
 const struct service *survival_user_of(struct plan *p, const struct volume *v, size_t index);
 void survival_note_unknown(struct plan *p, struct stack_survival *stack, const char *format, ...)
     PRINTF_LIKE(3, 4);
@@ -73,19 +73,20 @@ struct verdict needs_on_node(struct rehearsal *r, const struct service *s, const
                              const struct node *to);
 /* Whether the service needs anything from its node besides images. */
 bool needs_differ_by_node(struct rehearsal *r, const struct service *s);
-/* Judges whether the service mounts a network share that the lost node exports. That would affect
- * the service's tasks on every node. */
+/* Judges whether the service depends on a network share that the lost node exports. The service's
+ * tasks on all nodes would lose such a share. */
 struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s);
 
 /* --- survival_way_in.c */
 
 void way_in_describe(struct plan *p, const struct service *s, struct stack_survival *stack);
-/* Judges how the node's loss affects clients that reach service `s` through the floating address
- * `a`. The caller has already judged whether `a` could move to another node, and passes the result
- * in `v`. */
+/* Judges whether clients could still reach service `s` through the floating address `a` after the
+ * loss of r->lost. `v` is the caller's verdict on moving `a` to another node. */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v);
-/* Judges whether the service has a port that is open only on an address of the lost node. */
+/* Checks for published ports that would disappear with the lost node. The cost is COST_OUTAGE if
+ * the service binds a port to one of that node's own IP addresses. Loopback and floating addresses
+ * do not count. */
 struct verdict way_in_on_lost_node(const struct rehearsal *r, const struct service *s);
 
 #endif /* NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_IMPL_H */

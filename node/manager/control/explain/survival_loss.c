@@ -92,9 +92,9 @@ static bool is_gone(const struct rehearsal *r, const struct id *node)
     return n != NULL && (n == r->lost || is_cut_off(&r->reach, r->lost, n));
 }
 
-/* `v` says what the loss of `node` would cost. Returns `v` unchanged if `node` is the lost node.
- * Otherwise `node` has only lost its route to the managers. Its data still exists, so the returned
- * verdict is at worst an outage. */
+/* Adjusts the verdict `v` for a `node` that is still up, but cut off from the managers. Such a node
+ * keeps its data, so the cost is at worst an outage. If `node` is the lost node itself, returns `v`
+ * unchanged. */
 static struct verdict on_node(const struct rehearsal *r, const struct id *node, struct verdict v)
 {
     if (id_equal(node, &r->lost->id) || v.cost < COST_OUTAGE)
@@ -126,16 +126,16 @@ static struct verdict waits_for_new_mirror(const struct volume *v)
                            "writes to volume %s would wait for a new mirror", v->name);
 }
 
-/* A label can give a volume a longer write delay, which is the time that unsynced writes may take
- * to reach both copies. Returns that delay in seconds, or 0 if the volume uses the default. */
+/* Returns the volume's write delay in seconds, or 0 if the volume uses the default. The write delay
+ * is the time that unsynced writes may take to reach both copies. Users can raise it with a
+ * label. */
 static uint32_t long_delay_s(const struct volume *v)
 {
     return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
 }
 
-/* Judges the loss of the volume's holder. `v` is the real state of the volume, and `planned` is its
- * simulated state. `planned` may have a new holder already, because the failover of one volume also
- * moves the other volumes of its tasks. */
+/* Judges the loss of the node that holds volume `v`. The simulation may have moved `v` already,
+ * because all volumes of a task fail over together. `planned` is the simulated state of `v`. */
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
     const struct volume *planned = plan_get_volume(&r->p, &v->id);
@@ -159,9 +159,9 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "volume %s could not fail over: %.400s", v->name, why.text);
-    /* If the mirror's node cannot run all tasks that use the volume, assume an outage. A more exact
-     * prediction is impossible, because it depends on which tasks are scheduled first. The failover
-     * might even be blocked by a task that uses another volume. */
+    /* Assume an outage if the mirror's node cannot run all of the volume's tasks. The real outcome
+     * is unpredictable, because it depends on the order of scheduling. Even a task of another
+     * volume might block the failover. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "some tasks that use volume %s could not restart: %.400s", v->name,
@@ -177,8 +177,8 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
                            mirror_name(r, v));
 }
 
-/* Judges the loss of the volume's mirror. Synced writes block until the managers have recorded that
- * the mirror is no longer in sync. */
+/* Judges the loss of the volume's mirror. A synced write normally waits for both copies. After the
+ * loss, such writes block until the managers allow the holder to continue alone. */
 static struct verdict lose_mirror(const struct rehearsal *r, const struct volume *v)
 {
     if (!mirror_set_waits_for_mirror(&v->mirror->set))
@@ -224,8 +224,8 @@ static void lose_volumes(struct rehearsal *r)
 {
     struct store_iter it;
 
-    /* Judge the volumes with the longest write delay first. record() keeps the first of several
-     * verdicts of equal cost, and the report must name the volume that may lose the most writes. */
+    /* Judge the volumes with the longest write delay first. They may lose the most writes, so the
+     * report should name them. Among verdicts of equal cost, record() keeps the first. */
     for (int64_t delay_s = INT64_MAX; delay_s >= 0;)
         delay_s = lose_holders(r, delay_s);
     /* Judge lost mirrors after lost holders. If both cost the same, the report then names the
@@ -295,9 +295,9 @@ static bool has_reservations(const struct service *s)
     return s->spec.task.resources != NULL && s->spec.task.resources->reservations != NULL;
 }
 
-/* Simulates replacing the task: stops it, and creates a pending task in its slot. A service that
- * still has a ready task elsewhere is normally skipped. The exception is a service that reserves
- * resources, because its new task may leave too little for other services. */
+/* Simulates replacing the task `old` with a pending task in the same slot. A service with a ready
+ * task elsewhere stays available, so it is normally skipped. A service with resource reservations
+ * is simulated anyway, because its new task could crowd out other services. */
 static void replace(struct rehearsal *r, const struct service *s, const struct task *old)
 {
     struct task *t;
@@ -371,17 +371,17 @@ static bool is_tried_again(const struct service *s)
            restart_attempts_max(s) == 0;
 }
 
-/* Judges whether task `t` would find the images, paths and devices that it needs on *node, the node
- * that the scheduler chose. The other eligible nodes are judged too, because the scheduler might
- * choose differently after a real loss.
+/* Judges whether *node has the images, paths and devices for task `t`. On entry, *node is the
+ * scheduler's choice. The other eligible nodes are judged too, because the scheduler might choose
+ * differently after a real loss.
  *
- * If the task would fail on *node and a retry would do better on another node, sets *node to that
- * node. */
+ * A task that fails on *node may be retried on a better node. In that case, *node is set to the
+ * better node. */
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
-    /* `lasting` is the lowest cost that a retry on another node cannot repair. A retry can end an
-     * outage, but cannot bring back lost data. Without retries, even an outage is permanent. */
+    /* Any cost of `lasting` or more is permanent. Lost data is always permanent. An outage is
+     * permanent only if the task gets no retry on another node. */
     const enum loss_cost lasting = is_tried_again(s) ? COST_DATA : COST_OUTAGE;
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */
@@ -454,8 +454,8 @@ static bool is_schedule(const struct rehearsal *r, const struct service *s)
     return periodic_is_wanted(&s->spec) && survival_row_of(r->all, s) != NULL;
 }
 
-/* Returns whether job `s` has run on the lost node, and so may have left data there. If the job has
- * never run anywhere, returns whether its first run could be placed on that node. */
+/* Whether job `s` may have data on the lost node. For a job with past runs, this is true if one ran
+ * there. For a new job, it is true if the placement rules allow that node. */
 static bool may_have_run_on_lost(const struct rehearsal *r, const struct service *s)
 {
     bool has_run = false;
@@ -494,8 +494,8 @@ static struct verdict lose_schedule(struct rehearsal *r, const struct service *s
                                                : start_elsewhere(r, s, NULL);
 }
 
-/* Whether the simulation must run the scheduler, which is costly because it walks all tasks. It is
- * needed only for a scheduled job, or for a service that has no ready task left. */
+/* Whether the simulation must run the scheduler. Scheduling is costly, because it walks all tasks.
+ * Only periodic jobs and services with no ready task left require it. */
 static bool needs_scheduler(const struct rehearsal *r, struct objects_view gone)
 {
     const struct service *s;
@@ -589,8 +589,8 @@ static void lose_surroundings(struct rehearsal *r, const struct service *s)
 
 /* --- The loss */
 
-/* Marks the lost node as down in the plan. Does the same for nodes that reach the leader only
- * through the lost node. Returns the store's unchanged records of all these nodes. */
+/* Sets the lost node to "down" in the simulation. Does the same for nodes that reach the leader
+ * only through the lost node. Returns all these nodes, in their real state. */
 static struct objects_view take_down(struct rehearsal *r)
 {
     struct objects_view nodes = plan_all(&r->p, OBJECT_NODE);

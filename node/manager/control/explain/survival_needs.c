@@ -22,9 +22,9 @@ static void add(struct judgement *j, struct verdict v)
         j->worst = v;
 }
 
-/* If `v` is an outage, notes in it that the scheduler may retry the task on the same node. Do not
- * use this for a missing image or a missing bind-mount path, because the scheduler avoids a node
- * after those failures. */
+/* Returns `v`, with `may_repeat` set if `v` is an outage. The flag means that the scheduler may
+ * keep retrying the task on the same node. Do not use this function for a missing image or
+ * bind-mount path: after those failures, the scheduler avoids the node. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -46,10 +46,9 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* To judge `source` (such as a host path) on a new node, the caller compares that node with the
- * task's current node. A job has no current node between its runs, so this function picks a
- * substitute. It prefers a node where the path is not empty. Returns NULL if no node has reported
- * on the source. */
+/* Picks a reference node that shows what `source` (such as a host path) should look like. The
+ * reference is normally the task's current node, but a job has none between runs. Prefers a node
+ * where the path has content. Returns NULL if no node has reported on `source`. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;
@@ -76,7 +75,7 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
     if (there->state == SOURCE_MISSING && !source->is_made)
         return verdict_costing(COST_OUTAGE, remedy, "service %s needs %.300s, which %s lacks",
                                service, source->name, to);
-    /* Check whether the task would start on the other node without its files. */
+    /* Check whether the task's current files would be missing on the new node. */
     if ((here->state > SOURCE_EMPTY && there->state != here->state) ||
         (source->keeps_data &&
          strcmp(str_or_empty(here->server), str_or_empty(there->server)) != 0))

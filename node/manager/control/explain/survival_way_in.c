@@ -49,9 +49,9 @@ static void add_unknown(const struct describer *d, const char *name, const char 
         d->p->err = -ENOMEM;
 }
 
-/* Reports an entrance (a port or host name) that clients cannot reach through a floating address;
- * `obstacle` gives the reason. If the user has declared a load balancer, tunnel or DNS, the report
- * says that clients use it. Otherwise the result is "not known". */
+/* Reports a port or host name that no floating address serves. `obstacle` says why. If the user has
+ * declared a load balancer, tunnel or DNS, the report names that route. Otherwise the route is
+ * reported as "not known". */
 static void add_without_address(const struct describer *d, const char *name, const char *obstacle)
 {
     const char *own = exposure_own_way_in(d->p->store);
@@ -112,7 +112,7 @@ static bool may_get_address(const struct cluster *c, const struct node *n)
 }
 
 /* Whether the service is global and has a ready task on every node that may get a floating address.
- * Being global is not enough, because a paused node gets no task. */
+ * The tasks must be counted, because even a global service gets no new task on a paused node. */
 static bool runs_everywhere(const struct describer *d, const struct service *s)
 {
     size_t nodes = 0, tasks = 0;
@@ -163,9 +163,10 @@ static bool is_of_a_node(const struct store *s, const char *address)
     return false;
 }
 
-/* Reports a port that is bound to an IP address with no known owner. Nodes report only their IPv4
- * addresses, so the address may still belong to one node, and disappear if that node fails. The
- * result is therefore "not known", even if LABEL_WAY_IN is set. */
+/* Reports a port that is bound to an unrecognized IP address. Nodes do not report their IPv6
+ * addresses, so the address may still belong to a node. The port would then fail with that node.
+ * The result is therefore "not known", even if the user has declared a load balancer, tunnel or
+ * DNS. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle;
@@ -197,9 +198,9 @@ static bool has_outer_entrance(const struct describer *d)
 
 /* Reports how clients reach a published port.
  *
- * For a port on a loopback address, Shoal has to guess. If the stack has another entrance from
- * outside, the port is taken to be for local tools. If not, it is taken to be behind a proxy on the
- * host, which Shoal cannot check. */
+ * Shoal has to guess the purpose of a port on a loopback address. If the stack also has a public
+ * port or host name, the loopback port presumably serves local tools. Otherwise it presumably
+ * serves a proxy on the host, which Shoal cannot check. */
 static void describe_port(const struct describer *d, const struct port *port)
 {
     const char *address = host_access_port_address(&d->s->spec.task, port);
@@ -278,13 +279,13 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
         add_narrow_entrance(&d, "the host's network", "uses the network of its host");
 }
 
-/* `v` says whether the floating address `a` would survive the node's loss. That affects service `s`
- * only if its clients use `a`. They are assumed to do so if:
- * - a port of the service is bound to `a`; or
- * - the service listens on all addresses, and `a` is the first floating address that works.
+/* Applies `v`, the verdict for the floating address `a`, to service `s`. The verdict matters only
+ * if the service's clients use `a`. Shoal assumes so in two cases:
+ * - A port of the service is bound to `a`.
+ * - The service listens on all addresses, and `a` is the cluster's first working floating address.
  *
- * If the service listens on all addresses and `a` is a later one, Shoal cannot tell whether clients
- * use `a`. An outage of `a` is then reported as "not known". */
+ * A service that listens on all addresses may also have clients on the other floating addresses. An
+ * outage of one of those addresses is reported as "not known". */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v)
 {

@@ -13,15 +13,15 @@ struct followed_tag {
     /* The shortest check interval among the services, or 0 if no service follows the tag. */
     mono_ns interval;
     struct id service;     /* the service that supplies the registry login */
-    uint64_t spec_version; /* the version of the spec that has the login */
+    uint64_t spec_version; /* the spec version of `service` on the last pass */
     /* Set if a service that follows this tag was deployed with Docker Compose semantics. Such a
      * service gets a named volume for each VOLUME path of the image, so the registry check must
      * read those paths. */
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;
-    /* A webhook can schedule an extra check. This is the latest such scheduled time that has been
-     * reached. If it differs from `refreshed_for`, the extra check has yet to begin. */
+    /* The most recent time at which a registry check fell due at a webhook's request. That check
+     * has begun once `refreshed_for` has the same value. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */

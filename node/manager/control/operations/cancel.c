@@ -12,11 +12,11 @@
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/stacks/stacks.h"
 
-/* Whether the operation `op`, which a user has named, means activity `a` of the volume. A user can
- * name an activity in three ways:
- * - by the full ID that activity_id() returns;
- * - for a move or a backup job, by an ID that ends with the move's or job's own ID (op->instance);
- * - for any change to the mirror, by a mirror operation with an empty op->instance. */
+/* Whether the ID of `op` refers to the volume's activity `a`, such as a move. Three forms of ID are
+ * accepted:
+ * - the full ID that activity_id() returns;
+ * - for a move or a backup job, an ID whose last part (op->instance) identifies that move or job;
+ * - for any change to the mirror, the ID of a mirror operation with an empty op->instance. */
 static bool names_activity(const struct operation *op, const struct volume *v, enum activity a)
 {
     const char *instance = str_or_empty(op->instance);
@@ -40,9 +40,8 @@ enum activity operation_activity(const struct operation *op, const struct volume
     return ACTIVITY_COUNT;
 }
 
-/* Refuses to cancel an operation whose target is not a volume, such as a drain. The user ends such
- * an operation by reverting the setting that caused it, so the error names the command for that, if
- * one exists. */
+/* Refuses to cancel a drain, an upgrade, or another operation that does not act on a volume. Some
+ * of these can be ended by a different command, which the error then names. */
 static int refuse_other_kind(const struct operation *op, struct errmsg *why)
 {
     static const char *const commands[] = {
@@ -75,8 +74,8 @@ static const struct stack *stack_awaiting_data(const struct store *s, const stru
                                                                                             : NULL;
 }
 
-/* Fails if the operation's ID names a revision other than the stack's current one, so that an
- * outdated ID cannot cancel the current deploy. */
+/* Checks that the revision number in the operation's ID, if any, is the stack's latest. This keeps
+ * the ID of an old deploy from cancelling the current deploy. */
 static int check_revision(const struct stack *st, const struct operation *op, struct errmsg *why)
 {
     const uint64_t present = stack_last(st)->number;
@@ -90,8 +89,8 @@ static int check_revision(const struct stack *st, const struct operation *op, st
                       op->id, st->name, present);
 }
 
-/* Cancels the rewind that is part of a stack's rollback. The volumes are rewound together, so
- * cancelling it for the first volume cancels it for all. */
+/* Cancels the rewind that is part of a stack's rollback. One rewind covers all the volumes, so it
+ * is enough to cancel the first volume's rewind. */
 static int cancel_rewind_of_stack(struct plan *p, const struct stack *st, struct errmsg *why)
 {
     const struct volume *v = object_volume(
@@ -137,7 +136,7 @@ static int cancel_stack_work(struct admit *a, const struct operation *op)
     uint64_t number = 0;
 
     if (!str_is_empty(op->instance) && !parse_uint(op->instance, 1, UINT64_MAX, &number))
-        number = UINT64_MAX; /* matches no backup or trial */
+        number = UINT64_MAX; /* matches no backup or trial restore */
     return admit_stack_work_cancel(
         a, op->target, op->kind == OPERATION_STACK_TRIAL ? STACK_WORK_TRIAL : STACK_WORK_BACKUP,
         number);
@@ -150,8 +149,8 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
-    /* Cancelling a stack rollback reverts the changes that it has made, so its outcome is "rolled
-     * back". The outcome "failed" would wrongly suggest that the stack was left half changed. */
+    /* A cancelled `shoal stack rollback` is itself undone, so it ends as OUTCOME_ROLLED_BACK.
+     * OUTCOME_FAILED would wrongly suggest that the stack was left half changed. */
     *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
                                                                      : OUTCOME_FAILED;
     if (rc == 0 && (op.kind == OPERATION_STACK_BACKUP || op.kind == OPERATION_STACK_TRIAL)) {

@@ -26,8 +26,7 @@
 #include "node/shared/object/volume_mirror.h"
 
 #define RECURS_NS MINUTES(15) /* a recurring problem ends only after it has been gone this long */
-/* A node must keep reporting a problem for this long before the problem is recorded. A single
- * report is thus not enough. */
+/* How long a node must keep reporting a problem before the history records it. */
 #define REPORTED_NS ((int64_t)timer_scaled(20 * NS_PER_S))
 #define RESTART_NS  SECONDS(45) /* a service that was stopped on purpose may be away this long */
 #define ISSUING_NS  MINUTES(3)  /* a new HTTPS certificate may take this long */

@@ -17,8 +17,8 @@
     X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                 \
     /* If the stack has no services left, this lists the ones that it used to have. */      \
     X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)        \
-    /* For a removed stack: the services that cannot be cloned, because their specs were */ \
-    /* too large to store. */                                                               \
+    /* The services whose specs were too large to save when the stack was removed. These */ \
+    /* services cannot be cloned. */                                                        \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices", OPTIONAL)
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 

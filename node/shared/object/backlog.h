@@ -7,13 +7,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The leader sends each node an "assignment", the list of what the node must run. Each change
- * raises the assignment's version. `version_held` is the latest version that this node has
- * received.
+/* A daemon's unfinished work.
  *
- * To see whether all nodes are up to date, add up their `version_held`, and compare the sum with
- * the leader's `versions_sent`. No node can be ahead of the leader, so equal sums mean that no node
- * is behind. */
+ * The leader sends each node an "assignment", a versioned list of what the node must run.
+ * `version_held` is the latest version that this node has received.
+ *
+ * All nodes are up to date when the sum of their `version_held` equals the leader's
+ * `versions_sent`. Comparing sums is enough, because a node's version never exceeds the version
+ * sent to it. */
 struct backlog {
     bool agent_is_busy;
     uint64_t version_held;

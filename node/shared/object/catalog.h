@@ -8,8 +8,9 @@
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
 
-/* Each volume is backed up to its own restic repository. The catalog is one more repository in the
- * same place, with this name. No volume can have the name, because it begins with "_". */
+/* The name of the restic repository that holds the manifests. It lies beside the volumes'
+ * repositories, which are named after their volumes. The names cannot clash, because a volume's
+ * name never begins with "_". */
 #define CATALOG_NAME     "_stacks"
 #define MANIFEST_FORMAT  1
 #define MANIFEST_LEN_MAX (256 * MIB)
@@ -37,7 +38,7 @@ FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
     X(S, 8, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL)               \
     X(S, 9, LIST, OF(catalog_image, STACK_PARTS_MAX), images, "Images", OPTIONAL)                  \
     X(S, 10, STR, LEN(64), images_snapshot, "ImagesSnapshot", OPTIONAL)                            \
-    /* The spec of the HTTPS proxy; set if the stack has host names. */                            \
+    /* The spec of the HTTPS proxy, if the proxy serves this stack. */                             \
     X(S, 11, OPT, service_spec, proxy, "Proxy", OPTIONAL)                                          \
     X(S, 12, STR, LEN(SAVED_CERTIFICATES_LEN_MAX), certificates, "Certificates", SECRET(OPTIONAL)) \
     X(S, 13, LIST_STR, COUNT(STACK_PARTS_MAX), omissions, "Omissions", OPTIONAL) /* sentences */
@@ -67,7 +68,7 @@ NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out
     X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                     \
     X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                               \
     X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                    \
-    /* The snapshot to restore; set only when the leader requests a trial restore. */        \
+    /* The snapshot to restore when the leader tests a backup; otherwise empty. */           \
     X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 

@@ -113,8 +113,8 @@ static const char *refusal_of_volume(const struct deletion *d)
         return d->cause == DELETION_EXPIRED
                    ? NULL
                    : "it holds the data of a removed volume, in case you want that data back";
-    /* A prune may delete an ordinary volume just because no container uses it. Old data such as
-     * NAME.moved-ID is never in use, so it has a stricter rule: a newer copy must exist. */
+    /* Delete set-aside data, such as NAME.moved-ID, only if a newer copy exists. Containers do not
+     * mount such data, so being unused does not show that it is unwanted. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

@@ -65,17 +65,16 @@ const char *deletion_refusal(const struct deletion *d);
 /* What ends with the removal of that volume, such as "its backups"; static. NULL: nothing is known. */
 const char *volume_protection(const struct volume_needs *needs, const char *volume);
 
-/* Instead of deleting the old data of volume NAME at once, a node renames it to NAME.moved-ID,
- * NAME.diverged-ID, NAME.copied-ID or NAME.removed-ID. kept_name_of() parses such a name into this
- * struct. */
+/* The parsed name of a volume that was set aside. To set aside the old data of volume NAME, a node
+ * renames it to NAME.moved-ID, NAME.diverged-ID, NAME.copied-ID or NAME.removed-ID. */
 struct kept_name {
     enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED, KEPT_REMOVED } how;
     char of[VOLUME_NAME_LEN_MAX + 1]; /* NAME; for any other volume, its own name */
 };
 struct kept_name kept_name_of(const char *volume);
 
-/* The data of a removed volume is kept under the name NAME.removed-ID. removed_name_of() builds
- * that name, or returns "" if `id` is empty. */
+/* The name NAME.removed-ID, under which the data of a removed volume is kept. removed_name_of()
+ * builds the name, or returns "" if `id` is empty. */
 struct removed_name {
     char text[VOLUME_NAME_LEN_MAX + 1];
 };

@@ -95,7 +95,7 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 1, ID, ANY, id, NULL, REQUIRED)                                                         \
     X(S, 2, LIST, OF(gossip_secret, OBJECT_LIST_MAX), gossip_keys, NULL, OPTIONAL)               \
     X(S, 3, LIST, OF(ca_root, OBJECT_LIST_MAX), roots, NULL,                                     \
-      OPTIONAL) /* without their secret keys */                                                  \
+      OPTIONAL) /* the root CAs, without their secret keys */                                    \
     /* The role that the receiving node should have. */                                          \
     X(S, 4, ENUM, node_role, role, NULL, OPTIONAL)                                               \
     X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                     \
@@ -103,8 +103,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)                                                   \
     /* The managers have recorded that the receiving node's daemon is stopping. */               \
     X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL)                                                  \
-    /* A node asks the leader for IP addresses for its standalone containers. This list has */   \
-    /* the replies; see claim.h. */                                                              \
+    /* The leader's replies to the node's requests for IP addresses for standalone */            \
+    /* containers; see claim.h. */                                                               \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                \
     /* The host paths, devices and file servers that services need. The node reports which of */ \
     /* them it finds; see sources.h. */                                                          \

@@ -22,8 +22,8 @@ struct naming {
      * sidecar. */
     char owner[2 * (OBJECT_NAME_LEN_MAX + 1)];
     const struct task_container *now; /* may be NULL */
-    /* The task's main container. It is set only if `container` is a sidecar that inherits the main
-     * container's mounts. */
+    /* The task's main container, if `container` is a sidecar and inherits mounts from it. Otherwise
+     * NULL. */
     const struct task_container *main;
     struct task_container *container;
 };
@@ -149,9 +149,9 @@ static int name_mount(const struct naming *n, struct mount *m)
 
 /* Mounts a named volume at `path`. If the service already has one there, that volume is reused.
  *
- * If the service has `survive: false`, a new volume gets the label LABEL_VOLUME_CACHE, which lets a
- * task move to another node without the data. The volume has no mirror, so it would otherwise tie
- * the service to one node. */
+ * With `survive: false`, a new volume has no mirror, and would tie the service to one node. The
+ * volume therefore gets LABEL_VOLUME_CACHE, which lets a task move to another node without the
+ * data. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));

@@ -1,18 +1,18 @@
 /* node/shared/object/image_volumes.h - Turns anonymous volumes into named volumes, so that their
  * data outlives a task. Pure.
  *
- * A container gets an anonymous volume if a volume mount has no source, or if the image declares a
- * VOLUME and nothing is mounted there. Docker Compose keeps these volumes when it replaces the
- * container. To match that in a stack with Compose semantics, Shoal gives them names such as
- * "shop_db-data_volume". Each replica gets its own volume.
+ * A container gets an anonymous volume for each volume mount without a source. It also gets one for
+ * each VOLUME path of its image that has no mount. Docker Compose keeps these volumes when it
+ * replaces the container. To match that in a stack with Compose semantics, Shoal gives them names
+ * such as "shop_db-data_volume". Each replica gets its own volume.
  *
- * The client chooses the names during a deploy. The managers choose them if a service's image
- * changes in any other way.
+ * The client chooses the names during a deploy. The managers choose them when a service's image
+ * changes outside a deploy.
  *
  * Invariants:
  *   - If the service already has a named volume at a path, it keeps that volume.
- *   - A VOLUME path gets a named volume even if a parent directory is mounted, because the node
- *     would still create an anonymous volume at that path.
+ *   - A VOLUME path gets a named volume even if a parent directory is mounted. Otherwise the node
+ *     would create an anonymous volume at that path.
  *   - No mount is removed. */
 #ifndef NODE_SHARED_OBJECT_IMAGE_VOLUMES_H
 #define NODE_SHARED_OBJECT_IMAGE_VOLUMES_H

@@ -1,6 +1,7 @@
-/* Finds listening ports by reading the containers' socket tables. Connecting from outside would not
- * work: Docker's proxy accepts connections even if no program listens, and the stack's ports must
- * stay closed while the import can still be rolled back. */
+/* Finds listening ports by reading the containers' socket tables. A test connection from outside
+ * would not work, for two reasons:
+ *   - Docker's proxy accepts connections even if no program listens.
+ *   - The stack's published ports stay closed as long as the import can be rolled back. */
 #include "node/client/stack/import/ports.h"
 
 #include <arpa/inet.h>
@@ -65,10 +66,10 @@ static bool is_one_ipv6(const char *address)
     return strchr(address, ':') != NULL && strcmp(address, "::") != 0;
 }
 
-/* Sets "HasIpv6" in `port` to whether the container accepts IPv6 connections on that port.
+/* Records in the key "HasIpv6" of `port` whether the container accepts IPv6 connections there.
  *
- * Warns if an IPv4-only port is published on an IPv6 address. That works under Docker, whose proxy
- * translates the connections to IPv4, but it will fail after the import. */
+ * Warns if an IPv4-only port is published on an IPv6 address. Docker's proxy translates such
+ * connections to IPv4, but Shoal does not. */
 static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *port)
 {
     const bool has_ipv6 =

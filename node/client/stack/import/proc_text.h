@@ -9,9 +9,9 @@
 
 #include "base/slice.h"
 
-/* Returns whether `table` lists a socket that listens on `port` and is reachable from other
- * containers. `table` is the text of a file such as net/tcp or net/udp6. `ipv4` is the four-byte
- * address to which those containers connect; NULL accepts any address except loopback. */
+/* Returns whether other containers can reach a listening socket on `port`. `table` is the text of a
+ * file such as net/tcp or net/udp6. The socket must listen on the four-byte address `ipv4`, or on
+ * all addresses. If `ipv4` is NULL, any address except loopback counts. */
 bool proc_has_listener(struct slice table, bool is_udp, uint16_t port, const uint8_t *ipv4);
 
 /* Translates a host UID or GID to the ID inside a container. `map` is the text of the container's

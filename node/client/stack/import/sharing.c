@@ -9,18 +9,18 @@
 struct source {
     const char *path, *what;
     bool is_root;
-    /* Whether the stack writes to the path. If neither the stack nor the other container writes
-     * to it, the copied files stay equal to the originals, and there is no conflict. */
+    /* Whether the stack writes to the path. Shared files cause a conflict only if the stack or
+     * another container writes to them. */
     bool is_written;
 };
 
-/* The import will copy s->path. Checks whether another container, `other`, shares those files:
- *   - If it is running and mounts the path or something inside it, returns ERR_CONFLICT.
- *   - If it has such a mount but is stopped, adds a line to `notes`.
- *   - If it mounts a parent folder, adds a line to `notes`. This is not an error, because
- *     monitoring tools often mount the host's whole file system.
+/* Checks whether the container `other` uses the files at s->path, which the import will copy.
+ *   - If `other` is running and mounts the path or something inside it, returns ERR_CONFLICT.
+ *   - If `other` has such a mount but is stopped, adds a warning to `notes`.
+ *   - If `other` mounts a parent folder, only adds a warning. Monitoring tools often mount the
+ *     host's whole file system.
  *
- * A mount is ignored if neither the container nor the stack can write to the files. */
+ * Files that both the container and the stack only read are ignored. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,
                         struct errmsg *why)
 {

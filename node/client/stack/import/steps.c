@@ -17,12 +17,11 @@ bool import_is_interruptible(const struct import_steps *s)
     return s->step < IMPORT_STOP_PROJECT;
 }
 
-/* Chooses the step that follows a round of copying. An import runs between ROUNDS_MIN and
- * ROUNDS_MAX rounds. Within those limits, it stops when a round is quick, or takes more than half
- * as long as the previous one.
- *
- * The second condition is needed because the rounds may never become quick: a large file that keeps
- * changing is copied again each time. */
+/* Chooses the step that follows a round of copying. There are at least ROUNDS_MIN rounds, and at
+ * most ROUNDS_MAX. Within those limits, the copying ends in two cases:
+ *   - The round took less than QUICK_ROUND_NS.
+ *   - The round took more than half as long as the previous one. Further rounds would then gain
+ *     little. For example, a large file that keeps changing is copied again in every round. */
 static enum import_step after_round(struct import_steps *s, mono_ns took)
 {
     const bool is_worth_another = took >= QUICK_ROUND_NS && took <= s->last_round / 2;

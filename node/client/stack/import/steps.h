@@ -49,12 +49,12 @@ enum import_step {
     IMPORT_NOT_MOVED,        /* the project runs under Docker, as before */
     /* The import has failed, and Docker could not restart the project. */
     IMPORT_NOT_MOVED_STOPPED,
-    /* The import has failed, and the stack could not be stopped. The project stays stopped, because
-     * both would write to the same files. */
+    /* The import has failed, and the stack could not be stopped. The Compose project is not
+     * restarted, because it would write to the same files as the stack. */
     IMPORT_NOT_MOVED_OCCUPIED,
 };
 
-/* Zero-initialize this, then set `shares_files`. */
+/* The progress of an import. To begin, zero the struct and set `shares_files`. */
 struct import_steps {
     enum import_step step;
     bool shares_files;    /* the project and the stack can write to the same files */

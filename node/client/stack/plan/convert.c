@@ -69,8 +69,8 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
                                    name);
 }
 
-/* The bind-mounted path `root` is about to become a volume. Fails if that volume already exists,
- * for example from an earlier attempt. A volume is filled only once, so it would keep its outdated
+/* Checks that the volume for the bind-mounted path `root` does not exist yet. Shoal copies files
+ * only into a new volume. A volume left over from an earlier attempt would keep its outdated
  * files. */
 static bool check_volume_is_new(struct stack_api *api, const json_t *root)
 {
@@ -99,8 +99,9 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
     return true;
 }
 
-/* Sets the service's number of replicas. A service with LABEL_STACK_READING is left alone: that
- * label shows that a deploy has already converted it and given it a new spec (see reading.h). */
+/* Sets the service's number of replicas. Does nothing if a deploy has already converted the
+ * service's bind mounts to volumes. Such a service has a new spec, with the label
+ * LABEL_STACK_READING (see reading.h). */
 static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
 {
     int status = HTTP_OUT_OF_SEQUENCE;

@@ -10,8 +10,8 @@
 
 #include "node/client/stack/plan/api.h"
 
-/* Checks that the writers' bind-mounted files are all on this machine. Also checks that the volumes
- * that will replace `roots`, the project's bind-mounted paths, do not exist yet. */
+/* Checks that the bind-mounted paths in `roots` can be converted to volumes. The services in
+ * `writers` must have their files on this machine, and the new volumes must not exist yet. */
 bool stack_convert_check(struct stack_api *api, const json_t *writers, const json_t *roots);
 
 /* Scales the writers to 0, and waits until their tasks have ended. */
@@ -21,9 +21,9 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers);
  * whose bind mounts have already been converted to volumes. */
 void stack_convert_resume(struct stack_api *api, const json_t *writers);
 
-/* Restarts the stopped services that are no longer in the Compose files (`wanted`). Call it after a
- * successful deploy. The deploy has not converted those services, so this warns that they still use
- * their bind mounts. */
+/* Restarts each service in `writers` that is missing from the Compose files (`wanted`). Call this
+ * after a successful deploy. The deploy has skipped those services, so they still use their old
+ * bind mounts. Prints a warning for each. */
 void stack_convert_resume_others(struct stack_api *api, const json_t *writers,
                                  const json_t *wanted);
 

@@ -324,9 +324,8 @@ struct display {
     /* Maps each service name to a SAID_* value: how much of its progress has been printed. */
     json_t *seen;
     json_t *unplaced; /* names of new volumes whose node is not known yet; may be NULL */
-    /* A hash of the deploy's state when show_placed() last fetched the list of volumes. An
-     * unchanged hash means that the deploy has made no progress, so the next fetch can be
-     * skipped. */
+    /* A hash of the deploy's progress, as show_placed() last saw it. While the hash stays the same,
+     * that function fetches the list of volumes less often. */
     uint64_t deploy_hash;
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;
@@ -411,8 +410,8 @@ static bool show(struct display *d, const struct stack_deploy *deploy)
     }
     if (explains)
         d->explain_at = now + (now - d->started_at);
-    /* Show finished steps first, so that a step's end is printed before the start of any step that
-     * has waited for it. */
+    /* Print the finished steps first. If step B has waited for step A, the end of A then appears
+     * before the start of B. */
     for (size_t i = 0; i < steps->count; i++)
         if (steps->items[i].state == STEP_DONE)
             show_step(d, &steps->items[i], explains);

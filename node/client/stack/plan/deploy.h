@@ -37,8 +37,9 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    /* The revision to roll back to. The value 0 selects the state that a client saved before it ran
-     * a deploy by itself (see record.h). The managers have no revision for such a deploy. */
+    /* The revision to roll back to. Only deploys run by the managers have revisions. To undo a
+     * deploy run by a client, use 0. That restores the specs which the client saved beforehand (see
+     * record.h). */
     uint64_t rollback_to;
     const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
     /* Array of the networks, secrets and configs created by the attempts so far. The caller frees

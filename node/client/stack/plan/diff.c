@@ -86,8 +86,9 @@ static void drop_empty(json_t *value)
     }
 }
 
-/* Expands the container's LABEL_FILES, which lists the files and folders mounted from the Compose
- * project, into one "Files" entry per path. The diff then shows only the paths that changed. */
+/* Adds a "Files" entry to `container` for each path that it mounts from the Compose project.
+ * LABEL_FILES lists all those paths in one string. Separate entries let the diff show only the
+ * changed paths. */
 static void spell_out_files(json_t *container)
 {
     json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
@@ -235,9 +236,9 @@ static const char *kind_of_data(const json_t *mount)
     return text_is(mount, "Type", "volume") && *text_at(mount, "Source") != '\0' ? "volume" : NULL;
 }
 
-/* Warns if a mount changes its kind of storage between the specs `before` and `after`, for example
- * from a bind mount to a volume, because new tasks will not see the old files. There is no warning
- * if this deploy copies the project's files into the new volume. */
+/* Warns if a mount changes its kind of storage, for example from a bind mount to a volume. New
+ * tasks would not see the old files. There is no warning if this deploy copies the project's files
+ * into the new volume. */
 static void compare_mounts(const json_t *stack, const char *service, const json_t *before,
                            const json_t *after, json_t *warnings)
 {

@@ -40,9 +40,9 @@ static json_t *containers_of(const json_t *spec)
 
 /* --- Names */
 
-/* Compose names a service's first container STACK-SERVICE-1, and other services may connect to that
- * name. This function adds the name as a network alias if the service has exactly one replica. No
- * alias is needed if that is already the task's host name. */
+/* Adds the network alias STACK-SERVICE-1 to a service with exactly one replica. Compose gives that
+ * name to a service's first container, and other services may connect to it. The alias is omitted
+ * if it equals the task's host name. */
 static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
 {
     const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");
@@ -100,8 +100,9 @@ static json_t *files_of(const json_t *container)
     return entries == NULL ? json_array() : entries;
 }
 
-/* Returns a copy of `mount` for a service that inherits it through `volumes_from`. If each replica
- * has its own volume, the copy refers to the first replica's volume, as in Compose. */
+/* Returns a copy of `mount` for a service that inherits it through `volumes_from`. The source
+ * service may have one volume per replica. The result then names the first replica's volume, as in
+ * Compose. */
 static json_t *shared_mount(const json_t *mount, bool is_read_only)
 {
     const char *source = text_at(mount, "Source"), *slot = strstr(source, IMAGE_VOLUME_OF_SLOT);
@@ -188,11 +189,12 @@ static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mou
            stack_get(plan->wanted, "DeclaredVolumes", source) == NULL;
 }
 
-/* Appends the VOLUME paths of a container's image to `out`. They are normally given in the array
- * `declared`.
+/* Appends the VOLUME paths of a container's image to `out`. The array `declared` normally lists
+ * them.
  *
- * If the image could not be inspected, the paths come from the deployed container, `held`. The
- * mount points of its anonymous volumes are used, so that the deploy keeps those volumes. */
+ * If the image could not be inspected, `declared` is null. The function then appends the paths at
+ * which the currently deployed container, `held`, has anonymous volumes. The deploy thus keeps
+ * those volumes. */
 static int list_paths(const struct stack_plan *plan, const json_t *declared, const json_t *held,
                       struct str_list *out)
 {
@@ -226,9 +228,8 @@ static int list_taken(const json_t *stack, struct str_list *out)
     return rc;
 }
 
-/* Decodes `spec`, and calls image_volumes_name() to name its anonymous volumes, including those for
- * VOLUME paths. Then writes the resulting ContainerSpec back; the rest of `spec` is unchanged.
- * `held` is the currently deployed spec, or NULL. */
+/* Names the anonymous volumes in the JSON `spec`, by calling image_volumes_name(). Only the
+ * ContainerSpec changes. `held` is the currently deployed spec, or NULL. */
 static int rewrite(struct image_volumes in, json_t *held, json_t *spec, struct errmsg *why)
 {
     struct service_spec now = { 0 }, next = { 0 };

@@ -1,13 +1,13 @@
-/* node/client/stack/plan/kept.h - Keeps a service's host name, anonymous volumes and image-declared
- * volumes the same from one deploy to the next, even though the Compose file does not name them.
- * Applications written for Compose rely on that. */
+/* node/client/stack/plan/kept.h - Keeps a service's host name and anonymous volumes the same from
+ * one deploy to the next. That includes the volumes for an image's VOLUME paths. The Compose file
+ * names none of these, but applications written for Compose expect them to last. */
 #ifndef NODE_CLIENT_STACK_PLAN_KEPT_H
 #define NODE_CLIENT_STACK_PLAN_KEPT_H
 
 #include "node/client/stack/plan/plan.h"
 
-/* In the functions below, `spec` is a service of plan->wanted. They leave it unchanged unless the
- * stack uses Compose semantics rather than Swarm's (see reading.h). */
+/* In the functions below, `spec` is a service of plan->wanted. The functions apply only to stacks
+ * that follow Docker Compose's semantics instead of Swarm's (see reading.h). */
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 
@@ -28,11 +28,11 @@ struct stack_cluster {
     void (*carry_over)(struct stack_api *api, json_t *held, json_t *spec);
 };
 
-/* Applies the three functions above to the service `name`, which sets its host name, aliases and
- * volumes. If the service has `volumes_from`, the services listed there are handled first.
+/* Sets the host name, network aliases and volumes of the service `name` in plan->wanted. If the
+ * service has `volumes_from`, the services listed there are handled first.
  *
- * `done` collects the names of the services handled so far, so that none is handled twice.
- * `cluster` may be NULL. Returns false after printing an error. */
+ * `done` collects the names of the handled services, so that none is handled twice. `cluster` may
+ * be NULL. Returns false after printing an error. */
 bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan, const char *name,
                     json_t *done);
 

@@ -1,5 +1,4 @@
-/* Builds one list of the times to which several volumes can be rewound. Its inputs are each
- * volume's points (saved past states) and marks (records of why a point was requested). */
+/* Merges the rewind points of several volumes into one list, sorted by time. */
 #include "node/client/stack/plan/point_rows.h"
 
 #include <errno.h>
@@ -61,12 +60,12 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
     return &rows->items[rows->count++];
 }
 
-/* Adds the rows for one volume. Each point (a saved state) gets a row. So does each mark (a note
- * that says when and why a point was requested).
+/* Adds a row for each rewind point of one volume. Also adds a row for each recorded request to save
+ * a rewind point (p->marks), such as before a deploy.
  *
- * A point's row shows how many bytes changed after the point. The row's time is therefore the
- * minute in which the changes began. For example, if a point is saved at 02:00 and the volume is
- * idle until 08:15, the row says 08:15. If the point also has a mark at 08:15, both use one row. */
+ * A rewind point stays valid until the next write, and its row shows the minute of that write. For
+ * example, a volume is saved at 02:00 and then idle until 08:15. The row says 08:15, because the
+ * changes counted in the row began then. A request at 08:15 would share that row. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

@@ -1,6 +1,5 @@
-/* node/client/stack/plan/point_rows.h - Builds one list of the times to which several volumes can
- * be rewound. Its inputs are each volume's points (saved past states) and marks (records of why a
- * point was requested). Pure. */
+/* node/client/stack/plan/point_rows.h - Merges the rewind points of several volumes into one list,
+ * sorted by time. If a rewind point was saved on request, its row also gives the reason. Pure. */
 #ifndef NODE_CLIENT_STACK_PLAN_POINT_ROWS_H
 #define NODE_CLIENT_STACK_PLAN_POINT_ROWS_H
 
@@ -8,8 +7,9 @@
 
 struct point_row {
     wall_ns time;
-    /* The time as the list shows it: `time` rounded up to a whole second. The user may rewind to
-     * this value, so it is left unrounded if rounding would reach a later point or row. */
+    /* The time shown to the user, who may pass it to a rewind. It is normally `time`, rounded up to
+     * a whole second. If the rounded value would select a later rewind point or row, it is exactly
+     * `time`. */
     wall_ns name;
     /* How many bytes changed after `time`, summed over the volumes of this row. For each volume,
      * the count ends at its next saved state. */
@@ -18,7 +18,7 @@ struct point_row {
     uint64_t most_changed;
     size_t volume;                 /* the index of the volume with `most_changed` */
     const struct point_mark *mark; /* why the point was taken; borrowed, or NULL */
-    /* True if a volume saved this point on request, but has no mark that gives the reason. */
+    /* True if a rewind point was saved on request, but the reason is not recorded. */
     bool is_marked;
     bool lacks_point; /* a point was requested at this time, but some volume does not have it */
 };
@@ -33,12 +33,13 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* Converts `name`, a rounded time that the user has picked from the list, to the time to send to
- * the managers. Usually the result is `name` itself.
+/* Converts `name`, a time from the list of rewind points, to the time for a rewind request. Usually
+ * the result is `name` itself.
  *
- * The exception is a point that the managers requested, if the volume's node gave it a different
- * timestamp by its own clock. Only the exact time of the request can be translated to the node's
- * timestamp. So for such a point, this function undoes the rounding. */
+ * The exception is a rewind point that the managers requested. The holder's clock may have given it
+ * a timestamp other than the requested time. The managers look up that timestamp by the exact
+ * requested time, but the list shows a rounded time. In that case, this function undoes the
+ * rounding. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

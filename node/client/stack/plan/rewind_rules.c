@@ -1,5 +1,6 @@
-/* Decides which volumes take part in undoing a rewind, and to which time a rollback rewinds the
- * data. */
+/* Makes two decisions about rewinds:
+ *   - which volumes `stack rewind --undo` applies to;
+ *   - how far back the data goes when a stack is rolled back together with its volumes. */
 #include "node/client/stack/plan/rewind_rules.h"
 
 #include <string.h>
@@ -22,24 +23,25 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
      * older rewind would discard everything written to them since then. */
     for (size_t i = 0; i < count; i++)
         volumes[i].is_earlier = volumes[i].ended_at < last_good;
-    /* Return false if the latest rewind failed. Each volume remembers only one rewind, so the
-     * failed one has overwritten the record of which volumes took part in the previous one. With a
-     * single volume, that record is not needed. */
+    /* Refuse the undo if the latest rewind failed. A volume records only its most recent rewind,
+     * even a failed one. It is then unknown which volumes took part in the last successful rewind.
+     * That matters only if there are several volumes. */
     return count <= 1 || last_failed <= last_good;
 }
 
 /* --- Rollbacks with data */
 
-/* Finds the deploy that replaced the target revision. The volumes return to the state that was
- * saved just before that deploy.
+/* Chooses the revision that a rollback returns to (the target), and the time for rewinding the
+ * volumes. Each deploy first saves a rewind point. The time comes from the deploy that replaced the
+ * target.
  *
- * The search skips two kinds of revision:
- *   - A failed deploy that was rolled back automatically. The target revision kept running after
- *     it, and the data written during that time must be kept.
+ * The search for that deploy skips two kinds of revision:
+ *   - A failed deploy that was rolled back automatically. The target kept running afterwards, and
+ *     the data from that period must be kept.
  *   - A failed rollback that was reverted. It left the data unchanged.
  *
- * There is one exception. If the latest deploy was rolled back automatically, it is chosen when the
- * user named no revision, or when the search finds no other deploy. */
+ * The latest deploy is an exception. Even after an automatic rollback, it is chosen in two cases:
+ * the user named no revision, or the search finds no other deploy. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {
@@ -70,9 +72,8 @@ static bool is_lowered(const struct str_map *present, const struct str_map *olde
 {
     const struct points_wish now = points_wish_of(present), then = points_wish_of(older);
 
-    /* `space` limits the disk space for points. It is 0 if no label sets it, and the limit is then
-     * the volume's size. That size is unknown here, so any change to or from 0 is assumed to lower
-     * the limit. */
+    /* `space` limits the disk space for rewind points. The default, 0, stands for the volume's
+     * size. That size is unknown here, so assume that any change to or from 0 lowers the limit. */
     return points_wish_keep(then) < points_wish_keep(now) || then.space < now.space ||
            (now.space == 0 && then.space != 0) ||
            (asks_for_mirror(present) && !asks_for_mirror(older));

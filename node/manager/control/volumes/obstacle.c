@@ -1,5 +1,5 @@
-/* Collects the errors that the nodes have reported about a volume's activities, and chooses the
- * advice for the user. */
+/* Finds the error that blocks an operation on a volume, such as a move or a rewind. Also chooses
+ * the advice for the user. */
 #include "node/manager/control/volumes/obstacle.h"
 
 #include <inttypes.h>
@@ -19,7 +19,8 @@ static void advise_cancel(const struct volume *v, enum activity a, struct obstac
                activity_id(v, a).text);
 }
 
-/* Sets the advice for an activity that only `node` can finish or undo. */
+/* Advises the user to repair or remove `node`. Use this when no other node can finish or undo the
+ * blocked operation. */
 static void advise_repair(const char *node, struct obstacle *out)
 {
     errmsg_set(&out->way_out, 0,

@@ -15,12 +15,12 @@ struct obstacle {
  * even if there is no error. */
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a);
 
-/* Returns why a node has failed to set the volume's old data aside, and what the user can do about
- * it. To set data aside means to keep it under another name. */
+/* Returns the error that keeps a node from setting aside a removed volume's data, with advice for
+ * the user. */
 struct obstacle removal_obstacle(const struct volume *v);
 
-/* A "leftover" is old data of the volume that a node has yet to clear away. Returns the leftover
- * for which a node has reported an error (v->leftover_obstacle), or NULL. */
+/* Returns the old copy of the volume that a node has failed to clear away, or NULL. The node's
+ * error is in v->leftover_obstacle. */
 const struct volume_leftover *volume_stuck_leftover(const struct volume *v);
 
 /* Whether the mirror could finish a rewind in place of the holder. */

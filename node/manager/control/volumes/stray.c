@@ -8,8 +8,8 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/deletion.h"
 
-/* Returns whether the cluster knows the volume `name`. A failed adoption or restore leaves a
- * temporary placeholder in the store. Such a volume has no data, and counts as unknown. */
+/* Returns whether the cluster has a record of the volume `name`. A temporary record without data
+ * does not count. A failed `volume adopt` or `volume restore` leaves such a record. */
 static bool is_known(const struct store *s, const char *name)
 {
     const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));

@@ -1,8 +1,8 @@
-/* node/manager/control/volumes/stray.h - Finds stray copies. Pure.
+/* node/manager/control/volumes/stray.h - Finds copies of volumes unknown to the cluster. Pure.
  *
- * A stray copy is a mirror or standby copy of a volume that the cluster has no record of, for
- * example after the only manager was lost. It may be all that is left of the data, so a task that
- * mounts the volume waits instead of starting with an empty one. */
+ * The cluster can lose its record of a volume, for example when the only manager is lost. A mirror
+ * or standby copy of that volume is then called stray. It may be the last copy of the data. Tasks
+ * therefore wait for the user's decision, instead of starting with an empty volume. */
 #ifndef NODE_MANAGER_CONTROL_VOLUMES_STRAY_H
 #define NODE_MANAGER_CONTROL_VOLUMES_STRAY_H
 
@@ -18,12 +18,12 @@ struct stray_copy {
  * NAME.copied-ID must be unknown to the store. */
 bool copy_is_stray(const struct store *s, const char *name);
 
-/* Returns a stray copy of volume `w` if tasks must wait because of that copy. Otherwise the
+/* Looks for a stray copy of volume `w` that must keep tasks from starting. If there is none, the
  * result's `node` is NULL.
  *
- * Tasks need not wait if some node reports a volume named w->name, because they can use that
- * volume. But such a report is not trusted while a copy has `is_pending` set: the reported volume
- * may be just the copy's empty mount point. */
+ * Tasks may start despite a stray copy if some node has the volume itself. The exception is a copy
+ * with `is_pending` set. Its node may still list the copy's empty mount point under the volume's
+ * name. */
 struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
 
 /* Returns a text that says where the copy is and what the user can do. The caller must name the

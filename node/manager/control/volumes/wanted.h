@@ -8,11 +8,11 @@
 #include "node/manager/control/plan/plan.h"
 
 struct wanted_volume {
-    const char *name; /* with its placeholders replaced */
+    const char *name; /* the volume's name, with templates such as {{.Task.Slot}} expanded */
     /* The size of the mirrored volume, or 0 for no mirror. It comes from the volume's label, or
      * else from the service's label. */
     uint64_t mirror_size;
-    /* A new volume may be filled with files from the Compose project. This is their total size. */
+    /* The total size of the Compose project's files that will be copied into the new volume. */
     uint64_t first_bytes;
     bool is_mirrored_by_service;
     /* If set, Shoal chooses the size, and `mirror_size` is only the minimum. See mirror_size.h. */

@@ -22,8 +22,8 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define SAVE_EVERY_NS NS_PER_S
-/* The shortest interval at which a new generation is reported to the managers. Each report costs a
- * Raft log entry. */
+/* The shortest interval between reports of this copy's generation (its change counter) to the
+ * managers. Each report costs a Raft log entry. */
 #define REPORT_EVERY_NS (30 * NS_PER_S)
 #define INQUIRY_NS      (3 * NS_PER_S)
 
@@ -39,8 +39,8 @@ static bool is_current(const struct replica *r)
     return r->is_serving || r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* Returns the state to save: `next`, updated with the values that have changed in memory since the
- * last save. The generation is raised if the image has changed. */
+/* Returns `next`, updated with the values that have changed in memory since the last save. If the
+ * volume's data has changed, this also raises the change counter, `generation`. */
 static struct replica_state with_changes(struct replica *r, struct replica_state next)
 {
     struct generations *g = &r->generations;
@@ -78,9 +78,9 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Call this before saving a new state. If an older state is still being saved in the background,
- * that state will not be copied to `cfg.state` on completion. The peer therefore never hears of its
- * generation. */
+/* Marks a running background save as outdated. Call this before saving a newer state. An outdated
+ * save still finishes, but does not update `cfg.state`. Its generation is never sent to the peer,
+ * because messages take that number from `cfg.state`. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -110,35 +110,37 @@ static bool has_unsaved_changes(const struct replica *r)
 
 /* --- Serving */
 
-/* Resets the detection of rolled-back disks when the managers send a new in-sync list (their record
- * of the volume's holder and mirror). `next` is the state that the caller is about to save. */
+/* Restarts the check for a disk that was rolled back. Call this when the managers change the
+ * in-sync list, their record of the volume's holder and mirror. `next` is the state that the caller
+ * is about to save. */
 void generation_change_set(struct replica *r, struct replica_state *next, bool has_new_peer)
 {
     struct generations *g = &r->generations;
 
-    /* Ask the peer again whether this copy's disk was rolled back. Its last answer may be out of
-     * date, and the new in-sync list may even name a different peer. */
+    /* Ask the peer again whether the local disk was rolled back. The previous answer may be out of
+     * date, or may have come from a different peer. */
     g->has_inquired = false;
     g->inquiry_ends_at = 0;
     g->has_refused_holder = false;
     if (!has_new_peer)
         return;
-    /* Forget what was learned from the old peer, including that the local data is outdated. This is
-     * safe, because the managers pair outdated data with a new peer only after a user has chosen to
-     * keep that data. */
+    /* Forget all that the old peer has reported. It is safe to clear even the flags for outdated
+     * local data. The managers give an outdated copy a new peer only after a user has chosen to
+     * keep that copy. */
     next->peer_generation = g->heard = 0;
     next->is_behind = next->went_back = false;
 }
 
-/* Returns whether this node may start to serve the volume. Call it when the managers have named
- * this node as the holder for a new epoch. `s` is their decision, and must not be stored in
- * `r->cfg.state` yet. */
+/* Returns whether this node may start to serve the volume. `s` is the managers' decision that names
+ * this node as the holder for a new term (epoch). Call this before storing `s` in
+ * `r->cfg.state`. */
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* A restarted holder cannot trust the epoch on its disk: if the disk was restored from a
-     * snapshot, an old epoch would look new. So the holder first compares generations with its
-     * peer, and then asks the managers for a new epoch. Check whether `s` answers that request. */
+    /* Check whether `s` answers this process's own request for a new epoch. After a restart, a
+     * higher epoch than the one on disk proves nothing: the disk may have been restored from an old
+     * snapshot. A restarted holder therefore first checks its disk with the peer's help, and then
+     * makes that request. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 
@@ -159,8 +161,9 @@ bool generation_must_inquire(const struct replica *r)
 
 /* --- When the replicas meet */
 
-/* Checks on the holder whether its own disk was rolled back, and returns false if so.
- * `heard_by_peer` is the highest generation that the peer has received from this copy. */
+/* Returns false if the holder's own disk was rolled back to an older state. Runs on the holder.
+ * `heard_by_peer` is the highest generation (change counter) that the mirror has ever received from
+ * the holder. */
 bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
 {
     struct replica_state next = r->cfg.state;
@@ -179,9 +182,10 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
     return false;
 }
 
-/* Checks on the holder whether the mirror's disk was rolled back. That is the case if `shared`, the
- * generation that the mirror announces, is lower than one that it has announced before. All extents
- * will then be compared. Returns false once the holder's disk has failed. */
+/* Detects whether the mirror's disk was rolled back, and if so schedules a comparison of all data.
+ * Runs on the holder. `shared` is the generation (change counter) that the mirror has just
+ * announced. A lower value than before reveals the rollback. Returns false once the holder's disk
+ * has failed. */
 bool generation_check_mirror(struct replica *r, uint64_t shared)
 {
     struct generations *g = &r->generations;
@@ -201,10 +205,10 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
     return true;
 }
 
-/* Returns whether the mirror accepts a holder with this protocol version. Version 1 has no
- * generations. If a holder has announced a generation before and now speaks version 1, either Shoal
- * was downgraded there or its disk was rolled back. The mirror cannot tell which, so it refuses the
- * holder to protect its own data. */
+/* Returns whether the mirror accepts a holder with this protocol version. The mirror refuses a
+ * holder that has gone back from a later version to version 1. Either Shoal was downgraded on that
+ * holder, or its disk was rolled back. Version 1 lacks the change counter (generation) that would
+ * tell these cases apart. A rolled-back holder would overwrite the mirror's newer data. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
     r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;

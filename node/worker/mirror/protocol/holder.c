@@ -32,17 +32,19 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A disk counts as hung if it makes no progress for this long on a flush that the other disk has
- * finished. The mirror's limit must be the shorter one. A hung mirror is then disconnected first,
- * and holder_wish() can conclude that a longer stall comes from the holder's own disk. */
+/* How long the mirror's disk and the holder's disk may stall before they count as hung. A stalled
+ * disk is behind the other in its flushes, and makes no progress.
+ *
+ * The mirror's limit must be the shorter one, so that a hung mirror is disconnected first.
+ * holder_wish() can then blame any longer stall on the holder's own disk. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
 /* --- Flushes */
 
-/* Records which writes to acknowledge when the newest flush succeeds. If the list is full, this
- * flush replaces the last one in the list. That only delays some acknowledgements, because a flush
- * covers all earlier writes. */
+/* Records in `open_flushes` which writes to acknowledge when the newest flush succeeds. If that
+ * list is full, its last entry is overwritten. The writes of the overwritten entry are then
+ * acknowledged with the newest flush, which covers them too. */
 static void note_open_flush(struct replica *r)
 {
     struct open_flushes *open = &r->open_flushes;
@@ -81,9 +83,10 @@ uint64_t holder_request_flush(struct replica *r)
 
 /* Starts to serve as the holder, and requests a first flush.
  *
- * If this node was the mirror until now, it may have received writes that are not yet durable. A
- * crash would lose them, and only the former holder's bitmap would show which extents then differ.
- * So compare_step() lets the former holder clear its bitmap only after this flush. */
+ * That flush matters if this node was the mirror until now. A crash could still lose writes that it
+ * received from the former holder. The former holder tracks those writes in its bitmap of changed
+ * extents, and clears the bitmap on catching up. compare_step() therefore waits for the first flush
+ * before it ends the catch-up. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
@@ -151,8 +154,8 @@ static bool may_go_alone(const struct replica *r)
 /* Decides which flushes have succeeded. If neither branch applies, flushes wait. */
 static void acknowledge(struct replica *r)
 {
-    /* If the mirror has caught up, it may be reported as in sync, so a flush must reach both
-     * disks. */
+    /* A mirror with all the data may take over if the holder fails. With such a mirror, a flush
+     * succeeds only when both disks have finished it. */
     if (holder_has_whole_mirror(r)) {
         r->offered_in = r->cfg.state.set.version;
         r->whole_at = r->session.heard_at;
@@ -173,17 +176,19 @@ enum mirror_wish holder_wish(const struct replica *r)
         return r->has_mirror_left || r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
     if (!r->cfg.state.set.is_in_sync)
         return WISH_ADD;
-    /* Hand over to the mirror, which is in sync, if a stall has lasted HOLDER_LAG_NS. The holder's
-     * own disk must then be the cause, because a stalled mirror is disconnected sooner. */
+    /* Ask the managers to let the mirror take over if the holder's disk is hung. A stall this long
+     * must be the holder's: watch_disks() disconnects a stalled mirror sooner. */
     if (r->now - r->session.moved_at >= HOLDER_LAG_NS || queue_hangs(r, HOLDER_LAG_NS))
         return WISH_RESIGN;
     return WISH_NONE;
 }
 
-/* Measures how long the slower of the two disks has made no progress, and disconnects the mirror if
- * its disk is hung. Such a mirror still sends pings, so the connection would never time out. A disk
- * that is merely slow causes no disconnect; writers wait for it. A mirror older than 0.15.0 does
- * not report its disk's progress, so only its answers to flushes count as progress. */
+/* Disconnects the mirror if its disk is hung. Such a mirror still sends pings, so the connection
+ * would never time out.
+ *
+ * The function tracks when the slower of the two disks last made progress. A slow disk that still
+ * makes progress only delays the writers. A mirror older than 0.15.0 does not report its disk's
+ * progress, so only its answers to flushes count. */
 static void watch_disks(struct replica *r)
 {
     struct session *s = &r->session;
@@ -248,11 +253,11 @@ uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
     return ++r->accepted;
 }
 
-/* Applies a write to the image, and sends it to the mirror. Pass the result of points_take_due() as
- * `now`. Returns false once the disk has failed.
+/* Applies a write to the local disk image, and sends it to the mirror. `now` must come from
+ * points_take_due(). Returns false once the disk has failed.
  *
- * The write's extents must already be set in BITMAP_MARKS on disk. After a crash, only that bitmap
- * shows where the holder and the mirror may differ. */
+ * The caller must first set the bits for the written range in BITMAP_MARKS, and save that bitmap.
+ * After a crash, only that bitmap shows where the holder and the mirror may differ. */
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
 {
     if (!points_note_write(r, now) || !checksums_write(r, e))
@@ -313,8 +318,8 @@ static bool receive_greeting(struct replica *r, const struct message *m)
         (void)generation_check_own(r, m->value);
         return false;
     }
-    /* A holder that is not serving connects only to check whether its disk was rolled back
-     * (generation.c). The only valid answer to that is MESSAGE_REFUSED. */
+    /* While a holder is not serving, it connects only to learn whether its disk was rolled back
+     * (see generation.c). The peer must answer with MESSAGE_REFUSED, which was handled above. */
     if (!r->is_serving)
         return false;
     if (m->kind == MESSAGE_MARKS && m->at < bitmap_used(r) &&

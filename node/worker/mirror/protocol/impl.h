@@ -9,9 +9,9 @@
 #include "node/worker/mirror/protocol/queue.h"
 
 #define SILENCE_NS (2 * NS_PER_S) /* a peer that is silent for this long is disconnected */
-/* The interval between sweeps. A sweep is a periodic pass over both bitmaps (enum replica_bitmap)
- * that clears the bits of extents that are no longer being written. An extent's bits are cleared by
- * the first or second sweep after its last write. */
+/* The interval between sweeps, which clear old bits from the two bitmaps of enum replica_bitmap. A
+ * write sets the bits of its extent, a fixed-size range of the volume. The first or second sweep
+ * after the extent's last write clears them. */
 #define SWEEP_NS (30 * NS_PER_S)
 /* Background work pauses for this long after each extent. */
 #define EXTENT_PAUSE_NS   (40 * NS_PER_MS)
@@ -24,9 +24,9 @@
 /* The messages between the holder and the mirror. The enum values are part of the wire format.
  * `at`, `value` and `data` are the members of struct message.
  *
- * Some messages carry a generation. This is a counter on each node's disk that rises as the data
- * changes, so a lower value reveals that the disk was rolled back. The "shared generation" is the
- * value that the counter had when the nodes were last connected. See generation.c. */
+ * Some messages carry a generation: a counter on each node's disk that rises as the data changes.
+ * If the counter ever falls, the disk was rolled back. The "shared generation" is the counter's
+ * latest value from a time when the two nodes were connected. See generation.c. */
 enum message_kind {
     /* A heartbeat. `at`: the sender's shared generation. `value`: its count of completed disk
      * requests, which shows that its disk is not hung. */
@@ -37,8 +37,8 @@ enum message_kind {
     /* Carries a piece of the mirror's bitmap of extents that need comparing. `data`: the piece.
      * `at`: its byte offset in the bitmap. */
     MESSAGE_MARKS = 3,
-    /* The mirror has sent all of that bitmap. `at`: its shared generation. `value`: the newest
-     * generation that it has received from the holder. */
+    /* The mirror has sent its last MESSAGE_MARKS. `at`: the mirror's shared generation. `value`:
+     * the newest generation that the mirror has received from the holder. */
     MESSAGE_READY = 4,
     MESSAGE_WRITE = 5, /* write `data` to the image at offset `at` */
     /* Asks the mirror to flush. `at`: the flush's sequence number. `value`: 1 if the holder has
@@ -60,30 +60,33 @@ enum message_kind {
     /* Answers FETCH. `at`: the offset. `value`: a bit for each damaged sector. `data`: the
      * block. */
     MESSAGE_BLOCK = 13,
-    /* The holder says that `value` extents, starting at extent `at`, are all zeros. The mirror
-     * replies with the same kind of message. In the reply, `value` counts how many of these extents
-     * are zeros on the mirror too, up to the first that is not. */
+    /* Compares a range of zeros. The holder says that `value` extents, starting at extent `at`, are
+     * all zeros. The mirror replies with another MESSAGE_BLANK. There, `value` counts the mirror's
+     * consecutive all-zero extents from the start of that range. */
     MESSAGE_BLANK = 14,
     /* Since protocol version 3: */
 
-    /* Announces a point. `at`: the point's start time (`since`). `value`: its end time (`until`),
-     * or 0. `data`: its epoch and flags. */
+    /* Announces a rewind point. The volume had the saved state from time `at` until time `value`.
+     * `value` is 0 if nothing has been written since. `data`: the rewind point's epoch and
+     * flags. */
     MESSAGE_POINT = 15,
-    /* Since protocol version 4. ASK, RECORD, ANSWER and MORE transfer a point that one copy lacks,
-     * in either direction (see past.c). In these four, `at` is the ID of the request. */
+    /* Since protocol version 4:
+     *
+     * Either node can fetch a missing rewind point from the other with ASK, RECORD, ANSWER and MORE
+     * (see past.c). In these four messages, `at` is the ID of the request. */
     MESSAGE_ASK = 16, /* requests a point; `data` is a point_request */
     /* Carries sectors of the requested point. `value`: first sector * 256 + sector count. `data`:
      * their content, or empty if they are zeros. */
     MESSAGE_RECORD = 17,
-    /* Ends or pauses the transfer. `value`: a point_answer. `data`: describes the point that was
-     * sent. */
+    /* Ends or pauses the transfer of a rewind point. `value`: a point_answer. `data`: a description
+     * of the rewind point. */
     MESSAGE_ANSWER = 18,
     MESSAGE_MORE = 19, /* asks the peer to continue a paused transfer */
-    /* Asks the mirror to verify its point files. In its answer, `value` counts the damaged
-     * files. */
+    /* Asks the mirror to verify the files that store its rewind points. In the mirror's answer,
+     * `value` counts the damaged files. */
     MESSAGE_CHECK = 20,
-    /* Corrects a point's time after a clock jump. `at`: the point's `since`. `value`: the
-     * correction. `data`: the point's epoch. */
+    /* Corrects the time of a rewind point after a clock jump. `at` and `data` identify the rewind
+     * point by its start time and epoch. `value`: the correction. */
     MESSAGE_REDATE = 21,
     MESSAGE_KINDS
 };
@@ -109,8 +112,8 @@ struct compared_extent {
     uint64_t undecided;
     uint64_t unrepaired; /* blocks whose repair has failed */
     uint64_t sent;       /* blocks that a full comparison has sent */
-    /* A full comparison requests a flush after it has sent all differing blocks. This is the
-     * sequence number of that flush, or 0 until then. */
+    /* The sequence number of the flush that follows the blocks in `sent`. It is 0 until all
+     * differing blocks have been sent. Only a comparison of the whole volume uses it. */
     uint64_t sent_flush;
 };
 
@@ -132,7 +135,7 @@ struct comparison {
     mono_ns continue_at;
 };
 
-/* The state of the transfer of missing points between the two copies (past.c). */
+/* The state of the transfer of missing rewind points between holder and mirror (see past.c). */
 struct past_exchange {
     uint64_t asked; /* the ID of this copy's last request */
     /* The peer has paused the transfer that this copy requested, and waits for MESSAGE_MORE. */
@@ -159,8 +162,8 @@ struct session {
     /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
     uint64_t first_whole; /* the first flush after the mirror was sent all its missing data */
-    /* Once both disks have finished this flush, sweep() in holder.c may clear the bits of the
-     * extents that were last written before its previous run. */
+    /* The flush that covers all writes before the last run of sweep() in holder.c. The next run
+     * waits until both disks have finished this flush. */
     uint64_t sweep_flush;
     mono_ns sweep_at;
     uint64_t common;        /* the last flush that both replicas have on disk */
@@ -174,29 +177,27 @@ struct session {
     struct comparison comparison;
     enum { FETCH_NONE, FETCH_SENT, FETCH_ANSWERED } fetch;
     uint64_t fetched_damage; /* the sectors that the mirror has reported as damaged */
-    /* Set if the mirror was known to be up to date for a damaged block when the holder requested
-     * that block. If not set, the repair uses only those sectors from the mirror that match the
-     * holder's checksums. */
+    /* Whether the mirror's copy of the requested block was known to be current when MESSAGE_FETCH
+     * was sent. If false, the repair accepts only sectors that match the holder's checksums. */
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    /* On connecting, the mirror names its current point (saved state). The holder looks that point
-     * up in its own undo log, and stores the point's sequence number here. */
+    /* The holder's sequence number for the rewind point that the mirror announced on connecting. */
     uint64_t point_of_mirror;
     struct past_exchange past;
 
     /* Used only by the mirror. `requested` is the newest MESSAGE_FLUSH for which no disk sync has
      * started yet. `syncing` is the one for which the disk is being synced. */
     struct message requested, syncing;
-    /* Whether the holder has sent anything since the mirror sent MESSAGE_READY. Only then does the
-     * mirror know whether its disk was rolled back: if it was, the holder's first message is
-     * MESSAGE_BEHIND. */
+    /* Whether the mirror has received a message from the holder since sending MESSAGE_READY. The
+     * first such message tells the mirror whether its disk was rolled back: MESSAGE_BEHIND means
+     * yes, and any other message means no. */
     bool has_heard_holder;
 };
 
 /* checksums.c */
 struct checksums {
-    uint8_t *stale;      /* extents that were dirty at startup, and still need new checksums */
+    uint8_t *stale;      /* extents whose checksums must be recomputed, as after a crash */
     uint8_t *written;    /* extents whose data or checksums were written since the last sweep */
     uint8_t *entries;    /* room for the checksums of one extent */
     struct buffer *load; /* the extent whose checksums are being computed */
@@ -217,12 +218,12 @@ struct generations {
     uint64_t reported;
     bool has_changed; /* the image has changed on disk since the generation was last raised */
     bool is_trusted;  /* this process knows that its disk was not rolled back */
-    /* A restarted holder compares generations with its peer to detect a rolled-back disk. This is
-     * set once the peer has answered or timed out, and cleared when the in-sync list changes. */
+    /* Whether a restarted holder has finished asking its peer if the local disk was rolled back. A
+     * timeout counts as an answer. The flag is cleared when the managers change `cfg.state.set`. */
     bool has_inquired;
     bool has_refused_holder;
-    /* A restarted holder asks the managers for a new epoch, and stores `cfg.state.set.version`
-     * here. It recognises their answer by a version that is one higher. */
+    /* The value of `cfg.state.set.version` when this restarted holder asked the managers for
+     * permission to serve again. Their answer has the next higher version. */
     uint64_t wished_restart_in;
     mono_ns inquiry_ends_at, save_at, report_at;
     struct operation save; /* the asynchronous request that writes `saving` to disk */
@@ -237,8 +238,8 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* When this repair could last reach the mirror. The repair's timeout runs from this time. It is
-     * 0 for a new repair, until repair_step() sets it to the current time. */
+    /* The time from which the running repair's timeout counts. It advances while the mirror is
+     * connected. It is 0 for a new repair, until repair_step() sets it to the current time. */
     mono_ns connected_at;
     /* The last time that the mirror was connected, even if no repair was running. It is 0 at the
      * start of an epoch, until repair_step() sets it to the current time. */
@@ -272,30 +273,30 @@ struct points {
     /* Used only by the holder. */
     wall_ns due_at, written_at;
     bool is_beginning, follows_wall_clock;
-    /* The sequence number of the first point that was taken after the wall clock last jumped. */
+    /* The sequence number of the first rewind point since the last jump of the wall clock. */
     uint64_t first_after_step;
     int64_t steps_back;
     struct mark_request {
         wall_ns at; /* the requested time; 0: no request */
-        /* At this time the point is taken even if the clock has not reached `at`. It is 0 for a new
-         * request, until the next replica_step(). */
+        /* The latest time to take the rewind point, even if the wall clock has not reached `at`. It
+         * is 0 for a new request, until the next replica_step(). */
         mono_ns deadline;
         enum point_purpose purpose;
-        bool may_be_served; /* an earlier process may have taken this point already */
+        bool may_be_served; /* the request may have been fulfilled before a restart */
     } of_managers, of_node;
     struct served_mark {
         wall_ns at, time;
-        /* The sequence number of the point that fulfils the request. The request is reported as
-         * done only once that point is on disk. */
+        /* The sequence number of the rewind point that was taken for the request. The request is
+         * reported as done only once that rewind point is on disk. */
         uint64_t point;
     } served;
-    /* The number of damaged point files that the last full comparison has found. */
+    /* How many files of rewind points were found damaged in the last full comparison. */
     uint32_t damaged;
     bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
-    /* A rewind writes a marker to the image (see points/marker.h). The marker says which point to
-     * restore if the rewind is interrupted. This is the time of that point, or 0 without a
-     * marker. */
+    /* The time of the rewind point to restore if the current rewind is interrupted. A rewind stores
+     * this time in a marker in the image's first sector (see points/marker.h). It is 0 if the image
+     * has no marker. */
     wall_ns marker_undo_point;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
     uint8_t *block; /* a scratch buffer of one block */
@@ -305,8 +306,8 @@ struct points {
 struct streams {
     struct write_stream {
         uint64_t end;
-        /* The bytes that this run has written since the last point was taken (`len`), and since the
-         * last sync began (`unsynced_len`). */
+        /* `len` counts the bytes written in this run since the last rewind point. `unsynced_len`
+         * counts those written since the last sync began. */
         uint64_t len, unsynced_len;
         uint64_t filled_end;
         mono_ns written_at;
@@ -395,14 +396,15 @@ struct replica {
     uint64_t accepted, applied, to_flush, covered, acknowledged;
     struct open_flushes open_flushes;
     uint64_t first_flush; /* the sequence number of this epoch's first flush */
-    /* The holder forces a flush whenever `cfg.sync_every` bytes have been written. This field holds
-     * the sequence number of the latest forced flush. */
+    /* The sequence number of the latest forced flush. The holder forces a flush after every
+     * `cfg.sync_every` bytes of writes. */
     uint64_t pace_flush;
     size_t paced_len;     /* bytes written since `pace_flush` */
     bool has_written;     /* a write was applied since the last flush was requested */
     bool has_mirror_left; /* the mirror has sent MESSAGE_LEAVE, and has not caught up since */
-    /* When the holder reports the mirror as in sync, it stores `cfg.state.set.version` here. Until
-     * that version changes, it must assume that the managers have accepted the report. */
+    /* The value of `cfg.state.set.version` when the holder last reported the mirror as in sync.
+     * Until that version changes, the holder must assume that the managers have accepted the
+     * report. */
     uint64_t offered_in;
     mono_ns whole_at; /* when the last message arrived from a mirror that had caught up */
     mono_ns dial_at;

@@ -118,11 +118,13 @@ struct api_backend {
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
-    /* Returns the manager's history of notices (node/manager/history/history.h), or NULL. This
-     * function pointer may itself be NULL. */
+    /* Returns the manager's log of notable cluster events, or NULL; see
+     * node/manager/history/history.h. This callback may itself be NULL. */
     const struct history *(*history)(void *ctx);
-    const struct readings *(*readings)(void *ctx);   /* may be NULL, or return NULL */
-    void (*backlog)(void *ctx, struct backlog *out); /* may be NULL */
+    /* Returns this node's measurements of memory and CPU use, or NULL. This callback may itself be
+     * NULL. */
+    const struct readings *(*readings)(void *ctx);
+    void (*backlog)(void *ctx, struct backlog *out);                              /* may be NULL */
     int (*draft_backup)(void *ctx, struct backup_draft *out, struct errmsg *why); /* manager */
     /* Changes `backup`. `advertise` may be NULL or "": chosen. */
     void (*restore)(void *ctx, struct backup *backup, const char *advertise, api_done done,

@@ -1,6 +1,8 @@
-/* Starts and cancels the jobs that read and write backup catalogs (see catalog.h). The leader works
- * out from the cluster's stored state which jobs should run, so it restarts any job that was
- * interrupted. */
+/* Starts and cancels the jobs that read and write catalogs. A catalog is a restic repository that
+ * lists stack backups; see catalog.h.
+ *
+ * The cluster's stored state says which jobs are due. An interrupted job is still due, so the
+ * leader starts it again. */
 #include "node/daemon/catalog/catalog.h"
 
 #include <errno.h>
@@ -116,9 +118,9 @@ static struct catalog_order order_of(const struct store *s, const struct catalog
     return id_equal(&order.id, &j->id) ? order : (struct catalog_order){ 0 };
 }
 
-/* Returns whether the leader may start the job `order` now. A job may remove old backups, which
- * requires exclusive access to the catalog. So the leader never starts two jobs on the same
- * repository. Jobs requested by clients are exempt from that rule. */
+/* Returns whether the leader may now start the job that `order` describes. The leader runs only one
+ * of its own jobs per repository, because removing old backups needs exclusive access. That rule
+ * ignores jobs requested by clients. */
 static bool may_start(const struct catalog *c, const struct store *s, struct catalog_order order)
 {
     LIST_EACH (link, &c->jobs) {

@@ -165,11 +165,12 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
 /* Marks the unneeded restic snapshots of one volume as expired. Each snapshot belongs to a stack
  * backup, and expires with that backup.
  *
- * A snapshot is an orphan if the catalog does not list its backup. There are two cases:
- * - The orphan is newer than the snapshot of some listed backup. It was left by a failed backup, so
- *   it expires.
- * - Otherwise the orphan is kept. An earlier catalog may have been lost, and the orphan may be all
- *   that remains of a backup. */
+ * The catalog is the repository that lists stack backups. A snapshot whose backup is missing from
+ * the catalog is an orphan. There are two cases:
+ *   - An older snapshot belongs to a listed backup. The catalog then already existed, so the orphan
+ *     comes from a failed backup. The orphan expires.
+ *   - Otherwise the orphan is kept. It may be the last remnant of a good backup whose catalog was
+ *     lost. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

@@ -10,9 +10,11 @@
 #include "node/worker/volumes/history.h"
 
 #define TAG_TAKEN "taken-" /* when the data was captured, in nanoseconds */
-/* Each snapshot of images has this tag. The value is a hash of the images' digests. */
+/* The tag of a restic snapshot that stores container images. The tag's value is a hash of the
+ * images' digests. */
 #define TAG_IMAGES "images-"
-/* A backup with images has this tag. The value is the ID of the snapshot that contains them. */
+/* The tag that links a backup to its container images. The tag's value is the ID of the restic
+ * snapshot with those images. */
 #define TAG_USES "uses-"
 
 /* Returns the last snapshot with the tag `prefix` + `value`, or NULL. The result is borrowed. */
@@ -28,9 +30,9 @@ NODISCARD int entries_list(const struct backup_history *catalog, const char *sta
 NODISCARD int entries_choose(const struct catalog_row_list *all, const struct catalog_request *r,
                              wall_ns now, const struct catalog_row **out, struct errmsg *why);
 
-/* Detects whether another cluster also backs up this stack, as can happen after a practice restore.
- * Only the week before `chosen` was made is searched. Returns the time of the other cluster's
- * latest backup in that week, or 0 if there is none. */
+/* Detects whether two clusters back up the same stack, as can happen after a practice restore.
+ * Searches the week leading up to the backup `chosen` for backups from a different cluster. Returns
+ * the time of the latest one, or 0 if there is none. */
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
 

@@ -1,5 +1,5 @@
-/* A stack's backup includes the images that cannot be pulled from a registry. This file saves and
- * restores them.
+/* Saves and restores the container images in a stack's backup. A backup includes only images that
+ * cannot be pulled from a registry.
  *
  * The images are packed into one archive, which gets its own restic snapshot. Backups with the same
  * images share that snapshot. The archive contains no image names, so loading it never changes an
@@ -290,9 +290,9 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
 
 /* Loads images from the backup, unless this node has them already.
  *
- * A trial restore (a test of the backup) downloads the image archive but does not load it. The
- * cluster still has the images, so loading is unnecessary. It would also mean trusting the
- * repository's contents, which Shoal does only when an admin requests a real restore. */
+ * A trial restore (a test of the backup) only downloads the image archive, because the cluster
+ * still has the images. Besides, loading the archive means trusting the backup repository. Shoal
+ * extends that trust only when an admin requests a real restore. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;

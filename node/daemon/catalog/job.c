@@ -132,9 +132,9 @@ struct outcome {
     struct errmsg error;
 };
 
-/* Stores the job's result in the stack's record. An error may contain sensitive text, so it gets
- * the prefix "node NAME:". That prefix makes backup_error_outline() hide the details from clients
- * whose role may not see them. */
+/* Stores the job's result in the stack's record. An error message gets the prefix "node NAME:",
+ * which flags it as possibly sensitive. For clients other than admins, backup_error_outline()
+ * replaces the text after that prefix with a summary. */
 static int store_outcome(struct admit *a, void *outcome)
 {
     const struct outcome *o = outcome;

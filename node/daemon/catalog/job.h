@@ -49,11 +49,11 @@ static inline struct catalog_job *job_of(struct background_job *bg)
 
 /* --- job.c */
 
-/* Returns this node's manager. Call it only on the event loop, in a function that was passed to
- * background_job_call().
+/* Returns the manager that runs on this node. Use this function only on the event loop, inside a
+ * callback of background_job_call().
  *
- * Returns NULL if the job was cancelled or the manager is stopping. It has then made
- * background_job_call() fail with ERR_UNAVAILABLE, so the caller only needs to return. */
+ * Returns NULL if the job was cancelled or the manager is stopping. The callback should then simply
+ * return; background_job_call() will fail with ERR_UNAVAILABLE. */
 struct manager *job_manager(struct background_job *bg);
 
 /* Changes the cluster's state: runs `decide` on the event loop to build a transaction, and proposes
@@ -79,8 +79,8 @@ int catalog_restore(struct catalog_job *j);
 
 /* --- images.c and certificates.c. What cannot be saved is noted in `shortfall`. */
 
-/* Saves the manifest's images in the catalog. `h` lists the catalog's snapshots, and is updated if
- * this function adds one. */
+/* Backs up the container images listed in `j->manifest`. `h` lists the snapshots in the job's
+ * restic repository, and is updated if this function adds one. */
 NODISCARD int catalog_save_images(struct catalog_job *j, struct backup_history *h);
 NODISCARD int catalog_restore_images(struct catalog_job *j);
 NODISCARD int catalog_read_certificates(struct catalog_job *j);

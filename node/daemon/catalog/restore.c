@@ -1,5 +1,5 @@
-/* Lists the backups in a catalog, and prepares the restore of a stack. A restore is carried out as
- * a deploy: this file starts the deploy, and the leader does the rest. */
+/* Lists stack backups, and prepares the restore of a stack. A restore runs as a deploy: this file
+ * starts the deploy, and the leader does the rest. */
 #include <sodium.h>
 #include <string.h>
 

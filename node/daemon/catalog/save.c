@@ -1,8 +1,9 @@
-/* Adds a stack's backup to the catalog once the nodes have backed up the stack's volumes, and then
- * removes old backups.
+/* Completes a stack's backup after its volumes have been saved, and then removes old backups. To
+ * complete a backup, this file writes a manifest (a description of the backup) to a restic
+ * repository called the catalog.
  *
- * Invariant: if the catalog lists a backup, the repository has all the data that the backup refers
- * to. So a backup's manifest is written after its data, and is removed before its data. */
+ * Invariant: every backup in the catalog has all of its data. So a manifest is written after the
+ * data, and removed before the data. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -33,8 +34,8 @@ static int list_volumes_in_use(struct admit *a, void *job)
     return 0;
 }
 
-/* Tests the new password and credentials on each volume's restic repository, because each
- * repository has its own list of passwords. */
+/* Tests whether the stack's new backup password and credentials open every volume's restic
+ * repository. Each repository has its own list of passwords, so each needs a test. */
 static int test_volumes(struct catalog_job *j)
 {
     int rc = job_propose(j, list_volumes_in_use, j);
@@ -58,8 +59,8 @@ int catalog_test_keys(struct catalog_job *j)
                              strcmp(j->record.settings->repository, j->request.repository) == 0;
     int rc = RESTIC_PROBE(&j->restic, "cat", "config");
 
-    /* -EBUSY means that the catalog is locked, perhaps by a previous leader. That is no reason to
-     * reject the password or the credentials. */
+    /* -EBUSY means that the repository is locked, perhaps by a previous leader's job. A lock does
+     * not show that the password or credentials are wrong. */
     if (rc == -EBUSY)
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)

@@ -131,9 +131,9 @@ void member_join(struct member *m, const struct join_params *join, member_done d
 enum member_leave_how {
     LEAVE_CAREFULLY,
     LEAVE_FORCED,
-    /* Used when a two-machine cluster has lost its manager: the worker leaves in order to start a
-     * new cluster. The next member_init() reuses this node's keys. If the former manager returns,
-     * it recognizes those keys, and so learns that its worker has taken over. */
+    /* The worker of a two-machine cluster leaves to start a new cluster, because the manager is
+     * lost. The next member_init() reuses the worker's keys. If the lost manager returns, it sees
+     * those keys in another cluster, and so learns of the takeover. */
     LEAVE_TO_TAKE_OVER,
 };
 /* After success, `why` is a warning or "".

@@ -72,8 +72,8 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
 
 /* Starts to use this node's certificate and the root CA keys, now that they are on disk.
  *
- * If the root CA keys have changed, the peers of all open connections are verified again. A node
- * that later joins or renews its certificate through this node receives the new keys. */
+ * If the root CA keys have changed, the peers of all open connections are verified again. From now
+ * on, this node also hands out the new keys when other nodes join or renew their certificates. */
 void cert_on_saved(struct member *m, int err)
 {
     const struct cert *cert = &m->identity.cert;

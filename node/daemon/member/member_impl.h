@@ -85,10 +85,11 @@ struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
-    /* Whether the disk may hold pending copies; see copier_list_pending(). A pending copy is volume
-     * data that the managers have not asked this node to store, such as a mirror from a former
-     * cluster. Such data cannot appear while the node is in the cluster, so the flag never changes
-     * back to true. */
+    /* Whether the disk may hold volume data that the managers have not assigned to this node. An
+     * example is a mirror from a former cluster; see copier_list_pending().
+     *
+     * The flag starts as true, and is cleared when a search finds no such data. It then stays
+     * false, because no more can appear during the node's membership. */
     bool may_have_pending;
     bool is_open, is_outdated;
 };
@@ -105,14 +106,16 @@ struct own_images {
 
 /* member_observed.c */
 struct observations {
-    struct omap ways; /* manager's ID -> struct way_to_manager */
+    /* How this node reaches each manager. Maps a manager's ID to a struct way_to_manager. */
+    struct omap ways;
     /* The resources that services need from this host, such as the paths of bind mounts. Maps a
      * resource's name to a struct watched_source. */
     struct omap sources;
     bool is_of_manager; /* this node was a manager when `ways` was recorded */
 };
 
-/* member_last_copies.c: the nodes that this leader has lately allowed to leave */
+/* The nodes that recently got the leader's permission to leave the cluster; see
+ * member_last_copies.c. */
 struct permitted_leaves {
     struct id nodes[64]; /* a ring buffer */
     size_t count;
@@ -221,8 +224,8 @@ struct member {
     bool is_closing; /* the parts are being closed */
     bool forgets;    /* and then their state is deleted */
 
-    /* These two fields are set when the node leaves with LEAVE_TO_TAKE_OVER, and stay set until it
-     * has created its new cluster. */
+    /* These two fields carry the node's keys over from its old cluster to its new one during `shoal
+     * recover --take-over`. They stay set until the new cluster exists. */
     bool takes_over;
     struct node_keys former_keys;
     int abandoned; /* the error with which init or join has failed, or 0 */

@@ -1,6 +1,6 @@
-/* node/daemon/member/member_last_copies.c - Before a worker leaves the cluster, it asks the leader
- * whether leaving would remove the last copy of a volume or an image. If no answer comes, the
- * worker leaves anyway, because its cluster may be gone. */
+/* node/daemon/member/member_last_copies.c - Keeps a worker from leaving the cluster with the last
+ * copy of a volume or an image. The worker asks the leader before leaving. Without an answer it
+ * leaves anyway, because its cluster may be gone. */
 #include "node/daemon/member/member_last_copies.h"
 
 #include "base/err.h"

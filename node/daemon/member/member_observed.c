@@ -23,8 +23,8 @@
 /* How long to ignore the round trips of a new link, which is busy at first. */
 #define DISTANCE_SETTLES_NS (10 * NS_PER_S)
 #define PRESENT_EVERY_NS    timer_scaled(300 * NS_PER_S)
-/* The interval between checks of a missing or empty source. It is short, because the user may be
- * about to create the source. */
+/* How often to recheck a missing or empty host resource, such as the path of a bind mount. The
+ * interval is short, because the user may be about to create the resource. */
 #define ABSENT_EVERY_NS timer_scaled(10 * NS_PER_S)
 #define CHECK_HANGS_NS  (30 * NS_PER_S)
 #define CHECKS_PER_TICK 64
@@ -50,11 +50,11 @@ struct watched_source {
 
 /* --- Managers */
 
-/* `link` is a direct connection to a manager. Returns whether this node can count on reaching that
- * manager after a third node fails. It can in three cases:
- * - This node dialed the link, so it can dial again.
- * - This node is a manager too. Managers dial each other, so either direction will do.
- * - The link goes to the current leader, so it stays open after the failure.
+/* Returns whether `link`, a direct connection to a manager, proves that this node can reach that
+ * manager after a third node fails. There are three such cases:
+ *   - This node dialed the link, so it can dial again.
+ *   - This node is a manager too. Managers dial each other, so either direction will do.
+ *   - The link goes to the current leader. A third node's failure leaves that link open.
  *
  * Any other incoming link proves nothing, because a worker must dial a new leader itself. */
 static bool proves_direct_way(const struct member *m, const struct link_info *link)
@@ -102,8 +102,8 @@ static void try_way(struct member *m, const struct id *manager)
     if (link_get_info(m->links, manager, &link) < 0)
         link_wish(m->links, manager);
     else if (!link.is_relayed && link.streams == 0 && link.queued == 0)
-        /* The existing link does not show whether this node can dial the manager. The link is
-         * unused, so close it as an idle timeout would. The next tick then dials a new one. */
+        /* Only a new connection can show whether this node can dial the manager. Close the idle
+         * link, as a timeout would, so that the next tick dials again. */
         link_drop(m->links, manager, ERR_CLOSED);
 }
 
@@ -205,9 +205,9 @@ static bool was_just_refused(const struct member *m, const struct id *node)
     return false;
 }
 
-/* In a cluster of two nodes, makes the manager dial the other node to detect a takeover. After
- * `shoal recover --take-over`, the other node has its own cluster and never dials its former
- * manager again. */
+/* Makes the manager of a two-node cluster dial the other node. That node may have started its own
+ * cluster with `shoal recover --take-over`. It would then never dial the manager again, so the
+ * manager must dial to find out. */
 static void dial_only_peer(struct member *m)
 {
     if (m->manager == NULL || member_list_count_others(&m->members, &m->identity.cert.node) != 1)
@@ -253,8 +253,8 @@ static void collect_check(struct watched_source *s, mono_ns now)
 
     if (r == NULL && now - s->began_at < CHECK_HANGS_NS)
         return;
-    /* If the check has finished, its result replaces the previous one. If the check hangs, the
-     * state of the source is unknown, so the previous result is dropped in that case too. */
+    /* Drop the previous check's result. Either the new check has finished and replaces that result,
+     * or the new check hangs and the state is now unknown. */
     source_check_free(s->ended);
     s->ended = NULL;
     if (r == NULL)

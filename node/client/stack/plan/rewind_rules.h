@@ -18,9 +18,9 @@ struct last_rewind {
     bool is_earlier;
 };
 
-/* Finds the volumes that took part in the last successful rewind, and sets `is_earlier` on the
- * others. Returns false if that cannot be determined, because a later, failed rewind has
- * overwritten a volume's record. */
+/* Sets `is_earlier` on each volume that was left out of the last successful rewind. Returns false
+ * if those volumes cannot be identified. That can happen after a failed rewind, because each volume
+ * records only its latest rewind. */
 bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
 
 /* --- Rollbacks with data */
@@ -30,8 +30,8 @@ struct rollback_aim {
     /* The services already have the specs of `revision`, because the last deploy was rolled back
      * automatically. Only the data must be rewound. */
     bool has_specs;
-    /* The time to rewind to. This is when the unwanted deploy saved the state of the volumes as a
-     * point. It is 0 if that deploy saved no point. */
+    /* The time to rewind to. A deploy saves a rewind point before it changes any service; this is
+     * the time of the point from the deploy being reverted. It is 0 if that deploy saved none. */
     wall_ns time;
 };
 
@@ -40,12 +40,12 @@ struct rollback_aim {
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked);
 
-/* Returns the name (borrowed) of a service that could lose points in a rollback from `present` to
- * `older`, or NULL. A service can lose points if its older spec keeps them for less time, gives
- * them less space, or has no mirror.
+/* Finds a service whose volumes could lose rewind points in a rollback from `present` to `older`.
+ * Returns its name (borrowed), or NULL. The risk arises if the older spec keeps rewind points for
+ * less time, gives them less space, or has no mirror.
  *
- * This matters if the managers run an old version that cannot protect a point from deletion. They
- * apply the lower limits first, which could delete the point that the rewind needs. */
+ * This matters for managers of an old version, which cannot protect a rewind point from deletion.
+ * They apply the older spec before rewinding the data, and so might delete the rewind's target. */
 const char *rollback_find_lowered(const struct service_list *present,
                                   const struct stack_content *older);
 

@@ -226,10 +226,11 @@ void handle_service_inspect(struct request *r)
     reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, json));
 }
 
-/* Keeps the labels that come from a Compose file's `x-shoal` section, such as `survive`, when
- * `docker stack deploy` updates a service. Docker ignores that section, and would drop them.
- * Requests from `docker service update` are left alone; they are recognized by the query parameter
- * registryAuthFrom, which `docker stack deploy` does not send. */
+/* Prevents `docker stack deploy` from dropping service labels such as `survive`. Those labels come
+ * from the Compose file's `x-shoal` section, which Docker ignores.
+ *
+ * Requests from `docker service update` are left alone. Of the two commands, only that one sends
+ * the query parameter registryAuthFrom. */
 static int keep_key_from_docker(struct request *r, const struct service *s,
                                 struct service_spec *spec)
 {

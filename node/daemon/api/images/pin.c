@@ -32,8 +32,7 @@ struct pin {
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
     char image[256];                  /* the name being resolved, for a warning */
-    /* Each container's image is inspected in turn for the volumes that it declares. This is the
-     * index of the next container to inspect. */
+    /* The index of the next container whose image will be inspected for VOLUME paths. */
     unsigned next_described;
     /* For each container, the VOLUME paths of its image, stored as consecutive NUL-terminated
      * strings. An empty string ends the list. */
@@ -388,8 +387,9 @@ static int name_volumes(struct request *r, const struct pin *p, const struct ser
     return rc;
 }
 
-/* Under Docker Compose, the data in an image's VOLUME paths outlasts the container. If the service
- * is meant to behave as under Compose, this function mounts a named volume at each of those paths.
+/* Mounts a named volume at each VOLUME path of the service's images. The data there then
+ * outlasts the container, as under Docker Compose. Does nothing unless
+ * service_is_read_as_compose() is true.
  *
  * Returns false if the caller must stop, which happens in two cases:
  * - An error reply has been sent.

@@ -20,8 +20,8 @@ struct pruning {
     wall_ns until;
     struct service_images services;
     bool are_services_unknown;
-    /* A JSON array with one image configuration for each image that was built for a service. It is
-     * used to recognize their base images, which must not be pruned. */
+    /* The configurations of the images built for services, as a JSON array. They reveal the base
+     * (FROM) images, which must not be pruned. */
     json_t *built;
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */

@@ -173,9 +173,9 @@ const struct label_def *label_nearest(const char *key, unsigned places);
 /* It is about backups, standby copies or mirrors. Versions up to 0.8 have stored any value of such a label,
  * so the checks below leave it to protection_check(), which runs only when one of them changes. */
 bool label_protects(const struct label_def *def);
-/* Returns whether `key` is the label for the backup hook or for the command that checks a trial
- * restore. Each command runs in one service, so these two labels cannot be set for a whole
- * stack. */
+/* Returns whether the label `key` holds a command for backups. There are two such labels: the
+ * backup hook, and the command that verifies a test restore. Each command runs inside one service,
+ * so neither label can be set for a whole stack. */
 bool label_is_backup_command(const char *key);
 
 /* --- Values */

@@ -1,9 +1,9 @@
-/* node/shared/object/node_images.h - Each node reports which images it has, and the leader tells
- * it which images to keep. This file declares both lists; see docs/formats/images.md. Pure.
+/* node/shared/object/node_images.h - Declares two lists: the images that a node has, and the
+ * images that the leader tells it to keep. See docs/formats/images.md. Pure.
  *
  * An image is identified by keys, which are hashes of its digests and names. Hashes keep a
- * report short. They also mean that a worker learns an image's name only if it has to fetch that
- * image. */
+ * node's report short. They also hide names: a worker learns only the names of images that it
+ * must fetch. */
 #ifndef NODE_SHARED_OBJECT_NODE_IMAGES_H
 #define NODE_SHARED_OBJECT_NODE_IMAGES_H
 
@@ -37,7 +37,7 @@ NODISCARD int image_keys_add(struct u64_list *keys, uint64_t key);
 #define NODE_IMAGE_FIELDS(X, S)                                                              \
     X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                      \
     X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                                \
-    /* The image has no architecture, so any node can store it. */                           \
+    /* The image is not tied to a CPU architecture, so it suits every node. */               \
     X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                          \
     /* If the image was built, this lists its base (FROM) images as NAME:TAG@DIGEST. Base */ \
     /* images from a registry are left out. */                                               \
@@ -79,13 +79,12 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                                   \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                           \
-    /* Tells the node to create the tag in `reference` too, unless that tag exists there. This */ \
-    /* preserves a tag when the node that has it is drained. */                                   \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                 \
-    /* If this image is kept because another image was built FROM it, this is the key of that */  \
-    /* other image. */                                                                            \
+#define KEPT_IMAGE_FIELDS(X, S)                                                                    \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                            \
+    /* If true, the node also gives the image the tag in `reference`. A tag that already exists */ \
+    /* on the node is left alone. This is how tags move off a drained node. */                     \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                  \
+    /* For a base (FROM) image, this is the image_key() of the image built on top of it. */        \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

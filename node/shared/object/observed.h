@@ -11,8 +11,8 @@
 #define SOURCES_MAX         1024
 #define SOURCE_NAME_LEN_MAX 1024
 
-/* What a node found when it checked a path, device or server that a service needs. Sent as a plain
- * integer, because an older node rejects an enum value that it does not know. */
+/* The result of a node's check for a path, device or server that a service needs. The value is sent
+ * as a plain integer, because older nodes reject unknown enum values. */
 enum source_state {
     SOURCE_MISSING = 0, /* does not exist, or the server does not respond */
     SOURCE_EMPTY = 1,   /* a folder without entries */
@@ -30,7 +30,8 @@ enum source_state {
     X(S, 3, STR, LEN(64), server, NULL, OPTIONAL)
 FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
 
-/* A node reports its round-trip time to a manager only if it is at least this long. */
+/* The shortest round-trip time that counts as distant. A node reports round-trip times only for
+ * distant managers. */
 #define DISTANT_FROM_MS 10
 #define DISTANCE_FIELDS(X, S)                 \
     X(S, 1, ID, ANY, node_id, NULL, OPTIONAL) \

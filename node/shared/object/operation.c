@@ -289,8 +289,8 @@ static int describe_fsck(struct operation *op, const struct volume *v)
                              v->name);
     case FSCK_DAMAGED:
     case FSCK_FAILED:
-        /* The holder may report FSCK_DAMAGED first, and send its error message later. That message
-         * is better than the generic one below, because it says where the fsck log is. */
+        /* Prefer the holder's own error message, which says where the fsck log is. That message may
+         * arrive later than FSCK_DAMAGED; until then, use a generic text. */
         if (m->fsck.outcome == FSCK_DAMAGED && str_is_empty(m->failure) &&
             str_is_empty(m->of_holder.error))
             return operation_say(

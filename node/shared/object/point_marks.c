@@ -83,10 +83,11 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* --- Confirmations */
 
-/* One point can satisfy several requests. Suppose that two deploys each request a point, less than
- * MARK_WAIT_NS apart. The volume's holder receives only the later request, `mark_at`. The resulting
- * point is right for the first deploy too, because that deploy is still waiting and has not changed
- * the data. */
+/* Returns whether the managers still wait for the rewind point that `mark` describes.
+ *
+ * One rewind point can satisfy several requests. Suppose that two deploys make requests less than
+ * MARK_WAIT_NS apart. The volume's holder receives only the later request, `mark_at`. The first
+ * deploy leaves the data unchanged while it waits, so the later rewind point suits both. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -101,9 +102,9 @@ bool marks_are_awaited(const struct volume_points *p)
     return false;
 }
 
-/* Ends the wait for a requested point. The waiting marks become MARK_TAKEN, or MARK_MISSED if
- * `holder_time` is 0. The request is cleared too; otherwise a restarted or new holder would take
- * the point again. */
+/* Records the outcome of the request for a rewind point. `holder_time` is the point's timestamp, or
+ * 0 if none was saved. Also clears the request, so that a restarted or new holder does not carry it
+ * out again. */
 static void settle(struct volume_points *p, wall_ns holder_time)
 {
     for (size_t i = 0; i < p->marks.count; i++) {
@@ -119,9 +120,9 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* Check whether the holder has just been upgraded to a version that confirms points. Before the
-     * upgrade, deploys and restores requested a point but did not wait for it. They may have
-     * changed the data by now, so cancel a request whose time has passed. */
+    /* Cancel an overdue request for a rewind point if the holder has just been upgraded. The
+     * holder's old version did not confirm such requests, so the requesting deploy or restore went
+     * ahead without waiting. A rewind point saved now could include its changes. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

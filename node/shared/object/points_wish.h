@@ -12,7 +12,7 @@
 struct points_wish {
     bool is_to_survive, has_rewind_label;
     int64_t rewind; /* the value of that label, in nanoseconds */
-    /* How many bytes the points may use. If this is 0, they may use as much as the volume's size,
+    /* The disk space allowed for rewind points, in bytes. 0 selects the default: the volume's size,
      * and more while the disk has room. */
     uint64_t space;
 };
@@ -25,20 +25,20 @@ struct points_wish points_wish_merge(struct points_wish a, struct points_wish b)
 /* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
 int64_t points_wish_keep(struct points_wish w);
 
-/* Returns how many bytes the rewind points may use on each of the volume's nodes. The default is
- * the volume's size. Points may exceed that default while the disk has room, but may not exceed a
- * limit that a label sets. */
+/* Returns how many bytes the rewind points may use on each of the volume's nodes. A limit from a
+ * service label is strict. Without such a label, the result is the volume's size, and may be
+ * exceeded while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
-/* Returns whether the volume is predicted to run out of space for points, so that it cannot keep
- * them for as long as its labels request. */
+/* Returns whether the volume is expected to delete rewind points early for lack of space. "Early"
+ * means before the configured retention time, `p->keep`, is over. */
 static inline bool points_will_fall_short(const struct volume_points *p)
 {
     return p->reach != 0 && p->reach < p->keep;
 }
 
-/* `reach` is how far back in time the points are predicted to go. Rounds it down for display, to
- * whole hours, minutes or seconds, depending on its length. The result is at least a second. */
+/* Rounds the duration `reach` down for display, to whole hours, minutes or seconds. `reach`
+ * predicts how far back a volume can be rewound. The result is at least a second. */
 int64_t points_rounded_reach(int64_t reach);
 
 #endif /* NODE_SHARED_OBJECT_POINTS_WISH_H */

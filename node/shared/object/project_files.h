@@ -19,14 +19,14 @@
 
 /* The ways in which a container can get a file or folder of the project. FILES_DATA and
  * FILES_SETTINGS need a volume, which the container's spec must mount at project_file.target. */
-#define PROJECT_FILE_USE_LIST(E)                                                                   \
-    /* The image that holds the files is mounted directly. */                                      \
-    E(FILES_READ_ONLY, 0, "read-only")                                                             \
-    /* The files are copied from their image into the volume once. If the entry names no image, */ \
-    /* the volume starts empty. */                                                                 \
-    E(FILES_DATA, 1, "data")                                                                       \
-    /* The files are copied into the volume. Later deploys update those that the */                \
-    /* application has not changed. */                                                             \
+#define PROJECT_FILE_USE_LIST(E)                                                                  \
+    /* The image that holds the files is mounted directly. */                                     \
+    E(FILES_READ_ONLY, 0, "read-only")                                                            \
+    /* The files are copied once, from project_file.image into a volume. Without an image, the */ \
+    /* volume starts empty. */                                                                    \
+    E(FILES_DATA, 1, "data")                                                                      \
+    /* The files are copied into a volume. Each later deploy updates them, except for files */    \
+    /* that the application has changed. */                                                       \
     E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 

@@ -31,7 +31,7 @@ static const char *find_word(const char *words, const char *prefix)
     return NULL;
 }
 
-/* Sets *out to the file server of a network share. The name has the form "PORT HOST".
+/* Sets *out to the file server of a network share. `out->name` gets the form "PORT HOST".
  *
  * Host and port are taken from the mount options in `words`, such as "addr=10.0.0.5,port=2049". The
  * default port is `port`. The default host is the SERVER in `device`, which looks like

@@ -1,5 +1,5 @@
-/* node/shared/object/sources.h - A task may depend on things that Shoal does not manage: the
- * path of a bind mount, a device, or the server of a network share. These are called sources.
+/* node/shared/object/sources.h - Lists the "sources" of a task: the things it needs that Shoal does
+ * not manage. A source is the path of a bind mount, a device, or the server of a network share.
  * Pure.
  *
  * The managers send the names of all sources to every node, and each node reports which of them
@@ -44,8 +44,8 @@ NODISCARD int sources_each(const struct task_spec *spec,
  * (SOURCE_IS_OTHER). Returns 0 or -ENOMEM. */
 NODISCARD int sources_add_names(const struct task_spec *spec, struct str_list *names);
 bool sources_have(const struct str_list *names, const char *name);
-/* Whether two specs need different sources; either may be NULL. Returns true if allocation
- * fails. */
+/* Returns whether two specs need different host paths, devices or file servers. Either spec may be
+ * NULL. Also returns true if allocation fails. */
 bool sources_differ(const struct task_spec *a, const struct task_spec *b);
 
 /* Returns the node's report on the source, or NULL if there is none. `n` may be NULL. */

@@ -40,16 +40,16 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                               \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                            \
-    /* The desired spec. If absent, the service is left unchanged. */                            \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                           \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                       \
-    /* The services in `after` that only have to be running, not healthy. */                     \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)            \
-    /* The service got this spec in its revision `revision`, at the time `since`. Both fields */ \
-    /* are 0 if that is unknown. */                                                              \
-    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                 \
+#define STACK_SERVICE_FIELDS(X, S)                                                                \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                             \
+    /* The desired spec. If absent, the service is left unchanged. */                             \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                            \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                        \
+    /* The services in `after` that only have to be running, not healthy. */                      \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)             \
+    /* The next two fields say when the service got `spec`: the service's revision number, and */ \
+    /* the time. Both are 0 if unknown. */                                                        \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                  \
     X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
@@ -108,20 +108,21 @@ FIELDS_ENUM(step_state, STEP_STATE_LIST);
     X(S, 13, BOOL, ANY, skips_run, "NotRun", OPTIONAL)
 FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
 
-#define DATA_PHASE_LIST(E)                                                                     \
-    E(DATA_NONE, 0, "none")                                                                    \
-    /* Rollback: checking that each volume still has the point to rewind to. */                \
-    E(DATA_CHECKING, 1, "checking")                                                            \
-    /* Rollback: the points are protected from deletion while the services are rolled back. */ \
-    E(DATA_PINNED, 2, "pinned")                                                                \
-    /* Rollback: waiting until the volumes can be rewound. */                                  \
-    E(DATA_DUE, 3, "waiting")                                                                  \
-    E(DATA_REWINDING, 4, "rewinding")                                                          \
-    /* Clone: copying the original volumes' files as of the chosen time. */                    \
-    E(DATA_COPYING, 5, "copying")                                                              \
-    /* Clone: installing the copies as the new stack's volumes. */                             \
-    E(DATA_INSTALLING, 6, "installing")                                                        \
-    /* Restore: fetching the volumes from the backup. */                                       \
+#define DATA_PHASE_LIST(E)                                                                    \
+    E(DATA_NONE, 0, "none")                                                                   \
+    /* A rollback is checking that each volume still has the required rewind point. */        \
+    E(DATA_CHECKING, 1, "checking")                                                           \
+    /* A rollback is reverting the services. Meanwhile, the required rewind points are */     \
+    /* protected from deletion. */                                                            \
+    E(DATA_PINNED, 2, "pinned")                                                               \
+    /* A rollback is waiting until the volumes can be rewound. */                             \
+    E(DATA_DUE, 3, "waiting")                                                                 \
+    E(DATA_REWINDING, 4, "rewinding")                                                         \
+    /* A stack is being cloned, and its volumes' files are copied as of the chosen time. */   \
+    E(DATA_COPYING, 5, "copying")                                                             \
+    /* A stack is being cloned, and the copied files are becoming the new stack's volumes. */ \
+    E(DATA_INSTALLING, 6, "installing")                                                       \
+    /* A restore is fetching the volumes from the backup. */                                  \
     E(DATA_FETCHING, 7, "fetching")
 FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
 
@@ -129,20 +130,20 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
  * - A rollback rewinds each volume to the time given in `points`.
  * - A clone copies the files that each volume had at the time given in `points`.
  * - A restore downloads the volumes listed in `fetch` from a backup. */
-#define STACK_DATA_FIELDS(X, S)                                                                  \
-    /* Identifies this rollback, clone or restore. The volumes refer to it in point_pin.owner */ \
-    /* and volume_rewind.id. */                                                                  \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
-    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                          \
-    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)            \
-    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                       \
-    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                             \
-    /* If true, the rollback is undone when rewinding the volumes fails. This is false if the */ \
-    /* stack was only partly deployed when the rollback began. */                                \
-    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                 \
-    /* The volumes were rewound before every service had been rolled back to its older spec. */  \
-    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                \
-    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                       \
+#define STACK_DATA_FIELDS(X, S)                                                                 \
+    /* The ID of this rollback, clone or restore. The affected volumes store this ID in */      \
+    /* point_pin.owner and volume_rewind.id. */                                                 \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                         \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)           \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                      \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                            \
+    /* If true, a failed rewind makes the services return to their specs from before the */     \
+    /* rollback. It is false if the rollback began on a partly deployed stack. */               \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                \
+    /* The volumes were rewound before every service had been rolled back to its older spec. */ \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                               \
+    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* if set, a clone may reach outside hosts */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 
@@ -176,29 +177,31 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     E(STACK_UNPROTECTED, 2, "unprotected")
 FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
 
-#define STACK_REVISION_FIELDS(X, S)                                                               \
-    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                 \
-    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                              \
-    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                             \
-    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                        \
-    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                            \
-    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                             \
-    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                          \
-    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                           \
-    /* The ID of this revision's stack_content. That object holds the desired specs during the */ \
-    /* deploy, and the resulting specs afterwards. */                                             \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                     \
-    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                 \
-    /* The time of the rewind point that was saved before this deploy updated any service. */     \
-    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                            \
-    /* If this deploy rewinds, clones or restores volumes: the time that their data is from. */   \
-    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                              \
-    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                        \
-    /* For a restore: the stack whose backup is restored. */                                      \
-    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                      \
-    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                              \
-    /* The volumes for which no rewind point was confirmed during this deploy. */                 \
-    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)        \
+#define STACK_REVISION_FIELDS(X, S)                                                                \
+    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                  \
+    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                               \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                              \
+    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                         \
+    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                             \
+    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                              \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                           \
+    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                            \
+    /* The ID of this revision's stack_content. That object holds the desired specs during the */  \
+    /* deploy, and the resulting specs afterwards. */                                              \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                      \
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                  \
+    /* The time of the rewind point that was saved before this deploy updated any service. */      \
+    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                             \
+    /* The past time whose data this deploy puts into the volumes. It is set only if the deploy */ \
+    /* rewinds, clones or restores volumes. */                                                     \
+    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                               \
+    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                         \
+    /* For a restore: the stack whose backup is restored. */                                       \
+    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                       \
+    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                               \
+    /* The volumes for which this deploy requested a rewind point but got no confirmation from */  \
+    /* the holder. */                                                                              \
+    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)         \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

@@ -26,8 +26,8 @@
     X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
-/* When a user changes the backup settings, the new settings wait here. They take effect after a
- * test has opened the repository with the new keys (the password and credentials). */
+/* Holds changed backup settings until they have passed a test. The test opens the backup repository
+ * with the new password and credentials, which are called "keys" here. */
 #define STACK_KEYS_FIELDS(X, S)                                      \
     X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)          \
     X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* backup_keys_hash() */ \
@@ -37,31 +37,33 @@ FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
     X(S, 5, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 
-#define SAVING_PHASE_LIST(E)                                          \
-    E(SAVING_NONE, 0, "none")                                         \
-    /* Waiting for a deploy, or other work on a volume, to finish. */ \
-    E(SAVING_WAITING, 1, "waiting")                                   \
-    E(SAVING_PREPARING, 2, "preparing")                               \
-    E(SAVING_FREEZING, 3, "freezing")                                 \
-    E(SAVING_UPLOADING, 4, "uploading")                               \
-    E(SAVING_RECORDING, 5, "recording") /* the leader writes the catalog */
+#define SAVING_PHASE_LIST(E)                                                         \
+    E(SAVING_NONE, 0, "none")                                                        \
+    /* Waiting for a deploy, or other work on a volume, to finish. */                \
+    E(SAVING_WAITING, 1, "waiting")                                                  \
+    E(SAVING_PREPARING, 2, "preparing")                                              \
+    E(SAVING_FREEZING, 3, "freezing")                                                \
+    E(SAVING_UPLOADING, 4, "uploading")                                              \
+    /* The leader is adding the backup to the repository's list of stack backups. */ \
+    E(SAVING_RECORDING, 5, "recording")
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                               \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                       \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                     \
-    /* True if a user started this backup. A scheduled backup fails if a volume has lost its */ \
-    /* data, because empty backups would displace the good ones. A user's backup still runs. */ \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                         \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                 \
-    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */  \
-    /* deploy has begun and the list may be outdated. */                                        \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                 \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */             \
-    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */          \
+#define STACK_SAVING_FIELDS(X, S)                                                                \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                        \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                      \
+    /* True if a user started this backup. Such a backup runs even if a volume has lost its */   \
+    /* data. A scheduled backup fails in that case; otherwise, empty backups would accumulate */ \
+    /* and make the good ones expire. */                                                         \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                 \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                          \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                  \
+    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */   \
+    /* deploy has begun and the list may be outdated. */                                         \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                  \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */              \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */           \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
@@ -99,7 +101,7 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                    \
     /* When the data of the last successful backup was captured. */                             \
     X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                            \
-    /* The ID under which the catalog stores the last successful backup. */                     \
+    /* The restic snapshot ID of the last successful backup. */                                 \
     X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                      \
     X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);

@@ -124,9 +124,9 @@ bool mirror_receive(struct replica *r, const struct message *m)
     return record_being_behind(r);
 }
 
-/* Reads an extent from the disk so that it can be compared with the holder's. A mirror that is
- * catching up skips the read if the checksums say that the extent is all zeros. A mirror that has
- * caught up always reads the extent. */
+/* Reads an extent (a fixed-size range of the disk image) for comparison with the holder's copy.
+ * While catching up, the mirror skips the read if its stored checksums show only zeros there. After
+ * catching up, it always reads the extent. */
 static enum readiness prepare_compare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at * extent_len(r);
@@ -183,11 +183,13 @@ bool mirror_apply(struct replica *r, struct entry *e)
 
 /* --- Steps */
 
-/* Tells the holder which extents (fixed-size ranges of the image) to compare. There are two kinds:
- *   - Extents in BITMAP_MARKS, where the two copies may differ.
- *   - Extents in BITMAP_DIRTY, which were written in about the last minute. The holder's disk may
- *     have been reset to a very recent snapshot without Shoal noticing. The holder has then lost
- *     its latest writes, and only the mirror knows where they were. */
+/* Tells the holder which extents (fixed-size ranges of the disk image) to compare:
+ *   - BITMAP_MARKS has the extents in which the two copies may differ.
+ *   - BITMAP_DIRTY has the extents written in about the last minute.
+ *
+ * The second group matters if the holder's disk was reverted to a very recent snapshot,
+ * unnoticed by Shoal. The holder has then lost its latest writes, and only the mirror knows
+ * their locations. */
 static void send_marks(struct replica *r)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];
@@ -234,8 +236,8 @@ static void answer_flush(struct replica *r)
 }
 
 /* Tells the holder to continue alone, because this mirror is shutting down. The mirror will miss
- * writes, so it first records on disk that it must not take over as the holder. The managers are
- * not asked, because they may be shutting down too. */
+ * writes, and must therefore not take over as the holder later. It first records that fact on disk.
+ * This works without the managers, because they may be shutting down too. */
 static void leave(struct replica *r)
 {
     if (!record_being_behind(r))

@@ -4,11 +4,12 @@
 /* The number of failures after which the status reports that the volume cannot be mounted. One
  * failure is not enough: the process serving the image may simply have died at that moment. */
 #define FAILURES_MAX 2
-/* The "lag" is how long writes stay unflushed. After a peak in the lag, the status keeps reporting
- * the peak for this long. Reporting every change would cost too many Raft log entries. */
+/* How long the status keeps reporting a peak in the write lag. The write lag is the time for which
+ * writes stay unflushed. Reporting every change would cost too many Raft log entries. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* A point (a saved state of the volume) contains only flushed writes. So when a point is requested
- * for time T, writes are flushed within one second until T + AFTER_POINT_NS. */
+/* How long fast flushing continues after the time of a requested rewind point. A rewind point
+ * contains only flushed writes. A request for one therefore makes the mount flush each write within
+ * a second. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
@@ -49,9 +50,9 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 {
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
-    /* `set` says which copy is the holder and which is the mirror. This node may have a newer
-     * version of it than the managers, for example after the cluster was restored from a backup. Do
-     * nothing until the managers have learnt that version from the node's report. */
+    /* Wait until this node and the managers have the same version of `set`, the record naming the
+     * holder and the mirror. This node's version may be newer, for example after the cluster was
+     * restored from a backup. The managers then learn that version from the node's report. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)
@@ -104,9 +105,9 @@ static void end_mount(struct mounting *m, bool has_succeeded)
 
 static void end_fsck(struct mounting *m, enum fsck_outcome outcome)
 {
-    /* `has_errors` means that the kernel found a file system error, which forces the volume's tasks
-     * to restart. The user needs an explanation for that restart. So report FSCK_REPAIRED in that
-     * case, even if e2fsck did nothing but clear the error flag. */
+    /* If the kernel found an error (`has_errors`), report FSCK_REPAIRED instead of FSCK_CLEAN.
+     * e2fsck may have done nothing but clear the error flag. But the error made the volume's tasks
+     * restart, and FSCK_CLEAN would leave that restart unexplained. */
     m->fsck =
         (struct fsck_result){ m->running_for,
                               m->has_errors && outcome == FSCK_CLEAN ? FSCK_REPAIRED : outcome };
@@ -132,9 +133,9 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
     m->running = ACTION_NONE;
 }
 
-/* A deploy requests a point (a saved state of the volume) a little in advance. The point contains
- * only the writes that are flushed by then, so the write delay is lowered to 1 s while the request
- * is pending. */
+/* Records the mount's write delay (how long writes may stay unflushed), and chooses the desired
+ * delay. A deploy requests a rewind point a little in advance. The desired delay then drops to 1 s,
+ * because a rewind point contains only flushed writes. */
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now)
 {

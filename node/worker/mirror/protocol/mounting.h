@@ -51,8 +51,8 @@ struct mounting {
     mono_ns lag_counts_until;
 };
 
-/* Returns the next action. `holds`: this copy is the holder. `has_mount`: the copy is mounted on
- * the volume's directory, although that mount may no longer work. */
+/* Returns the next action to take on the volume's file system. `holds` is true if this node is the
+ * holder. `has_mount` is true if the volume's directory has a mount, even a broken one. */
 enum mount_action mounting_decide(const struct mounting *m, const struct mirror_command *command,
                                   const struct mirror_status *status, bool holds, bool has_mount);
 

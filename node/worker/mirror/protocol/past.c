@@ -15,8 +15,8 @@
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
-/* A point is sent to the peer in portions. While the volume is idle, a portion has PORTION_WRITES *
- * `write_len_max` bytes. While the volume is busy, it has `write_len_max` bytes. */
+/* The size of the portions in which a rewind point is sent to the peer, in units of `write_len_max`
+ * bytes. This size applies to an idle volume. A busy volume sends portions of one unit. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)
@@ -29,8 +29,8 @@ static bool are_both_whole(const struct replica *r)
     return replica_is_holder(r) ? holder_has_whole_mirror(r) : r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* Returns whether this copy may be missing points that it could fetch from its peer. A mirror that
- * is still catching up does not know yet which points it has missed. */
+/* Returns whether this copy of the volume may need to fetch rewind points from its peer. This
+ * includes a mirror that is still catching up, which cannot know yet what it has missed. */
 bool past_is_lacking(const struct replica *r)
 {
     if (r->points.command.keep == 0 || (is_connected(r) && !past_is_exchanged(r)))
@@ -187,9 +187,10 @@ static void send_portion(struct replica *r)
 
 /* --- Checks */
 
-/* Starts to check this copy's point files for damage. The holder does two more things first:
- *   - It takes a new point. The two copies then have a point in common, even if the check finds
- *     that the previous point is damaged.
+/* Starts to check the local files of the rewind points for damage. The holder does two more things
+ * first:
+ *   - It saves a new rewind point, and has the mirror save it too. Both nodes then have one in
+ *     common, even if the previous one proves to be damaged.
  *   - It tells the mirror to run the same check. */
 void past_begin_check(struct replica *r)
 {
@@ -228,8 +229,9 @@ bool past_end_check(struct replica *r)
 
 /* Returns whether past_receive() should handle the message.
  *
- * A mirror must not handle MESSAGE_CHECK on arrival, and queues it instead. The holder sends a
- * MESSAGE_POINT just before it, and the mirror has to process the two in order. */
+ * On a mirror, the result is false for MESSAGE_CHECK, which goes into the queue of incoming
+ * messages instead. The holder sends MESSAGE_POINT and then MESSAGE_CHECK, and the queue preserves
+ * that order. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
     return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||

@@ -1,14 +1,14 @@
-/* Decides when the holder takes a point (saves the volume's state), and tells the mirror to take
- * the same point. points/point_file.h defines the terms.
+/* Decides when the holder takes a rewind point (saves the volume's state), and tells the mirror to
+ * do the same. See points/point_file.h for the terms.
  *
- * The holder takes a point at the first full minute after a write, and at any requested time. It
- * reads the clock before it applies writes, so a point contains exactly the writes made before the
- * point's time. All volumes of a machine therefore get points of the same instant, without having
- * to coordinate.
+ * The holder takes a rewind point at the first full minute after a write, and at any requested
+ * time. Before each write, it first takes any point that is due. A point therefore contains exactly
+ * the writes made before its timestamp. All volumes of a machine use the same clock, so their
+ * points show the same instant without any coordination.
  *
- * Each replica keeps its points in its own undo log. A point is "current" for as long as it equals
- * the image, and "ends" at the next write. The holder announces each point to the mirror twice:
- * when the point is taken, and when it ends. These messages keep their order among the writes.
+ * The holder and the mirror each store their points in an undo log, which keeps overwritten data. A
+ * new point is "current": it equals the volume's disk image. The next write "ends" it. The holder
+ * announces both the taking and the end of each point to the mirror, in order with the writes.
  *
  * Invariants:
  *   - The mirror takes a point only when its image equals the holder's, so it takes none while it
@@ -25,11 +25,12 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define BACKGROUND_PAUSE_NS (10 * NS_PER_MS)
-/* The managers request a point a few seconds in advance, and the holder waits until the requested
- * time. MARK_WAIT_NS limits this wait, in case the holder's clock is far behind. */
+/* The longest that the holder delays a requested rewind point. The managers request a time a few
+ * seconds ahead, and the holder waits for its own clock to get there. The limit matters if that
+ * clock is far behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* When the wall clock jumps, the timestamps of new points ignore the jump until it has lasted this
- * long. The unit is the interval between points, which is normally one minute. */
+/* How long a jump of the wall clock must persist before it affects the timestamps of rewind points.
+ * The unit is the interval between rewind points, normally one minute. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -37,7 +38,8 @@
 #define REDATE_DATA_LEN 8
 enum {
     POINT_IS_MARKED = 1,
-    POINT_IS_PRESENT = 2, /* the mirror's image is now in the state of this point */
+    /* The announced rewind point equals the present contents of the mirror's disk image. */
+    POINT_IS_PRESENT = 2,
     POINT_IS_FOR_JOB = 4,
     POINT_IS_FOR_REWIND = 8,
 };
@@ -81,12 +83,12 @@ static bool is_named_by(const struct point *p, const struct message *m)
     return p != NULL && (uint64_t)p->since == m->at && p->epoch == be_get(m->data.ptr, 8);
 }
 
-/* Runs on the holder when a mirror connects. The message `m` names the point that equals the
- * mirror's image. Remembers that point for points_connected(). Returns false if `m` is malformed.
+/* Records on the holder which rewind point equals the data of a connecting mirror. The mirror names
+ * that rewind point in `m`. Returns false if `m` is malformed.
  *
- * Example: a point is taken on Monday, and the volume stays unchanged until Friday. If the mirror
- * is offline on Friday, it does not learn that the point is valid for all the days in between.
- * points_connected() therefore sends it the point's end time. */
+ * A rewind point covers the whole period up to the next write. For example, one from Monday also
+ * covers Thursday if the next write comes on Friday. The mirror may have been offline for that
+ * write, so points_connected() tells it when the period ended. */
 bool points_answer_mirror(struct replica *r, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
@@ -126,8 +128,8 @@ static bool receive_redate(struct replica *r, const struct message *m)
 
 static bool receive_mark(struct replica *r, uint8_t flags)
 {
-    /* The holder has taken the point that the managers requested. The mirror must forget its own
-     * record of that request, or it would take the point again if it became the holder. */
+    /* The managers send a request for a rewind point to both nodes, and the holder has now carried
+     * it out. Clear the request on this mirror, so that it is not repeated after a takeover. */
     if (r->points.of_managers.at <= r->points.clock.now + (int64_t)NS_PER_S)
         r->points.of_managers.at = 0;
     return replica_check(
@@ -181,9 +183,9 @@ static void set_policy(struct replica *r)
     point_log_set_policy(r->cfg.points, &policy);
 }
 
-/* Checks once whether the image's first sector has the marker of an unfinished rewind. The undo log
- * is allowed to delete old points only after this check. Otherwise it might delete the point that
- * is needed to undo the rewind. */
+/* Checks once whether a rewind was left unfinished. Such a rewind leaves a marker in the first
+ * sector of the disk image. The marker names the rewind point needed to undo the rewind. To protect
+ * it, deletion of old rewind points starts only after this check. */
 static void read_marker(struct replica *r)
 {
     struct points *p = &r->points;
@@ -202,8 +204,8 @@ static void read_marker(struct replica *r)
     set_policy(r);
 }
 
-/* Returns whether the image has yet to be checked for the marker of an unfinished rewind. Until
- * then, nothing is written and no point is taken. */
+/* Returns whether read_marker() still has to check the disk image for an unfinished rewind. Writes
+ * and new rewind points must wait for that check. */
 bool points_await_marker(const struct replica *r)
 {
     return r->points.has_command && !r->points.has_policy;
@@ -217,8 +219,9 @@ static void set_marker_undo_point(struct replica *r, wall_ns undo_point)
         set_policy(r);
 }
 
-/* Tracks whether a write to the first sector sets or removes the marker of an unfinished rewind. A
- * removal counts only after a later sync, because a power loss could bring the marker back. */
+/* Inspects a write to the disk image's first sector, where a rewind keeps a marker until it has
+ * finished. Records whether the write sets or removes the marker. A removal counts only after a
+ * later sync, because a power loss could undo an unsynced write. */
 void points_follow_marker(struct replica *r, struct slice data)
 {
     const wall_ns undo_point = rewind_marker_undo_point(data);
@@ -259,7 +262,7 @@ void points_command(struct replica *r, const struct mirror_command *command)
                                                 .purpose = wanted->is_mark_minor ? POINT_FOR_JOB
                                                                                  : POINT_FOR_DEPLOY,
                                                 .may_be_served = !p->has_command };
-    /* When a rewind ends, take a point of the resulting state at once. */
+    /* When a rewind ends, save the resulting state as a new rewind point at once. */
     if (p->command.step >= REWIND_MARKING && wanted->step < REWIND_MARKING)
         p->due_at = 0;
     p->command = *wanted;
@@ -289,19 +292,19 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
     return (time / interval + 1) * interval;
 }
 
-/* Saves the volume's present state as a point. The point's timestamp is `time`, or just after the
+/* Saves the volume's present state as a rewind point. Its timestamp is `time`, or just after the
  * last write if that is later.
  *
- * Timestamps must be unique, but the same time can occur twice if the clock is set back.
- * `steps_back` counts how often the clock was set back, and `time` is reduced by that many
- * nanoseconds. */
+ * Timestamps must be unique, but setting the clock back can repeat a time. To keep them distinct,
+ * one nanosecond is subtracted from `time` for each backward jump so far (`steps_back`). */
 static void take(struct replica *r, wall_ns time, const enum point_purpose *purpose)
 {
     struct point_log *log = r->cfg.points;
     struct points *p = &r->points;
 
-    /* Run again at the next full minute, even if nothing is written until then. That run repeats
-     * the announcement of this point, in case the mirror had no room to store the point. */
+    /* Schedule another call for the next full minute. If nothing is written meanwhile, that call
+     * announces the same rewind point again. The mirror may have lacked the room to store it the
+     * first time. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
         if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
@@ -349,9 +352,9 @@ static void take_due_points(struct replica *r)
 
     if (!may_take_points(r))
         return;
-    /* When a rewind begins, take exactly one point: the undo point, which is restored if the rewind
-     * fails. rewind_copy() requires the undo point to be the newest point. So no other point may
-     * follow it, even if a sector repair changes the image. */
+    /* A rewind begins by saving the present state as the "undo point", which is restored on
+     * failure. rewind_copy() requires that to be the newest rewind point. So save it only once,
+     * even if the repair of a bad sector changes the data afterwards. */
     if (p->command.step == REWIND_MARKING) {
         if (!p->has_taken_undo_point)
             take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
@@ -376,11 +379,11 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* `m` is a request to take a point. Sets its deadline if it has none yet. Discards the request in
+/* Gives the request `m` for a rewind point a deadline, unless it has one. Discards the request in
  * two cases:
  *   - The deadline is long past.
  *   - The request came with the first command after a restart, and the requested time is long past.
- *     The point was then presumably taken before the restart. */
+ *     Such a request was presumably carried out before the restart. */
 static void watch_mark(struct replica *r, struct mark_request *m)
 {
     const int64_t interval = point_log_interval(r->cfg.points);
@@ -393,9 +396,9 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* Shifts the timestamps of recent points by `step`, the amount by which the wall clock has just
- * jumped. A point is left alone if it was taken before the previous jump, or before this holder
- * began to serve (in an earlier epoch). */
+/* Shifts the timestamps of recent rewind points after the wall clock has jumped by `step`.
+ * "Recent" means saved since the previous jump, and during this node's present term (epoch) as
+ * the holder. */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -414,8 +417,9 @@ static void redate(struct replica *r, int64_t step)
     }
 }
 
-/* Adopts a jump of the wall clock, so that new points get timestamps in the new time. The current
- * point is ended first, so that it does not span the jump. */
+/* Applies a jump of the wall clock to the separate clock that timestamps rewind points. The newest
+ * rewind point normally covers the period up to the next write. That period is ended first, so that
+ * it does not span the jump. */
 static void follow_step(struct replica *r)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -432,9 +436,9 @@ static void follow_step(struct replica *r)
     p->due_at = 0;
 }
 
-/* Advances the clock that timestamps points. During a rewind, this clock ignores jumps of the wall
- * clock. Adopting a jump could change the timestamps of existing points, and the rewind identifies
- * its undo point (the state before the rewind) by timestamp. */
+/* Advances the clock that timestamps rewind points. During a rewind, this clock ignores jumps of
+ * the wall clock, because following a jump can change existing timestamps. They must stay fixed: a
+ * rewind first saves the present state, and later finds that state by its timestamp. */
 static void read_clock(struct replica *r)
 {
     struct points *p = &r->points;
@@ -476,8 +480,8 @@ void points_step(struct replica *r)
                         r->now + (point_log_is_learning(r->cfg.points) ? 1 : BACKGROUND_PAUSE_NS));
 }
 
-/* Called before the holder applies a write. Takes any point that is due, so that the point does not
- * include the write. Returns the timestamp for the write. */
+/* Saves any rewind point that is due. The holder calls this before each write, to keep the write
+ * out of that rewind point. Returns the timestamp for the write. */
 wall_ns points_take_due(struct replica *r)
 {
     if (r->cfg.points != NULL)
@@ -485,8 +489,8 @@ wall_ns points_take_due(struct replica *r)
     return r->points.clock.now;
 }
 
-/* Ends the current point, because the holder is about to change the image. Returns false once the
- * disk has failed. */
+/* Records that the holder is about to write to the volume. The first write after a rewind point
+ * ends the period that the point covers. Returns false if the disk has failed. */
 bool points_note_write(struct replica *r, wall_ns now)
 {
     const struct point *current;

@@ -1,5 +1,5 @@
-/* Queues a replica's disk requests. Many requests run in parallel, but the result is the same as if
- * they ran in order.
+/* Queues the disk requests of a replica (one copy of a mirrored volume). Many requests run in
+ * parallel, but the result is the same as if they ran in order.
  *
  * To the rest of the replica, each write appears to take effect at once. A read or write is
  * submitted to the disk only after all earlier requests that conflict with it have completed. Two
@@ -27,12 +27,14 @@
  * timeout for a disk command. */
 #define REQUEST_NS (30 * NS_PER_S)
 
-/* While the application uses the disk, a background read of a whole extent is split into this many
- * parts, so that the application's requests need not wait for the entire read. */
+/* The number of parts into which a background read of an extent (a fixed-size range of the disk
+ * image) is split. This applies while the application uses the disk. The application's requests can
+ * then run between the parts. */
 #define YIELDING_PARTS 8
 
-/* `queue.window` limits how many bytes may be queued for writing. The limit is halved when a disk
- * request takes at least SLOW_REQUEST_NS. It can grow when a write takes less than half as long. */
+/* A disk request counts as slow if it takes this long. A slow request halves `queue.window`, the
+ * limit on bytes queued for writing. The limit can grow again when a write takes less than half
+ * this time. */
 #define SLOW_REQUEST_NS (400 * NS_PER_MS)
 
 #define BUFFER_AT(it) CONTAINER_OF(it, struct buffer, link)
@@ -100,9 +102,9 @@ static void dequeue(struct queue *q, struct buffer *b)
     list_remove(&b->link);
 }
 
-/* Returns whether the write `b` and the sync after it can be submitted as a single synchronous
- * write. Most commits consist of one write, and combining the two saves a disk request and one
- * iteration of the event loop on each copy. */
+/* Returns whether the write `b` and the following sync can be combined into one synchronous write.
+ * This is common, because most database commits consist of one write. Combining saves a disk
+ * request and an iteration of the event loop, on both the holder and the mirror. */
 static bool can_replace_sync(const struct replica *r, const struct buffer *b)
 {
     const struct queue *q = &r->queue;
@@ -372,9 +374,9 @@ bool queue_hangs(const struct replica *r, mono_ns patience)
     return false;
 }
 
-/* Returns whether completing this operation brings a flush closer to its end. A read for the
- * application does not count, because reads can succeed while all writes hang. That happens, for
- * example, when the host's file system is frozen. */
+/* Returns whether completing `o` counts as progress towards a flush. The application's reads do not
+ * count, because reads can succeed while all writes hang. For example, a frozen host file system
+ * still serves reads. */
 static bool brings_flush_nearer(struct operation *o)
 {
     if (o->request.verb == VERB_READ)

@@ -49,8 +49,9 @@ struct buffer {
     uint64_t offset; /* in the image */
     size_t len;
     size_t blockers; /* how many earlier, conflicting buffers must finish first */
-    /* A write may start only after the old data in its range has been synced to the undo log.
-     * `hold` says which sync to wait for; see points/log.h. */
+    /* Identifies the sync of the undo log that this write must wait for; see point_log_hold(). The
+     * undo log keeps overwritten data for rewinds. The old data must be durable there before the
+     * write starts. */
     uint64_t hold;
     bool is_before_sync; /* the pending sync covers this write */
     bool has_failed;     /* a part of the read has failed */
@@ -86,7 +87,9 @@ struct queue {
     size_t window;    /* the limit on `unwritten`; further writes wait in the backlog */
     mono_ns narrowed_at;
 
-    uint64_t progress; /* counts the completed operations that a flush may depend on */
+    /* Counts the completed disk requests that are progress towards a flush; see
+     * brings_flush_nearer(). */
+    uint64_t progress;
     bool has_ended_any;
     mono_ns ended_at; /* when an operation was last seen to end */
 };

@@ -44,9 +44,9 @@ wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall
     return time;
 }
 
-/* A rewind saves the data that it overwrites, so that it can be undone. The size of that data is
- * estimated by adding up the bytes changed after each point since `time`. A sector that changed
- * repeatedly is counted repeatedly, so the estimate may be too high. */
+/* Estimates whether the data that a rewind saves for an undo exceeds the free space. The estimate
+ * adds up the bytes changed after each rewind point since `time`. It may be too high, because the
+ * same sector can be counted for several points. */
 bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size)
 {
     uint64_t len = 0;
@@ -109,9 +109,9 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* The node protects the point at `command.target` from deletion. The command has only one such
-     * field, so a rewind in progress overrides the pins above. Otherwise the rewind would have to
-     * wait until the deploys that own those pins had finished. */
+    /* `command.target` protects a single rewind point from deletion. A rewind in progress takes
+     * priority over the points that deploys have reserved (`pins`). Otherwise the rewind would have
+     * to wait for those deploys. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {

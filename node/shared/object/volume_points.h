@@ -25,7 +25,7 @@
 #define POINT_MARK_NAME_MAX   128
 #define REWIND_ERROR_MAX      1024
 
-/* A printf format. Its argument is the requested time, as text. */
+/* The error for a missing rewind point. %s is the requested time. */
 #define POINT_IS_MISSING \
     "the volume has no saved state from %s; `shoal volume points` lists the available times"
 
@@ -41,23 +41,23 @@
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
 /* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
-#define POINTS_COMMAND_FIELDS(X, S)                                                                \
-    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */                \
-    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                       \
-    /* Asks the holder to save an extra point at this time. Routine points are thinned out as */   \
-    /* they age, but this one is not. */                                                           \
-    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
-    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                               \
-    /* The time of a point that must not be deleted. During a rewind, this is the rewind's */      \
-    /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */          \
-    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                     \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                 \
-    /* True if the point at `mark_at` is requested for a job, not for a deploy. When space runs */ \
-    /* short, points saved for jobs are given up first. */                                         \
-    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                              \
-    /* `budget` is only a default, which the points may exceed while the disk has room. */         \
-    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                               \
-    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                                \
+#define POINTS_COMMAND_FIELDS(X, S)                                                               \
+    X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */               \
+    X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                      \
+    /* The time at which the holder should save an extra rewind point. Unlike the points saved */ \
+    /* each minute, an extra point is not thinned out with age. */                                \
+    X(S, 3, TIME, ANY, mark_at, NULL, OPTIONAL)                                                   \
+    X(S, 4, ENUM, rewind_step, step, NULL, OPTIONAL)                                              \
+    /* The time of a point that must not be deleted. During a rewind, this is the rewind's */     \
+    /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */         \
+    X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                    \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                \
+    /* True if the rewind point at `mark_at` precedes a job within a deploy, rather than the */   \
+    /* whole deploy. Such points are deleted first when space runs short. */                      \
+    X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                             \
+    /* True if the rewind points may exceed `budget` while the disk has room. */                  \
+    X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                              \
+    X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                               \
     X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
@@ -69,33 +69,33 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
 /* A node's report on the points (saved past states) in its copy of a volume. The fields with
  * tags 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                                 \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                     \
-    /* The time of the point that equals the volume's present data, if there is such a point. */   \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                    \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                                 \
-    X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                             \
-    /* An upper bound on the bytes that the rewind writes. */                                      \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                  \
-    /* There is no room to save the data that the rewind overwrites. */                            \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                 \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                         \
-    /* After handling a request for a point, the holder echoes the request's `mark_at` here. */    \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                                \
-    /* When the holder saved the point for that request, by its own clock. 0 if the disk had no */ \
-    /* room for the point. */                                                                      \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                  \
-    /* This copy has yet to fetch earlier points from the other copy. */                           \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                                \
-    /* The number of damaged point files, summed over both copies. */                              \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                    \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                           \
-    /* A prediction of how far back the points will reach within their space limit. */             \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                                 \
-    /* The predicted bytes needed to keep points for the whole `keep` period. */                   \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                     \
-    /* True if the process that serves this copy is new enough to set `mark_served`. The */        \
-    /* process may be older than the node's daemon, because an upgrade does not restart it. */     \
+#define POINTS_STATUS_FIELDS(X, S)                                                               \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
+    /* The time of a rewind point with the same data as the volume has now, or 0. */             \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                  \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
+    X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                           \
+    /* An upper bound on the bytes that the rewind writes. */                                    \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                \
+    /* There is no room to save the data that the rewind overwrites. */                          \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                               \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
+    /* The `mark_at` of the last request for an extra rewind point that the holder handled. */   \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
+    /* When the holder saved the rewind point for `mark_served`, by its own clock. It is 0 if */ \
+    /* the disk had no room. */                                                                  \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
+    /* This copy has yet to fetch earlier points from the other copy. */                         \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                              \
+    /* The number of damaged point files, summed over both copies. */                            \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                  \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                         \
+    /* A prediction of how far back the points will reach within their space limit. */           \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                               \
+    /* The predicted bytes needed to keep points for the whole `keep` period. */                 \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                   \
+    /* True if the process that serves this copy supports `mark_served`. That process may run */ \
+    /* an older version than the daemon, because it keeps running during an upgrade. */          \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
@@ -111,17 +111,17 @@ FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
     /* The rewind is being reverted: the volume returns to `undo_point`. */                     \
     X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                     \
     X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                               \
-    /* Undoing the rewind fails on the holder, so the mirror must take over and undo it. */     \
+    /* True if the mirror must take over, because the holder has failed to undo the rewind. */  \
     X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                          \
     X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                        \
-    /* True if the mirror has `undo_point` (or `target`, if the rewind has no undo). Without */ \
-    /* that point, the mirror cannot take over while the rewind is writing. */                  \
+    /* True if the mirror has the rewind point that it needs to take over in REWIND_WRITING. */ \
+    /* That is `undo_point`, or `target` for a rewind with --no-undo. */                        \
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
-/* When a user shortens the retention of points, reduces their space or turns them off, the existing
- * points are not deleted at once. They are "set aside": the previous limits, stored here, still
- * apply to points older than `since`. */
+/* The previous limits for a volume's rewind points. They are stored when a user lowers the time or
+ * space limit, or turns rewind points off. They still apply to points older than `since`, so those
+ * points are not deleted at once. Messages call such points "set aside". */
 #define POINTS_ASIDE_FIELDS(X, S)                                    \
     X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                     \
     X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                     \
@@ -131,9 +131,9 @@ FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
     X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
-/* A pin protects the point at `time` from deletion while a deploy needs it. The managers ask the
- * holder whether that point exists. `check` is the ID of their request, and is cleared when the
- * answer arrives. */
+/* A pin protects the rewind point at `time` from deletion while a deploy needs it. The managers ask
+ * the holder whether the rewind point exists. `check` is the ID of their request, and is cleared
+ * when the answer arrives. */
 #define POINT_PIN_FIELDS(X, S)                                   \
     /* The stack_data.id of the deploy that needs the point. */  \
     X(S, 1, ID, ANY, owner, NULL, OPTIONAL)                      \
@@ -177,9 +177,9 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                                 \
     /* The space limit for points, in bytes; 0: the volume's size. */                              \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                  \
-    /* Points before this time had already expired when `keep` was raised. For example, if */      \
-    /* `keep` goes from 1 h to 24 h at 12:00, this is 11:00. It is then normal to have no point */ \
-    /* before 11:00, so that does not set `is_short`. */                                           \
+    /* The earliest time that rewind points can be expected to cover after `keep` was raised. */   \
+    /* For example, if `keep` goes from 1 h to 24 h at 12:00, this is 11:00. Older points had */   \
+    /* already expired, so `is_short` ignores their absence. */                                    \
     X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                                 \
     /* The time of the holder's oldest point. It is updated only now and then. */                  \
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \
@@ -187,7 +187,8 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL)                                                \
     X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                     \
-    /* The point taken just before the last successful rewind. An undo returns to it. */           \
+    /* The time to which --undo returns. The last successful rewind saved the volume's state at */ \
+    /* that time, before overwriting it. */                                                        \
     X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                                \
     X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                    \
     X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                          \
@@ -199,17 +200,16 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */   \
     /* The holder is new enough to confirm that it has saved a requested point. */                 \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
-    /* A user may rewind several times in a row to find the right moment. This is the time of */   \
-    /* the point saved before the first of those rewinds, or 0. Returning to it undoes them */     \
-    /* all. */                                                                                     \
+    /* The time to return to in order to undo a whole series of rewinds, or 0. Each rewind */      \
+    /* saves the state that it overwrites. This is the state saved by the first of the series. */  \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                              \
     /* When the last successful rewind ended. */                                                   \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
     /* New points are compressed. Set only once all nodes can read that format. */                 \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
-    /* When the managers first saw that all live nodes can read compressed points. To keep a */    \
-    /* downgrade safe, compression starts only after the points from before that time have */      \
-    /* expired. If the volume has no points, this stays 0 and compression starts at once. */       \
+    /* The time since which all live nodes are known to support compressed rewind points. To */    \
+    /* keep a downgrade safe, compression waits until all earlier points have expired. If the */   \
+    /* volume has no points, this stays 0 and compression starts at once. */                       \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
     /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
     /* since a rewind began to write. */                                                           \
@@ -228,15 +228,15 @@ FIELDS_STRUCT(rewind_target, REWIND_TARGET_FIELDS);
 FIELDS_STRUCT(rewind_request, REWIND_REQUEST_FIELDS);
 
 /* The volume had one state from `since` to `until`. Without `until`, it still has that state. */
-#define POINT_SPAN_FIELDS(X, S)                                                                  \
-    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                   \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                                 \
-    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                            \
-    /* How many bytes were overwritten between this point and the next. For the newest point, */ \
-    /* the count runs up to now. The old contents of these bytes are saved for rewinds. */       \
-    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                              \
-    /* Roughly how many bytes were written to previously unused space in the same period. */     \
-    /* They are not counted in `changed`. */                                                     \
+#define POINT_SPAN_FIELDS(X, S)                                                                   \
+    X(S, 1, TIME, ANY, since, "Since", ALWAYS)                                                    \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                                  \
+    X(S, 3, BOOL, ANY, is_marked, "Marked", OPTIONAL)                                             \
+    /* How many bytes were overwritten between this rewind point and the next. For the newest */  \
+    /* point, the count runs up to now. The old contents of these bytes are saved for rewinds. */ \
+    X(S, 4, U64, ANY, changed, "Changed", OPTIONAL)                                               \
+    /* Roughly how many bytes were written to unused space between this rewind point and the */   \
+    /* next. They are not counted in `changed`. */                                                \
     X(S, 5, U64, ANY, added, "Added", OPTIONAL)
 FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
 
@@ -254,8 +254,9 @@ FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 /* Returns the latest time up to `time` that a point of each volume covers, or 0 if there is none. */
 wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time);
 
-/* Whether a rewind to `time` may cause earlier points to be deleted. The rewind saves the data that
- * it overwrites, for an undo, and that data may not fit into `volume->room`. */
+/* Whether a rewind to `time` may cause earlier rewind points to be deleted. A rewind saves the
+ * overwritten data for an undo. If that data exceeds `volume->room`, old points are deleted to make
+ * space. */
 bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint64_t volume_size);
 
 /* Whether the volume keeps points, under either its current limits or its previous ones

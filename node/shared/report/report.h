@@ -80,8 +80,8 @@ NODISCARD int crashed_containers_add(struct crashed_container_list *all, const c
     X(S, 5, U32, ANY, listen_port, "ListenPort", ALWAYS)
 FIELDS_STRUCT(misdirected_port, MISDIRECTED_PORT_FIELDS);
 
-/* A container cannot reach an external host if the host's address lies in the subnet of one of the
- * container's networks. This record reports a DNS lookup that returned such an address. */
+/* Reports a DNS name whose external address lies in the subnet of one of a container's networks.
+ * The container treats such an address as local, and so cannot reach the external host. */
 #define REPORT_HIDDEN_MAX 8
 #define HIDDEN_NAME_FIELDS(X, S)                      \
     X(S, 1, STR, LEN(256), name, "Name", ALWAYS)      \

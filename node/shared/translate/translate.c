@@ -253,9 +253,8 @@ static int mount_project_file(const struct translate_input *in, const struct pro
     return translate_target(in, f->target, &m->target, err);
 }
 
-/* `f` is a file or folder of the Compose project. Finds the volume mount at `f->target`, and sets
- * it up to be filled from `f`. Requires that mount number i of `c` is also mount number i of
- * `out`. */
+/* Arranges for the volume at `f->target` to be filled from `f`, a file or folder of the Compose
+ * project. `c` and `out` must list their mounts in the same order. */
 static int fill_from_project(const struct task_container *c, const struct project_file *f,
                              struct container_spec *out, struct errmsg *err)
 {

@@ -122,8 +122,8 @@ struct raft_driver {
     mono_ns flush_began; /* when the current log flush started */
     /* Counts the passes of the driver's processing loop (raft_pump.c). */
     uint64_t pass;
-    /* The value of `pass` at the first log write since the last flush began. It is 0 if nothing has
-     * been written since then. */
+    /* The value of `pass` at the oldest log write that still needs a flush. It is reset to 0 when a
+     * flush begins. */
     uint64_t written_in;
 
     /* Requests that the core has accepted. */

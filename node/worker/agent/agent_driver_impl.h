@@ -79,9 +79,9 @@ struct driver_operation {
     struct id container_id;
     struct str_list images; /* the images that the container needs */
     size_t image_index;     /* the image that is being looked up or fetched */
-    /* A container's stop signal is delayed while TCP connections are waiting in its accept queue.
+    /* These times delay a container's stop signal while TCP connections wait in its accept queue.
      * The queue is next polled at `check_at`. At `signal_by`, the signal is sent regardless.
-     * `signal_by` is 0 if no signal is waiting to be sent. */
+     * `signal_by` is 0 if no signal is pending. */
     mono_ns signal_by, check_at;
 
     struct layer_progress *layers;

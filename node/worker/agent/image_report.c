@@ -11,8 +11,8 @@
 #include "node/shared/object/image_name.h"
 #include "runtime/build.h"
 
-/* Once a report has this many entries, an image is added only if the leader has told this node to
- * keep it. That reserves room for those images. */
+/* How many entries of a report are open to any image. The rest are reserved for images that the
+ * leader wants this node to keep. */
 #define OTHER_IMAGES_MAX (NODE_IMAGES_MAX / 2)
 
 /* --- Bases */

@@ -28,9 +28,9 @@ void image_report_deinit(struct image_report *r);
 
 /* Whether the image has a name of the kind that a deploy gives to the images it builds. */
 bool image_has_built_name(const struct image_info *image);
-/* Returns whether a build could have used this image as a local base (FROM) image. The image must
- * have a tag or digest, and must come neither from a registry nor from a deploy's build. Examples
- * are an image that a user has tagged, and one that a build has fetched from another node. */
+/* Returns whether a build could have used this image as a local base (FROM) image. That requires a
+ * tag or digest. Images pulled from a registry or built by a deploy are excluded. For example, an
+ * image qualifies if a user tagged it, or a build fetched it from another node. */
 bool image_may_be_base(const struct image_info *image);
 /* Returns whether an image was built FROM the image `base_id`, in any build stage. `built` and
  * `base_config` are the configs of the two images. */

@@ -52,10 +52,12 @@ bool runner_waits_for(const struct runner *tr, const struct runner *other)
 
     if (other == tr)
         return false;
-    /* Creating the sandbox binds the host ports. An old task may still hold one: the leader reuses
-     * a port as soon as the old task has ended, but the port is free only once the old sandbox is
-     * destroyed. Wait for `other` only if it is shutting down. A task that is shutting down waits
-     * for no other task, so this cannot deadlock. */
+    /* Wait for `other` to release any host port that this task needs. A task's sandbox (its network
+     * namespace) keeps the ports bound until it is destroyed. The leader reassigns them earlier, as
+     * soon as the task has ended.
+     *
+     * Wait only for a task that is shutting down. Such a task never waits for another, so this
+     * cannot deadlock. */
     if (tr->sandbox != RUNNER_SANDBOX_READY)
         return is_being_released && other->sandbox != RUNNER_SANDBOX_NONE &&
                task_ports_find_clash(&tr->resources.host_ports, &other->resources.host_ports) !=
@@ -166,9 +168,9 @@ static bool settle(struct runner *tr, wall_ns wall)
     return true;
 }
 
-/* A container with `is_late` has failed its health check while starting, and has been given extra
- * time. This function marks it unhealthy when that time is up. The extra time doubles with each
- * restart of the task, because a container that seems to hang may only be slow. */
+/* Marks a slowly starting container as unhealthy once its grace period is over. The period begins
+ * when the container fails its health check during startup (`is_late`). It doubles with each
+ * restart of the task, because the container may just need more time. */
 static void limit_late_start(struct runner *tr, mono_ns now)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {

@@ -11,9 +11,9 @@
 #include "base/errmsg.h"
 #include "base/sys/clock.h"
 
-/* Periodically flushes the volume mounted on `target`, until it is unmounted. `dir` holds this
- * node's replica of the volume. Returns at once if another process is already flushing that
- * replica. The calling process must exit afterwards. */
+/* Periodically flushes the volume mounted on `target`, until it is unmounted. `dir` is the
+ * directory of this node's copy of the volume. Returns at once if another process is already
+ * flushing that copy. The calling process must exit when this function returns. */
 NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
 
 /* Returns a time T such that every write made before T has been flushed. Returns MONO_NEVER if the

@@ -4,11 +4,11 @@
 
 #include "base/fields/fields.h"
 
-#define VOLUME_QUESTION_FIELDS(X, S)                                                          \
-    X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED)                                           \
-    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)                                               \
-    /* A removed volume's data is normally kept for a day. This flag says that there is no */ \
-    /* need, because the volume was only created to test a restore. */                        \
+#define VOLUME_QUESTION_FIELDS(X, S)                                                             \
+    X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED)                                              \
+    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)                                                  \
+    /* True if the volume was only created to test a restore. A removal then deletes its data */ \
+    /* at once, instead of keeping it for a day. */                                              \
     X(S, 3, BOOL, ANY, is_of_trial, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
 
@@ -23,8 +23,8 @@ FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
     X(S, 6, TIME, ANY, created, NULL, OPTIONAL)                                               \
     /* Whether a removal keeps the data for a day. Older versions delete it at once. */       \
     X(S, 7, BOOL, ANY, sets_aside, NULL, OPTIONAL)                                            \
-    /* After a removal, the name of the new volume that keeps the removed files. This does */ \
-    /* not cover the files inside a mirrored volume's disk image. */                          \
+    /* The name of the volume in which the removed volume's files are kept. Files inside a */ \
+    /* mirrored volume's disk image are not included there. */                                \
     X(S, 8, STR, LEN(255), set_aside_as, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_answer, VOLUME_ANSWER_FIELDS);
 

@@ -279,8 +279,8 @@ bool copy_is_fetched(const char *dir)
     return access(path_of("%s/labels", dir).text, F_OK) == 0;
 }
 
-/* Replaces a volume's labels if the volume is restored from a stack's backup under a new name. With
- * the saved labels, the new volume would count as part of the original stack. */
+/* Replaces a volume's labels if the volume is restored from a stack's backup under a new name. The
+ * labels in the backup name the original stack, to which the new volume does not belong. */
 static int relabel_copy(const struct copy_command *command, struct str_map *labels)
 {
     if (!backup_is_part(command->backup) ||

@@ -92,8 +92,9 @@ struct frozen_point {
     const char *dir;
 };
 
-/* Takes a point while the tasks are frozen. Syncs the file system first. Otherwise the point
- * could lack a recently written file that a database on another volume already refers to. */
+/* Saves a rewind point while the tasks are frozen. A rewind point omits the page cache, so the file
+ * system is synced first. Otherwise a database on another volume could refer to a file that is
+ * missing from the backup. */
 static int take_frozen_point(void *arg)
 {
     const struct frozen_point *f = arg;
@@ -108,9 +109,9 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
     /* All volumes of one backup must be captured at the same instant. There are two methods:
-     *   - A backup of a whole stack freezes the tasks.
-     *   - Any other backup takes a point of each volume at the same time. This requires that all of
-     *     the volumes keep points. */
+     * - A backup of a whole stack freezes the tasks.
+     * - Any other backup saves a rewind point of each volume at an agreed time. Rewind points must
+     *   be enabled on all of these volumes. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 

@@ -39,9 +39,9 @@ int barrier_await(struct copy *c, enum barrier barrier)
 
     if (!backup_is_part(c->report.command.backup))
         return 0;
-    /* Fail if the leader has already let the jobs pass this barrier, because the other nodes may
-     * have unfrozen their tasks by now. This happens if our daemon restarted after it reached the
-     * barrier, and is running the job a second time. */
+    /* Fail if the other jobs have already been allowed past this barrier. Their nodes may have
+     * unfrozen their tasks by now. This happens when our daemon restarts at the barrier and runs
+     * the job a second time. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
         return errmsg_set(&c->job.errmsg, -ECANCELED,
                           "this node's daemon restarted during the backup, so the volumes "

@@ -39,7 +39,7 @@ struct copier {
     void (*on_closed)(void *ctx); /* non-NULL while the copier is closing */
     void *closed_ctx;
     bool has_swept;
-    /* The managers' last list had COPY_COMMANDS_MAX commands, so some may have been left out. */
+    /* True if the managers' last list of commands was full, and so may have been truncated. */
     bool may_lack_commands;
 };
 
@@ -59,7 +59,8 @@ struct copy {
     struct copy_command wanted; /* the latest command from the managers */
     struct copy_report report;  /* the status of the most recently started command */
     char *obstacle;             /* the error of the last attempt, which will be retried */
-    /* The size to grow to, if the job has found the mirrored volume too small. */
+    /* The size that a mirrored volume needs to hold the incoming files. It is 0 until the volume
+     * proves too small. */
     uint64_t needed_size;
     /* If the command replaces a mirrored volume's data, this is the ID of the volume's disk
      * image on this node. Otherwise it is empty. */
@@ -95,8 +96,8 @@ struct copy {
     /* The disk space that the volume's points use, as last reported by the copy's process. */
     uint64_t points_used;
     bool has_reported;
-    /* While the volume waits for disk space in order to grow, this is how many bytes must be free.
-     * The node deletes points (saved past states) to make that room. */
+    /* How many free bytes of disk space the volume is waiting for in order to grow, or 0. The node
+     * deletes rewind points to make that room. */
     uint64_t awaited_room;
     /* When to give up on a direct connection to the mirror, and relay the traffic through the
      * daemons instead. 0 while the mirror is reachable. */
@@ -141,8 +142,8 @@ void copier_report(struct copier *c);
 /* Returns whether a job is replacing the files in `image`, the holder's replica of a mirrored
  * volume. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);
-/* If a job has failed to replace the files in `image`, cancels the delay before its next attempt.
- * Call this after the volume has been remounted or has grown. */
+/* Lets a job retry at once after it has failed to replace the files in `image`. Call this after the
+ * volume has been remounted or has grown. */
 void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* decrements `calls`; may free the copier */
 
@@ -180,8 +181,8 @@ int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 int run_point(struct background_job *bg);  /* points.c */
 
-/* Runs when this node has a complete copy of a volume, but the managers' commands no longer mention
- * that copy. Preserves the data as a new volume with another name. See names.c. */
+/* Preserves a leftover copy of a volume as a new volume with another name. This applies to a
+ * complete copy that the managers' commands no longer mention. See names.c. */
 int keep_without_command(struct background_job *bg);
 /* Returns whether the files in `dir` were restored, either from a backup or from a point. See
  * backup.c. */

@@ -229,7 +229,7 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
                           "%.400s; make room there",
                           data_dir);
     /* If the mirrored volume is too small but may grow, report no error. The volume will be
-     * enlarged before the files are installed. */
+     * enlarged before the files are copied into it. */
     if (mirrored_is_set(data_dir))
         return data_dir_check_image(bg, from, data_dir) < 0 && !copy_of(bg)->report.command.may_grow
                    ? -ENOSPC

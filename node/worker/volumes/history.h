@@ -9,8 +9,9 @@
 
 /* The beginnings of tags */
 #define TAG_CLUSTER "cluster-"
-/* If a task mounts volumes A and B, a backup of A may save B too. That snapshot of B gets this tag
- * instead of TAG_CLUSTER. It does not count towards retention limits such as --keep-last. */
+/* Replaces TAG_CLUSTER on a snapshot that was taken only as part of another volume's backup. That
+ * can happen when a task mounts both volumes. Such a snapshot does not count towards retention
+ * limits such as --keep-last. */
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"

@@ -32,9 +32,9 @@
 #include "runtime/volume/mirrored.h"
 
 #define ROUND_MS 1000
-/* Replaces ROUND_MS as the polling interval when a change must be noticed quickly. For example,
- * when the mirror loses contact with the holder, the failover has to wait for this node's
- * report. */
+/* The polling interval, in place of ROUND_MS, when a change must be noticed quickly. For example, a
+ * mirror uses it after losing contact with the holder. The managers need the mirror's report for a
+ * failover, so slow polling would prolong the outage. */
 #define URGENT_MS  200
 #define MOUNTER_MS 10
 #define ANSWER_MS  8000
@@ -42,9 +42,9 @@
 /* The delay before a copy's process is restarted after a disk error. It is long enough for a
  * failover to happen first. */
 #define DISK_RETRY_NS (10 * NS_PER_S)
-/* If the disk is too full for a volume to grow, points (saved past states) are deleted to free
- * space. This is how long the volume waits for that space. The wait needs a limit, because a
- * point that is in use cannot be deleted. */
+/* How long a volume waits for disk space in order to grow. Meanwhile, the node deletes rewind
+ * points to free that space. This may never succeed, because a rewind point cannot be deleted while
+ * in use. */
 #define ROOM_WAIT_NS (300 * NS_PER_S)
 #define FETCH_NS     (15 * NS_PER_S)
 
@@ -330,9 +330,9 @@ static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
-    /* A rewind saves the data that it overwrites, so that it can be undone. `budget` limits the
-     * size of that data. A limit is needed only if the process that serves the volume runs Shoal
-     * 0.14.0 (protocol below 4). There, the data must fit into the space allowed for points. */
+    /* `budget` limits how much overwritten data the rewind may save for an undo. The limit applies
+     * only if the volume is still served by Shoal 0.14.0 (protocol below 4). That version needs the
+     * saved data to fit into the space allowed for rewind points. */
     const uint64_t budget =
         w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;
 

@@ -46,11 +46,11 @@ NODISCARD int mirror_discard(struct copy *c);
 
 /* Whether a user has removed the volume while this copy was mounted. */
 bool mirror_is_removed(const struct copy *c);
-/* Like mirror_extract(), but for a volume that a user has removed. Creates the marker file
- * MIRROR_REMOVED in `c->dir`, so that the extracted files later become a volume that expires.
+/* Copies the files out of the disk image of a volume that a user has removed. Also creates the
+ * marker file MIRROR_REMOVED in `c->dir`, so that the files are later kept as an expiring volume.
  *
- * If the extraction fails, the disk image is normally kept for another attempt. It is deleted if
- * the disk is full, or if the volume was removed over a day ago. */
+ * After a failure, the disk image is normally kept for another attempt. The image is deleted if the
+ * disk is full or the volume was removed over a day ago. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
@@ -71,9 +71,9 @@ int run_mirror(struct background_job *bg);
 /* Returns how many bytes the volume's points (saved past states) may use. Call this function on
  * the thread that runs `c->job`. It is defined in points_space.c. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points);
-/* Asks this node's volumes to delete points (saved past states) until `bytes` of disk space are
- * free. Returns true if the caller should wait for that. Returns false if the space is free
- * already, or if deleting points cannot free enough. Pass 0 as `bytes` to withdraw the request. */
+/* Asks this node's volumes to delete rewind points until `bytes` of disk space are free. Returns
+ * true if the caller should wait for the space. Returns false if the space is free already, or
+ * cannot be freed this way. Pass 0 as `bytes` to withdraw the request. */
 bool mirror_await_room(struct copy *c, uint64_t bytes);
 
 /* mirror_connections.c */

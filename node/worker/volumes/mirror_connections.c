@@ -1,9 +1,9 @@
-/* Connects the holder and the mirror of a volume. Each of the two runs in a process of its own,
- * outside its node's daemon.
+/* Connects the holder and the mirror of a volume. On each of the two nodes, a server process
+ * outside the daemon handles the volume.
  *
- * Normally, one process connects directly to the daemon on the other node, and that daemon hands
- * the socket to its local process. If neither process can connect, the two daemons relay the
- * traffic between them. */
+ * Normally, one server connects directly to the other node's daemon. That daemon hands the socket
+ * to the server on its own node. If neither server can connect, the two daemons relay the
+ * traffic. */
 #include <unistd.h>
 
 #include "base/err.h"

@@ -436,9 +436,9 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* A mirrored volume is converted to a plain one by extracting the files from its disk image.
- * Returns whether that conversion is cancelled: the managers want the volume mirrored after all
- * (`room` is not 0), and the extraction has not finished yet. */
+/* Returns whether the conversion of a mirrored volume to plain files is cancelled. The managers
+ * cancel it by sending a nonzero `room`. That works only until all files have been extracted from
+ * the disk image. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

@@ -167,9 +167,9 @@ static int retire(void *job)
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
     int rc;
 
-    /* A volume that is no longer mirrored may still have its disk image mounted. Refuse in that
-     * case, because the mount could disappear while we are moving files out of it. No data is lost:
-     * once the image is unmounted, its files are saved as a separate volume. */
+    /* Refuse while the disk image of a formerly mirrored volume is still mounted. The mount could
+     * disappear while we are moving files out of it. The image's files are saved as a separate
+     * volume after the unmount, so no data is lost. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
         return errmsg_set(&bg->errmsg, ERR_IN_USE,
                           "cannot set aside the volume's data yet. The volume used to be mirrored, "
@@ -350,10 +350,10 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* Returns whether to accept an empty volume as `command->source`. Replacing a volume's data with
- * nothing is normally a mistake, so both of these must be true:
- *   - The source is a volume named NAME.copied-ID, which keep_without_command() creates.
- *   - The destination, `command->volume`, is empty too. */
+/* Returns whether `volume adopt` may take its data from an empty volume, `command->source`. That is
+ * normally a mistake, and is allowed only if both of these are true:
+ * - The source is a leftover copy, which keep_without_command() has saved as NAME.copied-ID.
+ * - The destination, `command->volume`, is empty too. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -534,11 +534,11 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Reverts COPY_INSTALL by putting the volume's former data back. This normally requires that the
- * volume is mounted and that no container uses it.
+/* Puts a volume's former data back after COPY_INSTALL has replaced it. The volume must normally be
+ * mounted on the host, and unused by containers.
  *
- * Those two checks are skipped if COPY_INSTALL has not changed the volume. It may have been
- * cancelled because it failed the same checks, and the undo must still succeed. */
+ * Both checks are skipped if the volume is still unchanged. COPY_INSTALL may have failed the same
+ * checks, and a user must still be able to cancel it. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

@@ -74,11 +74,11 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
     if (holds ? v->state != VOLUME_BOUND || claim_is_cache(s, v)
               : !id_equal(mirror, &n->id) && !id_equal(standby, &n->id))
         return false;
-    /* If the node is down, any other copy or a backup is enough to let the node go.
+    /* A node that is down may be removed if the volume has any other copy or a backup.
      *
-     * The node may also go if the volume has a backup job or a move in progress. That could be a
-     * restore or `volume adopt` which waits until this node is removed. Refusing the removal would
-     * make it wait forever. */
+     * A backup job or a move in progress also permits the removal. Such an operation could be a
+     * restore or `volume adopt` that waits for this very removal. A refusal would make it wait
+     * forever. */
     if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
@@ -229,8 +229,9 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* Reporting a last copy blocks the node's drain or removal. Tasks can run without a tag, so a
-     * tag must not block for long: report it only while another node is copying it. */
+    /* Report the last copy of a tag only while another node is copying it. A report blocks the
+     * node's drain or removal. A tag is not worth a long wait, because tasks need only the
+     * image. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

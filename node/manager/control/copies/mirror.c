@@ -213,9 +213,9 @@ static int request_verification(struct volume *v, const struct mirror_request *r
     return 0;
 }
 
-/* Handles `shoal volume points --free`. When a user lowers the time or space limit for a volume's
- * points (saved past states), the excess points are set aside for a while instead of being deleted.
- * This request deletes them early. */
+/* Handles `shoal volume points --free`, which deletes excess rewind points early. Points become
+ * excess when a user lowers their time or space limit. They are normally kept for a grace period,
+ * which messages call "set aside". */
 static int request_free_points(const struct plan *p, struct volume *v,
                                const struct mirror_request *r, struct errmsg *why)
 {
@@ -288,8 +288,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return -ENOMEM;
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
-        /* `set` records which copies are in sync. Raise its version, or the nodes would ignore
-         * the change. */
+        /* Raise the version, or the nodes would ignore the new value of `needs_both`. */
         v->mirror->set.version++;
     }
     /* Epoch 0 means that no image exists yet. Refuse now if no node can take the mirror, rather
@@ -537,14 +536,14 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     }
     rewind_reconcile(p, v);
     /* step_phase() resizes the volume's disk image, or converts between plain files and a disk
-     * image. It must not work on an outdated image. So if an image exists, wait until the nodes
-     * have confirmed which copies are in sync. */
+     * image. It must not work on an outdated image. After a restore of the cluster, for example,
+     * the managers do not know which image is current. Wait until the nodes have told them. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
-    /* After a mirror is replaced, `former` identifies the old mirror's data. Delete that data
-     * once the new mirror is in sync and has fetched the volume's points. If the holder is lost
-     * before then, clear `former` without deleting anything. The old mirror's node then keeps
-     * the data as a separate volume. */
+    /* Clean up after the replacement of a mirror. `former` identifies the old mirror's data.
+     * - Once the new mirror is in sync and has all rewind points, delete the old data.
+     * - If the holder is lost first, only clear `former`. The old mirror's node then keeps the data
+     *   as a separate volume. */
     if (m->set.is_in_sync && !mirror_fetches_past(m)) {
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
         m->former = (struct mirror_copy){ 0 };

@@ -69,9 +69,9 @@ NODISCARD int mirror_force_failover(struct plan *p, const struct volume *v, stru
 
 /* points.c */
 void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds);
-/* These two functions return whether one copy of the volume is still fetching older points (saved
- * past states) from the other. The first is true if the holder fetches from the mirror, and the
- * second if the mirror fetches from the holder. */
+/* These return whether older rewind points are still being transferred:
+ * - mirror_has_more_past(): from the mirror to the holder;
+ * - mirror_fetches_past(): from the holder to the mirror. */
 bool mirror_has_more_past(const struct volume_mirror *m);
 bool mirror_fetches_past(const struct volume_mirror *m);
 

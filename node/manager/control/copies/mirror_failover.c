@@ -115,9 +115,9 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
     if (m->phase != MIRROR_ON)
         return errmsg_set(why, ERR_CONFLICT, "the mirror of volume %s is being changed; try again",
                           v->name);
-    /* While the tasks still run, the move can wait for the mirror to catch up and to fetch the
-     * volume's points. Once the tasks are being stopped, waiting would prolong their outage. If the
-     * mirror is behind then, the move fails and the tasks restart on their old node. */
+    /* A move waits for the mirror to catch up and to fetch the rewind points, but only while the
+     * tasks still run. From PHASE_STOPPING on, a wait would prolong their outage. A lagging mirror
+     * then makes the move fail, and the tasks restart on their old node. */
     if (is_on_target && m->set.is_in_sync)
         return v->move->copy.phase >= PHASE_STOPPING || !mirror_fetches_past(m);
     return v->move->copy.phase < PHASE_STOPPING
@@ -347,8 +347,8 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
                 "only a part of the files; bring that node back, or run `shoal node rm %.64s` and "
                 "restore a backup",
                 v->node_name, each->name, v->node_name);
-        /* Refuse the failover while another node is putting restored or adopted data in place. That
-         * node may already have the new data, and will become the holder. */
+        /* Refuse the failover while a restore or `volume adopt` is replacing the volume's data on
+         * another node. That node may already have the new data, and will become the holder. */
         if ((volume_is_adopting(each) ||
              (volume_is_restored(each) && each->backup.job->step == BACKUP_INSTALLING)) &&
             volume_check_begin(p->store, each, ACTIVITY_FAILOVER, why) < 0)
@@ -607,9 +607,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     follow_file_system(m, s);
     if (s->wish != WISH_NONE)
         two_machines_doubt_mirror(p, v);
-    /* The managers may not know which copies are in sync, for example after a restore of the
-     * cluster. If so, ignore the holder's requests until the nodes have reported the state of their
-     * disk images. If both images are gone, there is nothing to wait for, so stop mirroring. */
+    /* Ignore the holder's requests while the state of the two disk images is unknown, as after a
+     * restore of the cluster. Both nodes must report that state first. If both images are gone,
+     * stop mirroring instead of waiting. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
             mirror_give_up(p, v,
@@ -633,11 +633,12 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
-/* Replaces the managers' in-sync list (the record of which copies are in sync) with a newer one
- * that a node has reported. This happens when the managers have lost state, as after a restore of
- * the cluster. If the list names another holder, the managers have missed a failover or move, so
- * the volume is bound to that holder. The other node may know an even newer list, so both nodes
- * have to report again. */
+/* Accepts a node's record `s` of which copies are in sync. It is newer than the managers' own
+ * record, as can happen after a restore of the cluster.
+ *
+ * If `s` names another holder, the managers have missed a failover or move. The volume is then
+ * assigned to that holder. Both nodes must report again, because the second node's record may be
+ * newer still. */
 static void take_newer_set(struct plan *p, struct volume *v, const struct mirror_set *s)
 {
     v->mirror->set = *s;
@@ -699,9 +700,9 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
 
 /* Handles the result of converting a mirrored volume's disk image back to plain files.
  *
- * The conversion can complete even though a user has cancelled it. That happens if the holder
- * had already deleted the image, or runs a version before 0.15.0. The user still wants a mirror,
- * so this function then sets up mirroring again. */
+ * A user may cancel the conversion in order to keep the mirror. The conversion still completes if
+ * the holder has already deleted the image, or runs a version before 0.15.0. This function then
+ * sets up mirroring again. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;
@@ -738,9 +739,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* `is_in_doubt` means that the node may have a newer in-sync list than the managers. Clear
-     * the flag if the versions match. Also clear it if the node is the mirror and has lost its
-     * disk image, because it then has no list. */
+    /* The node's report settles which copies are in sync, in either of two cases:
+     * - The node and the managers have the same version of that record (`set`).
+     * - The node is the mirror, and has lost the record along with its disk image. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;

@@ -33,12 +33,12 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* If a volume cannot grow because the holder's disk lacks room, the volume moves to another node. A
- * move restarts the tasks, so it is put off until this percentage of the volume is used.
+/* How full a volume must be, in percent, to leave a holder whose disk has no room for growth. The
+ * move restarts the tasks, so it is put off until then.
  *
- * If it is the mirror's disk that lacks room, the mirror is replaced as soon as the volume needs to
- * grow. A volume of up to 16 GiB needs to grow when over 50% is used, and a larger one when over
- * 70% is used; see mirror_size.c. */
+ * This threshold does not apply to a mirror on a full disk, which is replaced as soon as the volume
+ * needs to grow. A volume of up to 16 GiB grows at over 50% usage, and a larger one at over 70%;
+ * see mirror_size.c. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -281,9 +281,10 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
         mirror_place_group(p, &g, next.node->id);
 }
 
-/* Chooses a new node for the mirrors of group `g`, assuming that `holder` holds the volumes. The
- * current mirrors still work, so the change is optional. No node is returned if dropping the
- * current mirrors is unsafe, or if the best candidate might lack room for the volumes to grow. */
+/* Chooses a new mirror node for the volumes in `g`, with `holder` as their holder. The current
+ * mirrors still work, so the change is optional. The result has no node if:
+ * - dropping the current mirrors is unsafe; or
+ * - the best candidate might lack room for the volumes to grow. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {
@@ -324,8 +325,8 @@ void mirror_forget_relays(struct volume_mirror *m)
 
 /* Replaces a mirror that the holder can reach only through a third node (a relay).
  *
- * The rejected node is added to `relayed_nodes`. Once the holder has disconnected from that node,
- * nothing else reliably shows that it needs a relay, and it could be chosen again. */
+ * The old mirror's node is added to `relayed_nodes`, to keep it from being chosen again. The list
+ * is necessary because only an open connection reliably shows the need for a relay. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;
@@ -436,9 +437,9 @@ static void leave_unfit_holder(struct plan *p, const struct volume *v)
         swap(p, &g, v);
 }
 
-/* Swaps holder and mirror if the holder's disk is too full for the volume to grow. After the
- * swap, the mirror is on the full node and has to move as well. So the swap helps only if a
- * third node has room. */
+/* Swaps holder and mirror if the holder's disk is too full for the volume to grow. Both copies must
+ * grow, so the copy on the full disk has to move afterwards. The swap therefore requires a third
+ * node with room for that copy. */
 static void leave_cramped_holder(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id),

@@ -100,9 +100,9 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
-        /* All volumes of a task move together, so refuse if any of them has no data to move or is
-         * moving already. The requested volume's earlier move was cancelled above, but another
-         * volume may be part of a different move. */
+        /* All volumes of a task move together, so each must have data and be free to move. Any
+         * earlier move of `v` was cancelled above, but the task's other volumes may still be
+         * moving. */
         if (each->state != VOLUME_BOUND || each->move != NULL)
             return errmsg_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
                               each->move != NULL

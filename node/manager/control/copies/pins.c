@@ -1,19 +1,19 @@
-/* Pins the points (saved past states of a volume) that a rollback or clone needs, so that they are
- * not deleted. Also creates the volumes of a cloned stack from those points.
+/* Protects ("pins") rewind points from deletion while a stack's rollback or clone needs them. Also
+ * creates the volumes of a cloned stack from those points.
  *
  * A volume is cloned in three steps:
- * - The new volume is recorded in the store, which reserves its name.
- * - A node copies the files of the point.
- * - The node installs those files as the new volume's data.
+ * - The new volume is recorded in the store, to reserve its name.
+ * - A node copies the files out of the rewind point.
+ * - The node moves those files into the new volume.
  *
- * If the clone's deploy ends before the volume has data, the record is removed. Until the cloned
- * stack has been deployed successfully, another attempt at the clone may replace the volume.
+ * A clone runs as a deploy. If that deploy ends early, new volumes without data are removed from
+ * the store. Until a clone has succeeded, another attempt may replace its volumes.
  *
  * Invariants:
  * - When a deploy ends, even in failure, its pins are removed and the nodes stop copying for it.
  * - While a volume has a pin, the time and space limits for its points do not change; see
  *   protection.c.
- * - No task mounts a cloned volume before its files are installed.
+ * - No task mounts a cloned volume before its files are in place.
  * - Cloning never deletes a volume. It replaces only volumes left by a failed clone, and keeps
  *   their data under another name. */
 #include "node/manager/control/copies/pins.h"
@@ -35,8 +35,8 @@ static const struct point_pin *find_pin(const struct volume *v, const struct id 
     return NULL;
 }
 
-/* Returns a writable version of `pin` in the plan's copy of the volume, or NULL if out of
- * memory. */
+/* Returns a writable version of `pin`, which must belong to the read-only volume `seen`. Returns
+ * NULL if out of memory. */
 static struct point_pin *edit_pin(struct plan *p, const struct volume *seen,
                                   const struct point_pin *pin)
 {
@@ -79,8 +79,8 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
     return 0;
 }
 
-/* Checks that the volume still has a point pinned for the deploy `owner`, and that the volume's
- * holder can read points. */
+/* Checks that the volume still has a rewind point reserved for the deploy `owner`. Also checks that
+ * the holder can read rewind points. */
 static int check_pinned(const struct plan *p, const struct volume *v, const struct id *owner,
                         struct errmsg *why)
 {
@@ -178,9 +178,8 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
 
     if (rc < 0)
         return rc;
-    /* If the current holder of `source` has already been told to copy the files, wait for its
-     * result. If `source` has since moved or failed over, the code below starts again on the new
-     * holder. */
+    /* Wait if the holder of `source` has already been told to copy the files. After a move or
+     * failover of `source`, the code below repeats the request on the new holder. */
     if (seen != NULL && id_equal(&seen->clone.owner, to->owner) &&
         id_equal(&seen->node_id, &source->node_id))
         return await_action(seen, why);

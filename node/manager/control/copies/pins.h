@@ -12,12 +12,12 @@
 NODISCARD int pin_request(struct plan *p, const struct rewind_target *point, const struct id *owner,
                           struct errmsg *why);
 
-/* Cleans up after all deploys that have ended: unpins their points, and stops filling their cloned
- * volumes. */
+/* Cleans up after all deploys that have ended. Their rewind points are no longer protected from
+ * deletion, and the nodes stop copying files for their clones. */
 void pins_release(struct plan *p);
 
-/* Handles a node's report if it is about a pinned point or a clone, and returns whether it was.
- * `error` is the failure message including the node's name, or "" after a success. */
+/* Handles a node's report on checking a rewind point or on cloning a volume. Returns false for any
+ * other report. `error` is the failure message including the node's name, or "" after a success. */
 bool pins_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,
                    const char *error);
 
@@ -30,8 +30,8 @@ bool clone_has_left(const struct store *s, const struct volume *v, const char *s
  *   ERR_UNAVAILABLE   something is in its way that may pass
  *   other errors      it has failed */
 
-/* Waits for the volume's holder to confirm that it has the pinned point. Succeeds at once if the
- * holder's version of Shoal does not support pins. */
+/* Waits for the holder to confirm that the rewind point passed to pin_request() exists. Succeeds at
+ * once if the holder's version of Shoal is too old for this check. */
 NODISCARD int pin_await_check(struct plan *p, const char *volume, const struct id *owner,
                               struct errmsg *why);
 

@@ -43,7 +43,8 @@ struct wish {
     bool has_mirror_label;
     struct wanted_volume mirror; /* the mount that asks for the largest size */
     struct points_wish points;
-    /* the shortest write delay among the labels, or 0; see follow_write_delay() */
+    /* How long unsynced writes may take to reach both copies. This is the lowest value among the
+     * labels, or 0 without a label. */
     int64_t write_delay;
     struct errmsg problem;
 };
@@ -127,10 +128,10 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* Makes a volume inherit its stack's backup settings, by copying `of_stack` into `w`. The
- * schedule is left out, because the volume is backed up whenever the stack is.
+/* Makes a volume inherit its stack's backup settings, by copying `of_stack` into `w`. The schedule
+ * is left out, because each backup of the stack includes the volume.
  *
- * `of_stack` is NULL until the leader has tested the stack's password and credentials.
+ * `of_stack` is NULL until the leader has tested the backup repository's password and credentials.
  * Meanwhile, the volume keeps its current settings. */
 static void add_stack_backups(struct wish *w, const struct service *s,
                               const struct backup_settings *of_stack)
@@ -237,9 +238,9 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     const bool is_from_last_backup = b->restored_from == w->stack_saved_at;
     bool changes;
 
-    /* Test a changed password, credentials or host key before backups use them. Skip the test for a
-     * volume that is backed up with its stack, because the leader has already run it on each of the
-     * stack's volumes. */
+    /* Test a changed password, credentials or host key before backups use them. A volume that is
+     * backed up with its stack needs no test here. The leader has already tested the new values for
+     * each volume of the stack. */
     if (own->backups == ORIGIN_LABELS && w->backups.service != NULL && !w->backups.is_unclear &&
         !(own->is_saved_with_stack && w->is_saved_with_stack))
         backup_keys_follow(p, v, &w->settings);
@@ -258,8 +259,8 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     }
     if (changes)
         earlier_backups_configure(p, v, w->backups.service != NULL ? &w->settings : NULL);
-    /* If the volume was restored from the stack's last backup and has not been backed up since,
-     * count that backup as the volume's last good one. */
+    /* A freshly restored volume has no backup of its own yet. If its data came from the stack's
+     * last backup, count that as the volume's last good backup. */
     if (own->is_saved_with_stack && is_from_last_backup && b->good_at == 0)
         v->backup.good_at = w->stack_saved_at;
     if (b->settings != NULL && p->err == 0)
@@ -330,9 +331,9 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    /* A restore or `volume adopt` may be waiting for the user to raise the size in the volume's
-     * label, so apply that label here. It is normally applied when a task is scheduled, but no
-     * task is scheduled during those operations. */
+    /* Apply the size from the volume's label during a restore or `volume adopt`. Either may be
+     * waiting for the user to raise that size. The scheduler normally applies the label when it
+     * places a task, but it places none during those operations. */
     if (is_filled(v) && holder != NULL && !w->mirror.is_sized_by_shoal)
         volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
@@ -379,9 +380,9 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* When a user lowers the time or space limit for points, the excess points are "set aside": they
- * are kept for a grace period. A node deletes them early if its disk is full. This function returns
- * whether both the holder and the mirror have deleted them. */
+/* Returns whether both the holder and the mirror have deleted their excess rewind points. Points
+ * become excess when a user lowers their time or space limit. A node keeps them for a grace period,
+ * unless its disk is full. */
 static bool has_dropped_points_aside(const struct volume_mirror *m)
 {
     const wall_ns since = m->points.aside.since;
@@ -401,9 +402,10 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         errmsg_set(&w->problem, 0,
                    "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
                    ", or remove " LABEL_VOLUME_REWIND);
-    /* Do not change the time and space limits for points while a rewind or a deploy needs the
-     * points. Nor change them while any manager is too old to support points: if that manager
-     * became the leader, it would drop the limits, and the points would be lost. */
+    /* Leave the time and space limits for rewind points unchanged in two cases:
+     * - A rewind or a deploy needs the points.
+     * - A manager is too old to support rewind points. As the leader, it would forget the limits,
+     *   and the nodes would then keep no points. */
     if (points == NULL || !volume_may_begin(p->store, v, ACTIVITY_POINTS_CHANGE) ||
         manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
         return;
@@ -428,8 +430,8 @@ static const struct node *node_without_write_delay(const struct plan *p, const s
     return manager_lacking(p->store, CAPABILITY_WRITE_DELAY);
 }
 
-/* Applies the label for the write delay: the time within which writes reach both copies if the
- * application does not sync them. The delay is rounded down to whole seconds. */
+/* Applies the label that sets the volume's write delay. Writes reach both copies within this time,
+ * even without fsync(). The delay is rounded down to whole seconds. */
 static void follow_write_delay(const struct plan *p, struct volume *v, struct wish *w)
 {
     const uint32_t delay_s = (uint32_t)(w->write_delay / (int64_t)NS_PER_S);

@@ -32,9 +32,8 @@ NODISCARD int rebalance_request(struct plan *p, struct begun_move_list *out);
 
 /* Validates the cluster label that sets the time window for automatic rebalancing. ERR_INVALID */
 NODISCARD int rebalance_check_window(const struct str_map *labels, struct errmsg *why);
-/* Begins to swap the holders and mirrors of volumes, to even out the load,
- * if the time window for automatic rebalancing is open. Otherwise arranges to
- * be called again when the window opens. */
+/* Starts automatic rebalancing if its time window is open. Otherwise sets a timer for the next
+ * window. */
 void rebalance_in_window(struct plan *p);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_REBALANCE_H */

@@ -27,13 +27,12 @@
 /* The time of the oldest point advances each minute. It is stored only in steps of this size, since
  * each stored value costs a log entry. */
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
-/* A user may rewind several times in search of the right moment. The field `present` of struct
- * volume_points identifies the state before the first of these rewinds, so that the user can return
- * to it.
+/* The time after which a user is assumed to have accepted the result of a rewind.
  *
- * A rewind starts a new search, and overwrites `present`, if its target time is more than
- * KEPT_AFTER_NS after the previous rewind. The user has then worked with the rewound data for long
- * enough to have accepted it. */
+ * A user may try a series of rewinds to find the right moment. The state before the series is
+ * saved, and `present` in struct volume_points lets the user return to it. A rewind starts a new
+ * series if its target time is more than KEPT_AFTER_NS after the previous rewind. It then
+ * overwrites `present`. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -115,9 +114,9 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
         volume_check_begin(p->store, seen, ACTIVITY_REWIND, why) < 0 ||
         check_at_rest(p, seen, why) < 0)
         return ERR_CONFLICT;
-    /* Refuse a time in the future, which would otherwise select the volume's current state. Allow
-     * it when undoing a rewind: the state saved before a rewind is dated by the holder's clock,
-     * which may be ahead of this manager's. */
+    /* Refuse a time in the future, which would only select the volume's current state. An undo is
+     * exempt. It returns to a state that the holder saved before an earlier rewind. The holder's
+     * clock dated that state, and may be ahead of ours. */
     if (target <= 0 ||
         (target > p->now.wall + POINTS_INTERVAL_NS && target != seen->mirror->points.undo_to &&
          target != seen->mirror->points.present))
@@ -222,7 +221,7 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
         r->is_done = !s->is_attached && (r->has_no_undo ? s->points.outcome != REWIND_PENDING
                                                         : s->points.outcome == REWIND_WRITTEN);
         if (r->has_no_undo && s->points.outcome == REWIND_WRITTEN)
-            /* The rewind has been written, so clear any error that a former holder has left. */
+            /* The data is now rewound. Clear any error from an attempt on a former holder. */
             copy_set_error(p, &r->error, "");
         if (s->points.outcome == REWIND_UNREADABLE)
             note_error(p, v,
@@ -274,9 +273,10 @@ bool rewind_allows_failover(const struct volume_mirror *m)
 
 /* --- Steps */
 
-/* Records a successful rewind, and adds an entry (a mark) to the volume's history. The entry has
- * two times. `time` is the same for all volumes that were rewound together. `holder_time` is
- * when this particular volume saved its state for an undo. */
+/* Records a successful rewind. Unless run with --no-undo, the rewind has saved the previous state,
+ * and that state gets an entry in the volume's history. The entry has two times:
+ * - `time` is the same for all volumes that were rewound together.
+ * - `holder_time` is when this volume's holder saved the state. */
 static void note_success(struct plan *p, struct volume_points *points)
 {
     const struct volume_rewind *r = &points->rewind;
@@ -343,8 +343,8 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
                : r->is_done;
 }
 
-/* After asking the holder to save a point, the managers wait for a confirmation. This function
- * ends that wait if the holder is down or takes too long. */
+/* Stops waiting for a requested rewind point if the holder is down or takes too long to confirm
+ * it. */
 static void limit_wait_for_marks(struct plan *p, struct volume *v)
 {
     struct volume_points *points = &v->mirror->points;
@@ -362,11 +362,11 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
         points->present = 0;
 }
 
-/* Enables the packed storage format for points once all live nodes support it.
+/* Enables the compression of new rewind points once all live nodes support it.
  *
- * Version 0.14.0 cannot read a packed point, nor any point that is older than a packed one. So
- * packing also waits until the points from before the upgrade have expired. Otherwise a downgrade
- * would lose points that 0.14.0 itself had saved. */
+ * Version 0.14.0 cannot read a compressed point. Each point is stored as differences from the next
+ * newer one, so all older points would be unreadable too. Compression therefore also waits until
+ * the points from before the upgrade have expired. Otherwise a downgrade would lose them. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
     if (points->packs || points->keep == 0 ||

@@ -1,10 +1,9 @@
-/* Fetches the volumes of a stack from a backup, before the restore creates any service.
+/* Fetches the volumes for `shoal stack restore` from a backup, before any service is created.
  *
  * Invariants:
- *   - A restore overwrites only volumes left by a failed restore or clone of the same stack.
- *   - A volume that already contains the requested backup is not fetched again, unless the node
- *     that has its data is lost.
- *   - Volumes that tasks mount together form a group, and are restored to the same node. */
+ * - A restore overwrites only volumes left by a failed restore or clone of the same stack.
+ * - A volume is fetched from the same backup a second time only if its node is lost.
+ * - Volumes that tasks mount together form a group, and are restored to the same node. */
 #include <errno.h>
 #include <string.h>
 

@@ -84,8 +84,8 @@ static int check_volume(const struct plan *p, const struct stack *st, const stru
     return check_version(plan_get_node(p, &v->node_id), why);
 }
 
-/* Volumes that tasks mount together form a group, and must share a node. Returns a number that
- * identifies the group of `v`: the lowest index that any member has in `all`. */
+/* Returns a number that identifies the group of `v`. A group consists of volumes that tasks mount
+ * together, and must stay on one node. Its number is the index in `all` of its first member. */
 static uint32_t group_number(struct plan *p, const struct group *all, const struct volume *v)
 {
     const struct group mounted = group_by_tasks(p, v);
@@ -123,8 +123,8 @@ static int begin_part(struct plan *p, struct volume *v, uint32_t group, struct s
         part);
 }
 
-/* Joins the backup jobs on `node` into one set. Their tasks are frozen together, so each job
- * gets the shortest `max_pause` among them. */
+/* Makes the backup jobs on `node` freeze their tasks together, and lists their volumes in `set`.
+ * Since the jobs share one pause, each gets the shortest `max_pause` among them. */
 static void join_on_node(struct plan *p, const struct group *all, const struct id *node,
                          struct group *set)
 {
@@ -183,8 +183,8 @@ static const struct backup_job *job_of(const struct plan *p, const struct saved_
                : NULL;
 }
 
-/* Fails if the backup of any volume has failed. The volume's name is appended to the node's error
- * rather than put in front, because backup_error_outline() needs the text to begin with "node". */
+/* Fails if the backup of any volume has failed. The volume's name goes at the end of the error
+ * message, because backup_error_outline() expects the message to begin with the word "node". */
 static int check_results(const struct plan *p, const struct stack_saving *saving,
                          struct errmsg *why)
 {

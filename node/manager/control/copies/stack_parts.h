@@ -23,8 +23,9 @@ void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum 
 NODISCARD int parts_await_end(const struct plan *p, const struct stack_saving *saving,
                               struct errmsg *why);
 
-/* Checks that a volume's job may continue. Fails if the stack backup or restore that started the
- * job has ended, or if the job's node `n` was downgraded to a version without stack backups. */
+/* Checks that a volume's job may continue on node `n`. Fails if:
+ * - the backup or restore of the whole stack has ended; or
+ * - `n` was downgraded to a version without stack backups. */
 NODISCARD int part_check(const struct plan *p, const struct backup_job *job, const struct node *n,
                          struct errmsg *why);
 

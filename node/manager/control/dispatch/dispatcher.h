@@ -65,10 +65,10 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
-/* The dispatcher tells each node what to run in a message called an assignment, which has a rising
- * version number. This function takes the last version sent to each connected node, and returns the
- * sum. Tests compare it with the sum of the versions received, to see whether an assignment is
- * still in transit. */
+/* Returns a sum that lets tests detect assignments in transit. An assignment is a message that
+ * tells a node what to run. Each has a rising version number. This function adds up the last
+ * version sent to each connected node. Tests compare the result with the sum of the versions
+ * received. */
 uint64_t dispatcher_versions_sent(const struct dispatcher *d);
 
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */

@@ -155,12 +155,12 @@ static bool is_starting(const struct derivation *d, const struct task *t)
     return t->desired_state >= TASK_RUNNING && !is_ready(d, t) && is_reachable(d, t);
 }
 
-/* Whether task `t`, which is not healthy yet, may get traffic on `network` while its service has no
- * ready task. Compose allows such traffic too. Without it, two services whose health checks call
- * each other could never become healthy.
+/* Whether task `t` may get traffic on `network` before it is healthy. This applies only while its
+ * service has no ready task. Compose allows such traffic too. Without it, two services whose health
+ * checks call each other could never become healthy.
  *
- * Traffic from published ports never goes to such a task. A task is also excluded if the user has
- * configured a command that decides when it gets traffic (a readiness check or primary check). */
+ * Traffic from published ports never goes to such a task. Tasks with a readiness check or primary
+ * check are excluded too. For them, the user's check command decides when they get traffic. */
 static bool is_fallback(const struct derivation *d, const struct task *t, const struct id *network)
 {
     const struct network *n;

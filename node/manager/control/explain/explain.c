@@ -174,9 +174,8 @@ static void add_node_errors(struct explainer *e, struct why_reason *r, const str
     }
 }
 
-/* For each volume of the task, appends to r->message the errors that nodes have reported, and the
- * nodes that still have a copy of the data. These details have to be looked up here, because they
- * are not copied into the task's status. */
+/* Appends details about each of the task's volumes to r->message. They list the errors from nodes,
+ * and the nodes that still have a copy of the data. The task's status lacks these details. */
 static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct wanted_volumes all = volumes_of_task(&e->p, t);

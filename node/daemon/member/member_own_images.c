@@ -28,7 +28,7 @@
 #define FAILURES_TO_REPORT 3
 
 struct image_call {
-    struct member *member; /* NULL: the member has closed meanwhile */
+    struct member *member; /* NULL if own_images_close() ran during the call */
     struct image_report report;
     char reference[KEPT_IMAGE_LEN_MAX + 1];
 };
@@ -54,10 +54,9 @@ static bool lists(const struct member *m, uint64_t key)
     return node_image_find(&m->description.images, key) != NULL;
 }
 
-/* The leader has told this node to keep the image `kept`. Returns true if:
- * - the node does not have the image; or
- * - the node is meant to tag the image (`takes_tag`), and no local image has that tag yet. A tag is
- *   never taken away from another image. */
+/* Returns whether this node still has to fetch or tag the image `kept`. Tagging is needed only if
+ * the leader asks for it (`takes_tag`) and no local image has the tag. A tag is never taken away
+ * from another image. */
 static bool is_lacking(const struct member *m, const struct kept_image *kept)
 {
     return !lists(m, image_key(kept->reference)) ||
@@ -191,8 +190,9 @@ static void on_tagged(void *owner, int err, const char *message,
     on_fetched(owner, err, message);
 }
 
-/* Tags the fetched image. When nodes have the same tag on different images, the most recently set
- * tag wins. This tag gets no timestamp, so that it never wins over a tag that a user has set. */
+/* Tags the fetched image, without recording the time. One tag may name different images on
+ * different nodes, and the cluster then uses the most recently tagged image. Omitting the time
+ * ensures that a tag set by a user takes precedence. */
 static void tag(struct member *m, struct image_call *c)
 {
     const char *digest = strchr(c->reference, '@');
@@ -264,7 +264,7 @@ void own_images_on_registry_answer(void *member, const char *image)
         return;
     if (resolved->count == RESOLVED_MAX)
         memmove(resolved->items, resolved->items + 1, --resolved->count * sizeof(key));
-    /* A failure is harmless: this node then just does not report that a registry has the image. */
+    /* If memory runs out, the node merely fails to report that a registry has the image. */
     IGNORE(image_keys_add(resolved, key));
     m->own_images.is_outdated = true;
     own_images_turn(m);

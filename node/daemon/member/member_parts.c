@@ -468,9 +468,9 @@ int member_activate(struct member *m)
     int rc = member_describe(m, &m->description);
 
     memcpy(m->description.issuer, m->identity.cert.issuer, CLUSTER_KEY_LEN);
-    /* The disk may hold volume data that the managers have not asked this node to store, such as a
-     * mirror from a former cluster. List that data now. The periodic listing could come too late
-     * for a deploy right after `shoal init`. */
+    /* List the volume data on this disk that is unknown to the managers, such as a mirror from a
+     * former cluster. Do not wait for the periodic listing: a deploy may follow `shoal init` at
+     * once, and must know about this data. */
     if (rc == 0)
         rc = copier_list_pending(NULL, m->cfg.options->state_dir, &m->description.volumes.pending);
     if (rc == 0)

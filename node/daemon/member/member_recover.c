@@ -125,8 +125,9 @@ static int demote_others(struct member *m, struct transaction *t)
     return rc;
 }
 
-/* The store records which copies of each mirrored volume are in sync. This function flags that
- * record as unreliable, because this manager may have missed the cluster's last changes. */
+/* Makes the managers wait for the nodes to confirm which copies of each mirrored volume are in
+ * sync. The stored information may be outdated, because this manager may have missed the last
+ * changes before the recovery. */
 static int doubt_mirrors(struct member *m, struct transaction *t)
 {
     struct store_iter it;

@@ -36,9 +36,9 @@ static bool uses_secret(const struct store *s, const struct volume *v, const str
                               id_equal(&b->job->command.credentials_id, id));
 }
 
-/* Returns whether the backups of the service's stack still use the secret `name`. They may do so
- * even after a deploy has replaced that secret, because the old secrets stay in use until the new
- * ones have passed a test. */
+/* Returns whether the service's stack uses the secret `name` for its backups. This can be true even
+ * after a deploy has named another secret. The old secret stays in use until the new one has opened
+ * the backup repository. */
 static bool stack_keeps_secret(const struct store *s, const struct service_spec *spec,
                                const char *name)
 {

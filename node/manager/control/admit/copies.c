@@ -108,8 +108,9 @@ int admit_volume_with_points(const struct store *s, const char *name, const stru
                : 0;
 }
 
-/* Implements --no-undo: the rewind will not save the data that it overwrites. Only the holder must
- * support this. If the mirror's node is too old, it saves that data anyway, which does no harm. */
+/* Implements --no-undo. A rewind normally saves the data that it overwrites, and this option turns
+ * that off. The holder and the managers must support the option. A mirror with an older version
+ * saves the data anyway, which is harmless. */
 static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);

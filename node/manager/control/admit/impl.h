@@ -11,9 +11,9 @@ int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4)
 
 struct id admit_fresh_id(struct admit *a);
 
-/* Request handlers write their changes into a transaction. The leader's reconcilers write theirs
- * into a plan, an editable view of the store. These two functions let a handler call code that
- * needs a plan.
+/* These two functions let a request handler call code that works on a plan (an editable view of the
+ * store). The leader's reconcilers use plans, whereas a handler writes its changes into a
+ * transaction.
  *
  * admit_plan_begin() starts an empty plan. admit_plan_end() appends the plan's changes to the
  * request's transaction, unless `rc` is an error. It then frees the plan, and returns `rc` or
@@ -88,7 +88,7 @@ NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
 /* host_access.c */
 NODISCARD int check_mirror_labels(struct admit *a, const struct service_spec *spec);
-/* Refuses a size that is spelled in a way that older nodes cannot parse, such as "20 GB". */
+/* Refuses a mirror size written like "20 GB" if some node may be too old to parse that form. */
 NODISCARD int check_size_spellings(struct admit *a, const struct service_spec *spec);
 /* Refuses a spec that begins to ask for a mirror which its nodes cannot mount. `self` is the service's ID. */
 NODISCARD int check_mirror_nodes(struct admit *a, const struct service_spec *spec,

@@ -1,9 +1,9 @@
 /* Tests new backup keys before a volume's backups use them. The keys are the repository's password,
- * credentials and SSH host key, as set by the service's labels.
+ * credentials and SSH host key. A service sets them with labels.
  *
- * For the test, the volume's holder lists the repository with the new keys. Until that succeeds,
- * the volume keeps its previous keys, and the secrets that contain them cannot be removed: the
- * cluster may have the only copy of the working password. */
+ * For the test, the volume's holder lists the repository with the new keys. Until the test
+ * succeeds, the volume uses the old keys, and users cannot remove the old secrets. Those secrets
+ * may hold the only copy of the working password. */
 #include <errno.h>
 #include <string.h>
 
@@ -93,9 +93,9 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
     const struct backup_settings *present = v->backup.settings;
     struct keys_test *t = &v->protection.keys;
     const uint64_t keys = backup_keys_hash(p->store, wanted);
-    /* `accepted` is the hash of the keys that need no test. If the repository itself is new, its
-     * keys are not tested here: earlier_backups.c lists every new repository, which reveals wrong
-     * keys anyway. */
+    /* The hash of the keys that may be used without a test. The keys of a newly configured
+     * repository are accepted at once. If they are wrong, earlier_backups.c reports the error when
+     * it lists that repository. */
     uint64_t accepted = keys;
 
     if (present != NULL && strcmp(present->repository, wanted->repository) == 0)

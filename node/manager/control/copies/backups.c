@@ -198,8 +198,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
-    /* Also fail if an earlier change to the plan ran out of memory. That change may have been meant
-     * to cancel the volume's previous job, so the previous job may still exist. */
+    /* Check p->err too. The caller may have run out of memory while cancelling the volume's
+     * previous job, and that job would then still exist. */
     if (v == NULL || p->err < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
@@ -441,8 +441,8 @@ static const char *saved_snapshot(const struct volume_backup *b)
     return "";
 }
 
-/* Adds an entry for this backup to the volume's rewind history. The entry refers to the point that
- * the holder has already taken for the backup, so no new point is requested. */
+/* Records a finished backup in the volume's rewind history. The holder saves a rewind point as part
+ * of the backup, so this function does not request one. */
 static void mark_backup(struct plan *p, struct volume *v)
 {
     const wall_ns taken_at = v->backup.job->taken_at;
@@ -458,7 +458,8 @@ static void mark_backup(struct plan *p, struct volume *v)
         p->err = -ENOMEM;
 }
 
-/* Asks the holder for a point, so that a rewind can undo the restore. */
+/* Asks the holder to save a rewind point before a restore, so that the user can undo the
+ * restore. */
 static void mark_restore(struct plan *p, struct volume *v)
 {
     if (keeps_points(v) && marks_ask(&v->mirror->points,

@@ -1,11 +1,12 @@
-/* Cancels an activity of a volume, such as a move or a restore, at a user's request, and returns
- * the volume to its earlier state.
+/* Cancels an activity of a volume, such as a move or a restore, at a user's request. The volume
+ * returns to its earlier state.
  *
- * An activity that has not changed the data yet ends at once, as if it had failed. Otherwise the
- * node has to undo its work, and the volume's tasks wait until it has. That applies while the node:
- * - puts restored or adopted files in place (names.c of the worker);
- * - converts a mirrored volume's disk image back to plain files (also names.c);
- * - writes the data of a rewind (rewind.c). */
+ * If the data is still unchanged, the activity simply ends with an error. Otherwise the node that
+ * changed the data must undo its work, and the volume's tasks wait. An undo is needed if the node
+ * is:
+ *   - replacing the files, for a restore or `shoal volume adopt` (see the worker's names.c);
+ *   - converting a mirrored volume's disk image back to plain files (also in names.c);
+ *   - writing the data of a rewind (see rewind.c). */
 #include <errno.h>
 
 #include "base/err.h"
@@ -59,8 +60,9 @@ static int cancel_job(struct plan *p, struct volume *v, struct errmsg *why)
     return installs;
 }
 
-/* Cancels the present refresh of the standby copies. The next one begins after the usual
- * interval. */
+/* Cancels the running refresh of a standby copy (a periodic copy of the volume on another node).
+ * This also affects all volumes that are refreshed together with `v`. The next refresh begins after
+ * the usual interval. */
 static void cancel_refresh(struct plan *p, struct volume *v)
 {
     const struct group g = group_by_set(p, v, &v->standby->copy.set);
@@ -75,9 +77,9 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
 {
     struct volume_mirror *m = v->mirror;
 
-    /* The holder is already converting the volume's disk image to plain files. Only the holder
-     * knows whether the image still exists, so the holder must undo the conversion. To request
-     * that, change the wanted size from 0 (no mirror) back to the image's size. */
+    /* Removing a mirror converts the volume's disk image to plain files. If that has begun, ask the
+     * holder to undo it: only the holder knows whether the image still exists. The request is made
+     * by changing `size` from 0 (no mirror) back to the image's size. */
     if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
         m->size = m->set.size;
         return 1;

@@ -134,10 +134,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     /* Nodes before 0.15 drop this field. */
     as_read.may_grow = command->may_grow && m->command->may_grow;
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* For COPY_INSTALL, exclude `set` and `backup` from the comparison. A node echoes the command
-     * in its report, but omits any field that its version does not know. If the node were
-     * downgraded during the command, its report would never match, and the command would never
-     * finish. */
+    /* For COPY_INSTALL, ignore `set` and `backup` when matching a node's report to its command. A
+     * report repeats the command, but an older node omits the fields that it does not know. After a
+     * downgrade, an exact match would always fail, and the command would never finish. */
     if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
@@ -215,8 +214,8 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
-/* Records why node `n` cannot set aside (rename and keep) its outdated copy of the volume. If this
- * fails for several outdated copies, only one of the errors is stored. */
+/* Records why node `n` cannot set aside its outdated copy of the volume. The volume has room for
+ * only one such error. An existing error about another copy is kept. */
 static void note_leftover_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                                    const struct copy_report *r)
 {

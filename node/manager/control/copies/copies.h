@@ -31,16 +31,15 @@ NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struc
  * yet to undo it. */
 NODISCARD int activity_cancel(struct plan *p, const struct volume *v, enum activity a,
                               struct errmsg *why);
-/* Cancels the removal of an outdated copy of the volume, so the copy stays on its node. This is
- * allowed only if the node keeps failing to remove the copy. Otherwise returns ERR_CONFLICT. */
+/* Stops trying to remove an outdated copy of the volume, and leaves that copy on its node. Only a
+ * removal that keeps failing can be cancelled. Returns ERR_CONFLICT if there is none. */
 NODISCARD int removal_cancel(struct plan *p, const struct volume *v, struct errmsg *why);
 
 /* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's
  * group over if a report of its mirror would, and counts the volumes as mounted on their new holder. */
 NODISCARD int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errmsg *why);
-/* Predicts whether fsync on the volume would still complete if the mirror were lost. The holder
- * would then ask the managers for permission to continue without the mirror, so this function
- * checks whether they would grant it. Changes nothing. */
+/* Predicts whether fsync on the volume would still complete after the loss of the mirror. That
+ * depends on whether the managers would let the holder continue alone. Changes nothing. */
 bool mirror_rehearse_going_alone(const struct volume *v);
 
 /* --- Drains */

@@ -41,8 +41,9 @@ static const struct node_step *reboot_step_of(const struct store *s, const struc
 
 /* --- Volumes that the node holds */
 
-/* Returns whether the volume is used as a cache. The volume's record in the store lacks this
- * information, so it is taken from the newest task that has mounted the volume on the holder. */
+/* Returns whether the user has declared the volume a cache, whose data may be lost. That setting
+ * belongs to a mount, not to the volume. It is read from the newest task that has mounted the
+ * volume on the holder. */
 bool claim_is_cache(const struct store *s, const struct volume *v)
 {
     const struct task *last = NULL;

@@ -74,8 +74,8 @@ static void take_result(struct plan *p, struct volume *v)
     v->protection.listed_at = p->now.wall;
     copy_set_error(p, &v->protection.listing_error,
                    has_failed ? backup_error_outline(error, outline) : "");
-    /* If the listing failed, it is unknown whether the repository has earlier backups. Postpone the
-     * next backup until the listing is retried. */
+    /* After a failed listing, postpone the next backup until the retry. The repository may hold
+     * backups of lost data, and a restore would prefer a new backup to those. */
     if (has_failed && b->next_at != 0)
         b->next_at = MAX(b->next_at, p->now.wall + COPY_RETRY_NS);
     if (error[0] == '\0' && b->snapshots.count > 0)

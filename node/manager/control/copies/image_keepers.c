@@ -1,7 +1,7 @@
-/* Protects needed images that cannot be pulled from a registry. For each such image, some nodes are
- * chosen as keepers. A keeper fetches the image if necessary, and never prunes it. The choice
- * depends only on the nodes' reports and the current keepers, so a new leader makes the same
- * choice.
+/* Keeps spare copies of the services' images that no registry has. For each such image, the leader
+ * chooses some nodes as "keepers". A keeper fetches the image if necessary, and never prunes it.
+ * The choice depends only on the nodes' reports and the current keepers, so it stays the same under
+ * a new leader.
  *
  * Invariants:
  * - If a live node has the image for some architecture, the image gets two keepers of that
@@ -276,10 +276,9 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
 
 /* Writes into each node's record which images the node must keep.
  *
- * Also stores which images have been found in a registry, because the node that found an image may
- * forget it or be removed. This list is stored in the record of the first manager. Removing that
- * manager does not lose the list: the manager must be demoted first, and the list then moves to the
- * next manager. */
+ * Also writes the list of images found in a registry into the first manager's record. The nodes'
+ * own reports are not enough, because a node may forget such an image or leave the cluster. A
+ * manager is always demoted before it is removed, and the list then moves to the next manager. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

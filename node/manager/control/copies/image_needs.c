@@ -82,9 +82,10 @@ static int add_service(struct omap *all, const struct service *s)
     return rc;
 }
 
-/* A node that has both `image` and a base of it reports that relationship. But the only such node
- * may have left the cluster since. So this function also searches each node's `kept_images`, where
- * the leader has recorded the relationship in `base_of`. */
+/* Looks for the base images of `image` in two places:
+ *   - The nodes' reports. A node reports a base only if it has both the base and `image`.
+ *   - The nodes' `kept_images`, where the leader records the reported bases. These entries remain
+ *     after the reporting node has left the cluster. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

@@ -42,9 +42,10 @@ static bool is_address_of_cluster(const struct store *s, const char *host)
     return false;
 }
 
-/* Returns whether the registry at `host` and `port` may be a service of this cluster. If a service
- * publishes `port`, the answer is yes for any `host`, since any name may resolve to a node. A false
- * positive only makes the cluster keep a second copy of an image. */
+/* Returns whether the registry at `host` and `port` may be a service of this cluster. A matching
+ * published port is enough, because any host name might resolve to a node. A false positive is
+ * harmless: the cluster then keeps its own copies of the image instead of relying on the
+ * registry. */
 static bool may_be_service(const struct store *s, const char *host, uint64_t port)
 {
     struct https_host served;
@@ -133,13 +134,13 @@ bool image_suits_node(const struct node *from, const struct node *to, uint64_t k
 /* The result of searching the surviving nodes for an image. Each field points to one node that fits
  * the field's description, or is NULL. "The target" is the node that needs the image. */
 struct findings {
-    const struct node *source;   /* it has the image, and the target can fetch it there */
-    const struct node *absent;   /* it has the image, but is down */
-    const struct node *unlisted; /* its images are not all listed, so it may have the image */
-    const struct node *cut_off;  /* it has the image, but no link to the target */
-    const struct node *unsuited; /* it has the image for another architecture */
-    const struct node *fetching; /* it was told to keep the image */
-    const struct node *failing;  /* it was told to keep the image, and cannot fetch it */
+    const struct node *source;   /* a node from which the target can fetch the image */
+    const struct node *absent;   /* a node that has the image, but is down */
+    const struct node *unlisted; /* a node that has not reported all its images */
+    const struct node *cut_off;  /* a node that has the image, but no link to the target */
+    const struct node *unsuited; /* a node that has the image for another architecture */
+    const struct node *fetching; /* a node that was told to fetch and keep the image */
+    const struct node *failing;  /* a node that was told to keep the image, but cannot fetch it */
 };
 
 static bool has_link(const struct image_question *q, const struct node *n)

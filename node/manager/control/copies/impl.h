@@ -60,8 +60,8 @@ NODISCARD int check_set(struct plan *p, const struct volume *v, const struct vol
 struct group group_by_move(struct plan *p, const struct id *move_id);
 /* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
-/* Checks that the activity `wanted` may begin on every volume of the group. An error about any
- * volume but the first includes that volume's name. */
+/* Checks that the activity `wanted` may begin on every volume of the group. `why` names the volume
+ * at fault, unless that is the group's first volume. */
 NODISCARD int group_check_begin(const struct plan *p, const struct group *g, enum activity wanted,
                                 struct errmsg *why);
 int64_t group_max_pause(const struct plan *p, const struct group *g);
@@ -107,11 +107,11 @@ void installation_note_need(struct plan *p, const struct volume *v, const struct
 /* Returns true if the mirrored volume was too small for the files of a restore or `volume adopt`,
  * but has now grown enough or is about to. */
 bool installation_gets_room(const struct volume *v);
-/* Checks that the volume is large enough for the files of its restore or adoption. Returns 1 if it
- * is, 0 if it is about to grow, or ERR_CONFLICT if it cannot grow. */
+/* Checks that the files of a restore or `shoal volume adopt` fit into the volume. Returns 1 if they
+ * fit, 0 if the volume has to grow first, or ERR_CONFLICT if it cannot grow. */
 NODISCARD int installation_check_room(const struct volume *v, struct errmsg *why);
-/* Whether the volume may be unmounted for a resize in the middle of a restore or `volume adopt`.
- * The holder writes no files into the volume during the resize. */
+/* Whether a running restore or `shoal volume adopt` may be paused to unmount and enlarge the
+ * volume. The holder writes no files into the volume during that pause. */
 bool installation_may_remount(const struct plan *p, const struct volume *v);
 void installation_reconcile(struct plan *p, const struct volume *v);
 
@@ -135,9 +135,9 @@ void earlier_backups_drop_listing(struct volume *v);
 
 /* backup_keys.c
  *
- * The keys of a backup repository are its password, credentials and SSH host key. If `wanted` has
- * new keys, backup_keys_follow() has them tested. Until the test succeeds, it writes the old keys
- * back into `wanted`, as strings that the plan owns.
+ * backup_keys_follow() tests any new keys (password, credentials, SSH host key) in the backup
+ * settings `wanted`. Until the test succeeds, each call replaces the keys in `wanted` with the old
+ * ones. The plan owns the substituted strings.
  *
  * `v` must come from plan_edit_volume(), and its backups must be configured by labels. */
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
@@ -146,8 +146,8 @@ void backup_keys_forget(struct volume *v);
 /* backups.c */
 /* Whether the volume's data has been lost or replaced since its backups were made. */
 bool backup_has_other_data(const struct volume *v);
-/* Returns a group that starts with `v`. The other members are the volumes that share tasks with
- * `v` and can be backed up. */
+/* Returns the volumes to back up together, starting with `v`. Another volume is included if it
+ * shares tasks with `v` and can be backed up. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,

@@ -1,10 +1,11 @@
-/* Makes a mirrored volume large enough for the files that are installed in it by a restore, or by
- * an adoption (`shoal volume adopt`, which brings back data that was set aside).
+/* Enlarges a mirrored volume that is too small for an installation. An installation is the step
+ * that puts new files into a volume. It is part of a restore, and of `shoal volume adopt`, which
+ * brings back data that was set aside.
  *
- * The node reports the size that it needs if the fetched files cannot fit, and again whenever it
- * runs out of blocks or inodes while installing them. If Shoal manages the volume's size, the
- * volume grows and the node continues. If the user has set the size, the node's error tells the
- * user which size is needed. */
+ * If the files are too large, the node reports the volume size that they need. It reports again
+ * whenever it runs out of blocks or inodes while writing them. If Shoal manages the volume's size,
+ * the volume grows and the node continues. If the user has set the size, an error tells the user
+ * which size is needed. */
 #include <string.h>
 
 #include "base/err.h"
@@ -108,9 +109,8 @@ static void forget_obstacle(struct plan *p, struct volume *v)
     str_clear(&v->backup.job->obstacle);
 }
 
-/* Handles a node that was downgraded after a user cancelled its restore or adoption. If the node's
- * version cannot undo the work, the cancellation is dropped, and the node finishes installing the
- * files. */
+/* Resumes a cancelled restore or `shoal volume adopt` if the node's version is too old to put the
+ * previous files back. This happens if the node is downgraded after the cancellation. */
 static void follow_version(const struct plan *p, struct volume *v)
 {
     const bool adopts = volume_is_adopting(v);
@@ -141,8 +141,8 @@ void installation_reconcile(struct plan *p, const struct volume *seen)
     if (!installation_gets_room(v))
         return;
     forget_obstacle(p, v);
-    /* Ask for a size with room to spare. If the nodes have already refused such a size, ask for
-     * exactly the needed size. The result can be ignored, because p->err records a failure. */
+    /* Enlarge the volume with room to spare. If the nodes have already refused more than `needed`,
+     * request exactly `needed`. volume_want_mirror() records any failure in p->err. */
     if (v->mirror->size < needed && !mirror_is_in_doubt(v->mirror))
         (void)volume_want_mirror(
             p, v, v->mirror->refused_size > needed ? needed : mirror_size_to_hold(p, v, needed));

@@ -1,7 +1,7 @@
-/* Derives the specs of a clone from those of a stack. The clone's data contains the original's
- * passwords and addresses, so the clone could send mail and call other servers as if it were the
- * original. The clone therefore gets its own internal networks, and keeps only those Shoal
- * labels that control how a container runs. */
+/* Derives the specs for a clone of a stack. The cloned data contains the original stack's passwords
+ * and addresses. With those, the clone could send mail or call other servers in the original's
+ * name. To prevent that, the clone gets its own internal networks. Of Shoal's labels, it keeps only
+ * those that control how a container runs. */
 #include "node/shared/object/stack_clone.h"
 
 #include <errno.h>
@@ -156,10 +156,10 @@ static void confine(struct cloning *k, struct task_container *c)
         warn(k, &text);
 }
 
-/* Replaces each {{.Service.Name}} in the volume name `source` with `name`. For example,
- * "{{.Service.Name}}-data" becomes "shop_db-data". The caller needs this real name of the original
- * volume to name its clone. Left in place, the template would expand to the cloned service's
- * name. */
+/* Replaces each {{.Service.Name}} in the volume name `source` with `name`, the original service's
+ * name. For example, "{{.Service.Name}}-data" becomes "shop_db-data". The caller derives the cloned
+ * volume's name from the result. An unexpanded template would later pick up the cloned service's
+ * name instead. */
 static struct clone_name with_service_name(const char *source, const char *name)
 {
     static const char field[] = ".Service.Name";
@@ -271,8 +271,9 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
 {
     k->shares_volume = false;
     clone_containers(k, &spec->task, why);
-    /* A cloned volume has no mirror, so a replica on another node would get a new, empty volume. If
-     * the replicas are meant to share one volume, run only one replica. */
+    /* If the replicas share a volume, run only one replica in the clone. The cloned volume has no
+     * mirror, and without one Shoal does not keep all replicas on one node. A replica on another
+     * node would get a new, empty volume. */
     if (k->shares_volume && service_replicas(spec) > 1)
         *spec->mode.replicated->replicas = 1;
     relabel(k, &spec->labels);

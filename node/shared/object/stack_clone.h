@@ -11,8 +11,8 @@ struct stack_clone {
 };
 
 /* The name that a service, network or volume gets in the clone. If the stack "shop" is cloned as
- * "test", then "shop_db" becomes "test_db". The buffer is oversized, so that truncation cannot turn
- * an overlong name into a valid one. */
+ * "test", then "shop_db" becomes "test_db". The buffer is longer than any valid name, so a
+ * truncated name is still refused as too long. */
 struct clone_name {
     char text[OBJECT_TEXT_LEN_MAX + 2];
 };

@@ -27,9 +27,9 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
-/* When a user changes the backup keys (password and credentials), Shoal first tests whether the new
- * keys open the repository. This record tracks the test. `accepted` is the hash of the keys in use;
- * see backup_keys_hash(). */
+/* Tracks the test of changed backup keys (password and credentials). Shoal switches to new keys
+ * only after they have opened the repository. `accepted` is the hash of the keys in use; see
+ * backup_keys_hash(). */
 #define KEYS_TEST_FIELDS(X, S)                                                                \
     X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                               \
     /* The hash of the new keys that have to be tested, or 0 if the keys have not changed. */ \
@@ -39,21 +39,21 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
 
 /* What the labels of its services have done to a volume: docs/formats/volume-protection.md. */
-#define VOLUME_PROTECTION_FIELDS(X, S)                                                           \
-    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                               \
-    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                               \
-    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                 \
-    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                            \
-    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                                \
-    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */    \
-    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                \
-    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                           \
-    /* The volume was saved to this repository, or restored from it, in epoch `own_epoch`. A */  \
-    /* new epoch begins when the volume switches to another copy of its data. After that, the */ \
-    /* backups in the repository are no longer known to belong to this volume. */                \
-    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                           \
-    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                            \
-    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                         \
+#define VOLUME_PROTECTION_FIELDS(X, S)                                                             \
+    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                                 \
+    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                                 \
+    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                   \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                              \
+    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                                  \
+    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */      \
+    X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                  \
+    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                             \
+    /* The repository that is known to hold backups of this volume's data. Valid only while */     \
+    /* `own_epoch` equals the volume's `epoch`. That counter rises whenever the volume switches */ \
+    /* to another copy of its data. */                                                             \
+    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                             \
+    X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                              \
+    X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                           \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 
@@ -95,9 +95,9 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-/* A node may have a copy of a volume that the managers do not know: none of their commands has
- * named it since the node joined or started. The node turns such a copy into an ordinary local
- * volume. Until that succeeds, it reports the copy in this record. */
+/* Describes a volume copy that is on a node's disk but unknown to the managers. "Unknown" means
+ * that no command has named the copy since the node joined or started. The node tries to turn such
+ * a copy into an ordinary local volume, and reports this record until it succeeds. */
 #define PENDING_COPY_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
     /* Why the last attempt to turn the copy into a volume failed. */                    \

@@ -83,8 +83,9 @@ char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
     return out;
 }
 
-/* Nodes report no error code from restic, so the message has to be searched. restic asks "Is there
- * a repository" after unrelated errors too. Therefore check for all other known errors first. */
+/* Recognises a missing repository by the text of `error`, because nodes do not report restic's exit
+ * code. restic, the backup program, also prints "Is there a repository" after unrelated failures.
+ * So the other known errors are ruled out first. */
 bool backup_error_is_no_repository(const char *error)
 {
     for (size_t i = 0; i < ARRAY_LEN(causes); i++)

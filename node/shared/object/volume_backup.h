@@ -53,8 +53,8 @@ FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
     X(S, 5, U64, ANY, slot, NULL, OPTIONAL)
 FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 
-/* The nodes that back up a stack's volumes synchronize at two barriers, so that all volumes are
- * frozen at the same instant. */
+/* The two barriers at which the nodes wait for each other during the backup of a stack. They ensure
+ * that all volumes of the stack are frozen at the same instant. */
 #define BARRIER_LIST(E)                                                                            \
     E(BARRIER_NONE, 0, "none")                                                                     \
     /* The backup hook (the user's command) has run, and the node is ready to freeze the tasks. */ \
@@ -62,19 +62,19 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
     E(BARRIER_FROZEN, 2, "frozen")
 FIELDS_ENUM(barrier, BARRIER_LIST);
 
-/* When a whole stack is backed up or restored, each volume has its own job. These are the extra
- * parameters of such a job. They require CAPABILITY_STACK_BACKUPS. */
-#define BACKUP_PART_FIELDS(X, S)                                                                 \
-    /* The ID of the stack's backup or restore. Unset if the job is not part of one. */          \
-    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                         \
-    /* All nodes have reached this barrier, so the job may continue past it. The managers can */ \
-    /* change this field without causing the node to restart the job. */                         \
-    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                               \
-    /* In a restore: the volume's name in the repository. */                                     \
-    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                               \
-    /* In a restore: the time of the backup. */                                                  \
-    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                 \
-    /* In a restore: the stack that receives the volume. */                                      \
+/* Extra parameters for a volume's job when a whole stack is backed up or restored. Each volume of
+ * the stack has its own job. Requires CAPABILITY_STACK_BACKUPS. */
+#define BACKUP_PART_FIELDS(X, S)                                                                  \
+    /* The ID of the stack's backup or restore. Unset if the job is not part of one. */           \
+    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                          \
+    /* The last barrier that all nodes have reached. The job may continue past it. A change of */ \
+    /* this field does not restart the job. */                                                    \
+    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                                \
+    /* In a restore: the volume's name in the repository. */                                      \
+    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                                \
+    /* In a restore: the time of the backup. */                                                   \
+    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                  \
+    /* In a restore: the stack that receives the volume. */                                       \
     X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 
@@ -115,13 +115,13 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
 /* The state of an installation, which is the step that puts new files into a volume. Both an
  * in-place restore and `shoal volume adopt` have this step. Requires CAPABILITY_UNDO. */
-#define INSTALLATION_FIELDS(X, S)                                                            \
-    /* The volume may be enlarged, because its size is chosen automatically. */              \
-    X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                             \
-    /* If the new files do not fit into a mirrored volume, the node reports how large the */ \
-    /* volume must be. This is that size. */                                                 \
-    X(S, 2, U64, ANY, needed_size, NULL, OPTIONAL)                                           \
-    /* If set, the node must put the volume's previous data back. */                         \
+#define INSTALLATION_FIELDS(X, S)                                                                  \
+    /* The volume may be enlarged, because its size is chosen automatically. */                    \
+    X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                   \
+    /* The size that a mirrored volume needs to hold the new files. The node reports it only if */ \
+    /* the volume is too small. */                                                                 \
+    X(S, 2, U64, ANY, needed_size, NULL, OPTIONAL)                                                 \
+    /* If set, the node must put the volume's previous data back. */                               \
     X(S, 3, BOOL, ANY, is_cancelled, NULL, OPTIONAL)
 FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
 

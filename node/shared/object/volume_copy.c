@@ -102,9 +102,9 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* `write_delay_s` is how long unsynced writes may stay in memory. Leave it at the short default
-     * during a restore. The restore begins by saving a rewind point, and does not wait for a flush.
-     * With a long delay, that point would miss more writes. */
+    /* Pass on the configured write delay (how long unsynced writes may stay in memory), except
+     * during a restore. A restore first saves a rewind point, which lacks the writes that are still
+     * in memory. The short default delay keeps those writes few. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

@@ -119,8 +119,8 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* A node is told to rename or delete volume data that it no longer needs (a leftover). If that
- * keeps failing, this record holds the error. */
+/* The error of a node that keeps failing to rename or delete a leftover. A leftover is volume data
+ * that the node no longer needs. */
 #define LEFTOVER_OBSTACLE_FIELDS(X, S)        \
     X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL) \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
@@ -130,26 +130,27 @@ FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
     /* Identifies the disk image in which the holder stores the mirrored volume. */ \
     X(S, 1, ID, ANY, image, NULL, OPTIONAL)                                         \
     X(S, 2, TIME, ANY, time, "Time", OPTIONAL)                                      \
-    /* Copy nothing; only report whether a point exists at `time`. */               \
+    /* Copy nothing; only report whether a rewind point exists at `time`. */        \
     X(S, 3, BOOL, ANY, is_check, NULL, OPTIONAL)
 FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 
 /* Tracks how a volume of a cloned or restored stack gets its data. A clone takes the data from a
  * rewind point, and a restore takes it from a backup. The record is cleared only on success. */
-#define VOLUME_CLONE_FIELDS(X, S)                                                               \
-    /* The `copy_id` of the commands that fill the volume. If it is unset, the volume has no */ \
-    /* unfinished clone or restore. */                                                          \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
-    /* The stack_data.id of the deploy that fills the volume. */                                \
-    X(S, 2, ID, ANY, owner, NULL, OPTIONAL)                                                     \
-    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                                     \
-    /* The current step: copying, installing, or none. */                                       \
-    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)                                          \
-    /* The node has finished `action`. */                                                       \
-    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)                                                 \
-    /* The total size of the volume's files, in bytes. */                                       \
-    X(S, 7, U64, ANY, files, NULL, OPTIONAL)                                                    \
-    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                                     \
+#define VOLUME_CLONE_FIELDS(X, S)                                                                 \
+    /* The `copy_id` of the commands that fill the volume. Set only until the clone or restore */ \
+    /* is complete. */                                                                            \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
+    /* Identifies the stack's clone or restore operation; equals `id` in struct stack_data. */    \
+    X(S, 2, ID, ANY, owner, NULL, OPTIONAL)                                                       \
+    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                                       \
+    /* The current step: COPY_POINT copies the files, COPY_INSTALL puts them into the volume, */  \
+    /* and COPY_KEEP means that no step is running. */                                            \
+    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)                                            \
+    /* The node has finished `action`. */                                                         \
+    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)                                                   \
+    /* The total size of the volume's files, in bytes. */                                         \
+    X(S, 7, U64, ANY, files, NULL, OPTIONAL)                                                      \
+    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                                       \
     X(S, 6, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)
 FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 
@@ -165,12 +166,12 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
     X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */        \
     X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                   \
     X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                               \
-    /* The name of an existing volume on the node. If it is set, the node installs that */         \
-    /* volume's data instead of data that it has received. */                                      \
+    /* The name of another volume on the node, from which COPY_INSTALL takes the files. If the */  \
+    /* name is empty, COPY_INSTALL uses the files that the node has received. */                   \
     X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                                \
     /* The volume's epoch, or 0. The epoch is a counter that rises whenever the volume switches */ \
-    /* to another copy of its data. If the action is COPY_KEEP and this is not 0, the node must */ \
-    /* check that its copy still exists. */                                                        \
+    /* to another copy of its data. With COPY_KEEP, a nonzero epoch tells the node to check */     \
+    /* that its copy still exists. */                                                              \
     X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                      \
     /* The managers may enlarge the volume if the files do not fit; see struct installation. */    \
     X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                  \

@@ -41,7 +41,7 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* If the mirror has been created, wait for its node to confirm the in-sync list too. */
+    /* If the mirror exists, its node must also confirm which copies are in sync. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
      * stay below a size that the images have reached. */
@@ -155,11 +155,12 @@ void mirror_set_begin_epoch(struct mirror_set *s)
     s->is_in_sync = false;
 }
 
-/* Applies the holder's request to change the in-sync list.
+/* Applies the holder's request to change the list of in-sync copies.
  *
- * A request to drop the mirror always raises the version, even if the mirror is not listed. Suppose
- * that the holder sends "add" and then "drop", and that "add" arrives last. By then the holder is
- * writing without the mirror. The raised version ensures that the late "add" is refused. */
+ * A request is valid for only one version of the list. A "drop the mirror" request raises the
+ * version even if the mirror is already off the list. This invalidates any earlier "add the mirror"
+ * request that is still in transit. Granting that late request would be wrong, because the holder
+ * is now writing without the mirror. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
 {
     /* A wish for another version was made without knowledge of a change, such as a promotion. */

@@ -80,7 +80,7 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                 \
     X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
     X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
-    /* A user is waiting for the comparison. */                                                   \
+    /* A user is waiting for the full comparison of the two copies. */                            \
     X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                      \
     /* Used when an ordinary volume is converted to a mirrored one: start copying its files */    \
     /* into the new disk image while the tasks are still running. */                              \
@@ -100,15 +100,15 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                                                                 \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                     \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                                \
-    /* Bytes that differed, and were repaired by sending them to the mirror. */                   \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                     \
-    /* Bytes that still differed after they were sent; not counted in `mended`. */                \
-    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                   \
-    /* If the copies differ and no checksum shows which is right, the holder's data wins. This */ \
-    /* counts the bytes for which that happened. */                                               \
+#define MIRROR_SCRUB_FIELDS(X, S)                                                                  \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                      \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                                 \
+    /* Bytes that differed, and were repaired by sending them to the mirror. */                    \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                      \
+    /* Bytes that still differed after being sent to the mirror. `mended` excludes them. */        \
+    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                    \
+    /* Bytes that differed with no checksum to show which copy was right. The holder's data was */ \
+    /* used for them. */                                                                           \
     X(S, 4, U64, ANY, undecided, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
@@ -188,30 +188,31 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                                  \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
-    /* The copy is crash-consistent: it is not in the middle of catching up. */                   \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                               \
-    /* The managers' record of which copies are in sync may be outdated, for example after a */   \
-    /* restore of the cluster. This node has not confirmed the record yet. */                     \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                          \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
-    /* A counter that rises as the copy's data changes. If the node later reports a lower */      \
-    /* value, its disk may have been reset; see mirror_view_follow_generation(). */               \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                 \
-    /* The copy has been rolled back to an older state. */                                        \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                           \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
-    /* The size of the volume, as this node has recorded it. */                                   \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                      \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
-    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */        \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
-    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
-    /* Equals `points.aside.since` if this copy's oldest point is newer than that time, and is */ \
-    /* 0 otherwise. It tells the managers when the old points are gone; see points_aside. */      \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
+#define MIRROR_VIEW_FIELDS(X, S)                                                                   \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                    \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                        \
+    /* The copy is crash-consistent: it is not in the middle of catching up. */                    \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                                \
+    /* This node has yet to confirm which copies are in sync. The managers require that when */    \
+    /* their own record may be outdated, as after a restore of the cluster. */                     \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                           \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                        \
+    /* A counter that rises as the copy's data changes. If the node later reports a lower */       \
+    /* value, its disk may have been reset; see mirror_view_follow_generation(). */                \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                  \
+    /* The node's disk was reset to an older state, for example to a snapshot of the machine. */   \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                            \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                  \
+    /* The size of the volume, as this node has recorded it. */                                    \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                       \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                              \
+    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */         \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                      \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                              \
+    /* A time before which this copy has no rewind points: either `points.aside.since` or 0. It */ \
+    /* shows whether the copy has deleted the rewind points that were kept under earlier */        \
+    /* retention limits; see struct points_aside. */                                               \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                       \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -259,7 +260,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 39, BOOL, ANY, cannot_sync_writes, "CannotSyncWrites", OPTIONAL) /* a node is too old */  \
     X(S, 40, STR, LEN(COPY_ERROR_MAX), missing, "Missing", OPTIONAL) /* since the last failover */ \
     X(S, 41, STRUCT, volume_points, points, "Points", OPTIONAL)                                    \
-    /* The requested write delay; 0 means the default of 1 s. */                                   \
+    /* How many seconds unsynced writes may take to reach both copies, as set by the user. 0 */    \
+    /* means the default of 1 s. */                                                                \
     X(S, 42, U32, ANY, write_delay_s, "WriteDelaySeconds", OPTIONAL)                               \
     /* A node's version is too old to support `write_delay_s`. */                                  \
     X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)                                       \
@@ -271,8 +273,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     /* not be repaired. */                                                                         \
     X(S, 51, ID, ANY, unmended_on, "UnmendedOn", OPTIONAL)                                         \
     X(S, 46, TIME, ANY, relayed_since, NULL, OPTIONAL)                                             \
-    /* The mirror was moved away from these nodes, because the current holder could reach them */  \
-    /* only through a relay. */                                                                    \
+    /* Nodes that the current holder could reach only through a relay. The mirror was moved */     \
+    /* away from each of them for that reason. */                                                  \
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
@@ -345,9 +347,8 @@ static inline bool mirror_is_rewound(const struct volume_mirror *m)
     return m != NULL && m->points.rewind.step != REWIND_NONE;
 }
 
-/* Whether the volume is still served by a process of version 0.13.1, started before the node was
- * upgraded. That process keeps no rewind points, and is replaced only when the volume is
- * unmounted. */
+/* Whether a process of Shoal 0.13.1 still serves the volume. Such a process keeps no rewind points.
+ * After an upgrade of the holder, it continues to run until the volume is unmounted. */
 static inline bool mirror_has_old_process(const struct volume_mirror *m)
 {
     return m->is_mounted && m->of_holder.is_whole && !m->of_holder.has_checksums;

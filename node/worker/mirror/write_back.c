@@ -22,9 +22,9 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* The file that this process locks. The length of the locked range tells the daemon up to what time
- * the volume is flushed. The existing disk image serves as this file, because a new file could not
- * be created on a full disk. */
+/* The file that this process locks to report its progress to the daemon. The length of the locked
+ * range encodes a time: all earlier writes are flushed. The volume's disk image is used, because
+ * creating a separate file would fail on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* How often the volume's limit on dirty data is set again. The limit drifts, because the kernel
@@ -121,9 +121,9 @@ static void limit_dirty_data(struct write_back *w)
         gauges_watch_writes(&w->gauges, w->target);
 }
 
-/* Updates `w` from the mount's current settings. The mount may already be throttled, if an earlier
- * write-back process was killed during a flush. Recording that in `is_throttled` makes the next
- * flush lift the throttling. */
+/* Updates `w` from the mount's current settings. Throttling normally lasts for one flush, but a
+ * killed write-back process may have left it on. In that case `is_throttled` is set here, and the
+ * next flush turns throttling off. */
 static void follow_mount(struct write_back *w)
 {
     const struct ext4_state fs = ext4_examine(w->target);
@@ -152,7 +152,7 @@ static bool run_round(struct write_back *w, bool throttles)
     }
     round.began = clock_mono();
     if (flush(w->target))
-        /* If the progress cannot be published, the daemon merely overestimates the lag. */
+        /* If announce() fails, the daemon merely overestimates the age of unflushed writes. */
         IGNORE(announce(w->image, round.began));
     announce_delay(w);
     written = gauges_of_device(&w->gauges).written;
@@ -172,10 +172,10 @@ static bool run_round(struct write_back *w, bool throttles)
 
 /* --- Between rounds */
 
-/* Returns whether the volume's block device has pending requests but makes no progress. The
- * cause may be a deadlock between frozen file systems (see freeze_watch.h). Such a deadlock can
- * be detected only while a flush hangs. If the result is true, the caller therefore starts a
- * flush at once. */
+/* Returns whether the volume's block device has pending requests but makes no progress. The cause
+ * may be a deadlock between frozen file systems (see freeze_watch.h). The watcher thread looks for
+ * that deadlock only while a flush hangs. So the caller reacts to a stall by starting a flush at
+ * once. */
 static bool has_stalled(struct write_back *w, mono_ns now)
 {
     const struct device_counts before = w->seen;
@@ -244,7 +244,7 @@ static void *watch_rounds(void *write_back)
 
 int write_back_run(const char *dir, const char *target, struct errmsg *why)
 {
-    /* Static, because the second thread uses it and is never joined. */
+    /* `w` is static, because the watcher thread may still use it after this function returns. */
     static struct write_back w = { .gauges = GAUGES_NONE };
     const struct itimerspec alarm = { { .tv_sec = STALL_S }, { .tv_sec = STALL_S } };
     pthread_t watcher;

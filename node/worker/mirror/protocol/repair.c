@@ -25,8 +25,8 @@ static bool can_fetch(const struct replica *r)
     return is_connected(r) && r->session.protocol >= 2;
 }
 
-/* Starts to repair the block at offset `block` from the mirror. Does nothing while another repair
- * runs; the caller tries again after each step. */
+/* Starts to repair the block at offset `block` with data from the mirror. Does nothing while
+ * another repair runs; the caller must then try again after each replica_step(). */
 void repair_begin(struct replica *r, uint64_t block)
 {
     if (r->repair.is_running)
@@ -51,7 +51,7 @@ static void finish(struct replica *r, uint64_t lost)
     struct repair *p = &r->repair;
 
     repair_reset(r);
-    replica_wake_at(r, r->now); /* a comparison may be waiting for this repair */
+    replica_wake_at(r, r->now); /* a comparison of the copies may be waiting for this repair */
     for (size_t i = 0; i < r->cfg.block_sectors; i++) {
         const uint64_t sector = p->block / r->cfg.sector_len + i;
 
@@ -64,7 +64,8 @@ static void finish(struct replica *r, uint64_t lost)
     }
     if (lost == 0)
         return;
-    /* Record the failure, so that waiting reads fail and the comparison moves past this block. */
+    /* Record the failed repair. Pending reads of the lost sectors then fail, and a running
+     * comparison of the two copies skips this block. */
     p->failed_block = p->block;
     p->failed_sectors = lost;
     p->failed_until = 0;
@@ -87,9 +88,9 @@ static uint64_t sectors_in(const struct replica *r, uint64_t block, uint64_t off
     return sectors;
 }
 
-/* Verifies the data in the read buffer `load`, block by block. Sectors that were repaired earlier
- * are taken from their copies in memory. If a block is damaged, starts a repair and returns
- * -EAGAIN. */
+/* Verifies the checksums of the data in the read buffer `load`. If a repaired sector is still kept
+ * in memory, that content replaces the data from the disk. If a block is damaged, starts a repair
+ * and returns -EAGAIN. */
 static int mend_load(struct replica *r, struct buffer *load)
 {
     for (size_t at = 0, part; at < load->len; at += part) {
@@ -193,12 +194,11 @@ static bool load_block(struct replica *r)
     return load_range(r, POOL_BACKGROUND, &r->repair.load, r->repair.block, block_len(r));
 }
 
-/* Overwrites the block's damaged sectors with the intact data that the mirror has sent. Does
- * nothing until the block has been read from the local disk, and replica_prepare_bits() has
- * recorded the coming write on disk.
+/* Overwrites the block's damaged sectors with the intact data from the mirror. Does nothing until
+ * the local block has been read and replica_prepare_bits() has succeeded.
  *
- * The mirror's data is written ahead of the application's queued writes. Those writes are newer, so
- * the repair must not overwrite them. */
+ * The repair is written before any writes that the application has queued. In the opposite order,
+ * the mirror's older data would overwrite those writes. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -251,11 +251,11 @@ static bool mirror_may_connect(const struct replica *r)
     return r->now - p->connected_at < SILENCE_NS || r->now - p->mirror_seen_at < REBOOT_NS;
 }
 
-/* Asks the mirror for the damaged block, and applies the answer.
+/* Fetches the mirror's version of the damaged block, and repairs the block with it.
  *
- * The request waits until there is room for the answer in the table of substitutes (see
- * substitutes.c). That table keeps each repaired sector in memory until the disk has returned it
- * correctly. If the table is full of sectors that failed this test, the disk counts as failed. */
+ * Each repaired sector stays in a table in memory until it reads back correctly from the disk (see
+ * substitutes.c). The fetch waits for room in that table. If the table is full and all its sectors
+ * have read back wrong, the disk is treated as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;

@@ -140,9 +140,10 @@ bool replica_save_state(struct replica *r, const struct replica_state *state)
     return true;
 }
 
-/* Records in the bitmaps which extents a write is about to change. Returns true once those bits are
- * on disk. The holder updates BITMAP_MARKS and BITMAP_DIRTY. The mirror updates only BITMAP_DIRTY;
- * see replica_mark_dirty() for the reason. */
+/* Records in the bitmaps which extents (regions of the image) a write is about to change. Returns
+ * true once those bits are on disk. Both replicas set BITMAP_DIRTY, which means "the checksums may
+ * be stale". Only the holder sets BITMAP_MARKS, which means "the copies may differ"; see
+ * replica_mark_dirty(). */
 bool replica_prepare_bits(struct replica *r, uint64_t offset, size_t len)
 {
     const bool is_marked = !r->is_serving || bits_prepare(r, BITMAP_MARKS, r->recent, offset, len);
@@ -236,8 +237,8 @@ void replica_command(struct replica *r, const struct mirror_command *command)
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
         !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.bitmap_len * extent_len(r))
         return;
-    /* A failover or a restart of the holder begins a new epoch. No flush from the old epoch may
-     * succeed once the new epoch is saved below, so stop serving first. */
+    /* Stop serving before a new epoch is saved below, so that no flush of the old epoch succeeds
+     * afterwards. An epoch is a holder's term, and ends with a failover or a restart. */
     if (is_new_epoch)
         replica_stop_serving(r);
     if (has_new_peer) {
@@ -273,10 +274,10 @@ static enum mirror_wish wish(const struct replica *r)
         return holder_wish(r);
     if (!replica_is_holder(r) || generation_must_inquire(r))
         return WISH_NONE;
-    /* This replica has the role of holder, but is not serving the volume.
+    /* This replica is the holder, but is not serving the volume.
      *   - If its disk has failed or its data is outdated, ask the managers for a failover.
-     *   - Otherwise it has restarted, or its peer has refused it. Ask the managers for permission
-     *     to serve again, which they grant by beginning a new epoch. */
+     *   - Otherwise ask them for permission to serve again. This is needed after a restart, and
+     *     after the peer has refused a connection. */
     return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
@@ -383,9 +384,9 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 {
     begin_session(r, protocol, salt);
     memset(r->to_compare, 0, bitmap_used(r));
-    /* If this holder is not serving yet, it only wants to learn the peer's state. It sends the
-     * invalid epoch UINT64_MAX on purpose: the peer then refuses the connection, and the refusal
-     * contains the peer's state. */
+    /* A holder that is not yet serving connects only to learn the peer's state. The peer includes
+     * that state whenever it refuses a connection. So provoke a refusal by sending the invalid
+     * epoch UINT64_MAX. */
     memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
            REPLICA_SALT_LEN);
 }

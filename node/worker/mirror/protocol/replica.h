@@ -21,10 +21,10 @@
 
 /* The state that a copy keeps on disk, besides its image, checksums and bitmaps.
  *
- * Old releases write to the image without updating the checksums, so a downgrade makes the
- * checksums stale. This is safe. An old release saves this state before its first write, and keeps
- * only fields 1 and 2. After the next upgrade, `summed_extents` thus reads as 0, which means that
- * no checksum is valid. */
+ * This state also guards against stale checksums after a downgrade. An old release writes to the
+ * image without updating the checksums. But it first rewrites this state, and drops all fields
+ * except 1 and 2. After the next upgrade, `summed_extents` therefore reads as 0, and no checksum is
+ * trusted. */
 #define REPLICA_STATE_FIELDS(X, S)                                                      \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                    \
     X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)                                      \
@@ -49,7 +49,8 @@ FIELDS_STRUCT(replica_state, REPLICA_STATE_FIELDS);
 struct replica_io {
     /* Starts a disk request, which the driver borrows until it calls replica_end_request(). */
     void (*submit)(void *ctx, struct disk_request *request);
-    /* The checksums are an array with an entry for each sector. They are read and written through a cache. */
+    /* Each sector has one checksum. The next three callbacks access the checksums through a
+     * cache. */
 
     /* Returns whether the checksums for this byte range of the image can be read without
      * blocking. */
@@ -65,8 +66,8 @@ struct replica_io {
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
-    /* Backs up a block of the mirror before it is overwritten with the holder's version. Called
-     * when a comparison finds that the two versions differ, and cannot tell which is correct. */
+    /* Saves a backup of one of the mirror's blocks before the holder's version overwrites it.
+     * Called if the two versions differ and no checksum shows which is correct. */
     void (*keep)(void *ctx, uint64_t offset, struct slice data);
 
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
@@ -96,7 +97,7 @@ struct replica_config {
     /* The size in bytes of each of the buffer pools POOL_WRITES, POOL_BACKLOG and POOL_READS (see
      * queue.h). It must be at least the length of an extent, and at least 4 * `write_len_max`. */
     size_t queue_len;
-    /* If a sync would cover only one write, submit the two as a single synchronous write. */
+    /* Whether to submit a single write and the sync after it as one synchronous write. */
     bool joins_syncs;
     bool has_no_checksums; /* the disk has no room for checksums, so `io` discards them */
     /* The undo log, which keeps past states of the image. It is borrowed, and may be NULL. If
@@ -125,26 +126,25 @@ mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the
 bool replica_needs_step(const struct replica *r);
 struct mirror_status replica_status(const struct replica *r);
 
-/* Schedules an extra point (a saved state of the volume), in addition to those taken each
- * minute. The holder takes it when this machine's wall clock reaches `at`, and labels it
- * POINT_FOR_JOB. A later call replaces the request. */
+/* Schedules an extra rewind point for a job such as a backup (POINT_FOR_JOB). The holder saves the
+ * rewind point when this machine's wall clock reaches `at`. A later call replaces the request. */
 void replica_mark_point(struct replica *r, wall_ns at);
 
-/* These two functions are for programs that read the image directly. A sector's checksum is
- * replica_hash(sector) ^ replica_hash(a sector of zeros). A tombstone is a byte pattern that takes
- * the place of a sector whose data was lost. */
+/* These two functions let a program verify sectors that it reads directly from the disk image. A
+ * sector's checksum is replica_hash(sector) ^ replica_hash(a sector of zeros). A tombstone is the
+ * byte pattern that Shoal stores in a sector whose data was lost. */
 uint32_t replica_hash(struct slice sector);
 bool replica_is_tombstone(uint64_t offset, struct slice sector);
 
 /* Tells the replica that its machine is shutting down.
  *   - A mirror tells the holder to continue alone. The caller must keep the mirror running until
- *     replica_status() reports that it is disconnected.
- *   - A holder no longer requires each write to reach both replicas, even if `needs_both` is
- *     set. Otherwise the shutdown could hang. */
+ *     replica_status() shows no connection.
+ *   - A holder stops obeying `needs_both`, the setting that makes flushes wait for a missing
+ *     mirror. That wait could hang the shutdown. */
 void replica_depart(struct replica *r);
 
-/* Prepares for exit: the following steps save the checksums, so that the next process can trust
- * them. Keep calling replica_step() until replica_is_closed() returns true. */
+/* Prepares for exit by starting to save the checksums, so that they can be trusted after a restart.
+ * Keep calling replica_step() until replica_is_closed() returns true. */
 void replica_close(struct replica *r);
 bool replica_is_closed(const struct replica *r);
 

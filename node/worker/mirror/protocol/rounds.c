@@ -12,9 +12,9 @@
 /* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
-/* Shoal throttles a volume's writers once this many bytes are dirty. This is needed only on old
- * kernels; newer ones enforce a limit themselves (see DIRTY_BYTES in ext4.c). Shoal checks only
- * periodically and so reacts late, which is why DIRTY_MAX is only half of DIRTY_BYTES. */
+/* The amount of dirty data at which Shoal throttles a volume's writers. This is needed only on old
+ * kernels; newer ones enforce the limit DIRTY_BYTES (see ext4.c). Shoal has to poll, so writers can
+ * overshoot between two checks. To allow for that, DIRTY_MAX is half of DIRTY_BYTES. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 
@@ -30,9 +30,10 @@ mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
     return MAX(r->began + period, r->ended + PAUSE_NS);
 }
 
-/* When a program overwrites existing blocks, the dirty data is not counted in `b.unallocated`. It
- * is counted only in `b.of_host`, the total of all file systems. To be safe, any growth of that
- * total is attributed to this volume. */
+/* Compares two estimates of the volume's dirty data with DIRTY_MAX. `b.unallocated` covers only
+ * this volume, but misses overwrites of existing blocks. `b.of_host` includes overwrites, but is
+ * the total of all file systems. To be safe, any growth of that total is attributed to this
+ * volume. */
 bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now)
 {
     r->least_of_host = MIN(r->least_of_host, b.of_host);
@@ -46,9 +47,9 @@ void rounds_end(struct rounds *r, struct round last)
     r->ended = last.ended;
     r->was_idle = last.written == 0;
     r->least_of_host = last.dirty_of_host;
-    /* If the writers were throttled but the round found little to flush, the host's dirty data
-     * belonged to another file system. Ignore the host's total for a while, so that this volume is
-     * not throttled again for the same reason. */
+    /* Detect a false alarm: writers were throttled, but this volume had little to flush. The
+     * host-wide count of dirty data must then have grown because of another file system. Ignore
+     * that count for a while. */
     if (last.has_throttled && last.written < DIRTY_MAX / 4)
         r->ignores_host_until = last.ended + IGNORES_HOST_NS;
 }

@@ -4,9 +4,9 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* Saving zeros to the undo log costs almost nothing. So when sequential writes run into space that
- * is all zeros, that space is saved in advance. After N bytes of such writes, up to
- * BLANK_AHEAD_FACTOR * N further bytes are saved. */
+/* Limits how much all-zero space is saved to the undo log ahead of sequential writes. After N bytes
+ * of such writes, up to BLANK_AHEAD_FACTOR * N further bytes are saved. The limit is generous,
+ * because saving zeros costs almost nothing. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -51,11 +51,11 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
     return has_saved;
 }
 
-/* The undo log stores a long range as several records. Returns the length in bytes of the first.
+/* Returns how many bytes of the range fit into its first record in the undo log.
  *
- * A record gets at most POINT_RECORD_SECTORS / 2 sectors. The reason is that a rewind restores each
- * record with one write through FUSE. The buffer of that write is unaligned, so FUSE would split a
- * longer write in the middle of a sector. */
+ * A record gets at most POINT_RECORD_SECTORS / 2 sectors, because a rewind restores each record
+ * with one write through FUSE. The buffer of that write is unaligned, so FUSE would split a longer
+ * write in the middle of a sector. */
 static size_t first_record_len(const struct replica *r, uint64_t offset, uint64_t len)
 {
     const size_t record_len = POINT_RECORD_SECTORS / 2 * r->cfg.sector_len;
@@ -123,12 +123,12 @@ static bool has_points(const struct replica *r)
     return r->cfg.points != NULL && point_log_points(r->cfg.points)->count > 0;
 }
 
-/* Reads the data that the write `e` will overwrite, so that it can be saved to the undo log. Skips
- * the read if that data is saved already or is all zeros.
+/* Reads the old data that the write `e` will overwrite, for saving in the undo log. Skips the read
+ * if that data is saved already or is all zeros.
  *
- * If the write is sequential, the sectors after it are read and saved too. The next writes then
- * need not wait for a sync of the undo log. A database that appends to its write-ahead log would
- * otherwise have that wait at every commit. */
+ * A write must wait until its old data is synced to the undo log. For a sequential write, the
+ * following sectors are therefore read and saved too, which spares the next writes that wait.
+ * Otherwise a database would wait at every commit to its write-ahead log. */
 enum readiness points_prepare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at, end = offset + e->message.data.len;
@@ -158,8 +158,8 @@ bool points_save(struct replica *r, const struct entry *e)
         points_follow_marker(r, data);
     if (!has_points(r))
         return true;
-    /* This write changes the image, so record that the newest point no longer equals the present
-     * state. On the holder, points_note_write() has already done so, with the exact time. */
+    /* Record that the image now differs from the newest rewind point. On the holder,
+     * points_note_write() has already recorded this, with the exact time of the write. */
     if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
         return false;
     if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {

@@ -1,11 +1,11 @@
-/* Detects streams, which are runs of sequential writes, and speeds up those that are synced after
- * every few writes, such as a database's write-ahead log.
+/* Detects streams (runs of sequential writes), and speeds up those with frequent syncs. A
+ * database's write-ahead log is the typical case.
  *
- * The image file is preallocated, but the host's file system must still update its metadata when a
- * part of the file is first written. The next sync then waits for the host's journal, which triples
- * its cost. To pay that cost less often, the blank space ahead of a stream is overwritten with
- * zeros in one large write. The image's content stays the same, so the bitmaps, the undo log and
- * the checksums need no update. */
+ * The image file is preallocated. Even so, the first write to each part of it changes metadata in
+ * the host's file system. The next sync then waits for the host's journal, and takes three times as
+ * long. To make such syncs rare, one large write fills the blank space ahead of a stream with
+ * zeros. The image's content stays the same, so the bitmaps, the undo log and the checksums need no
+ * update. */
 #include "node/worker/mirror/protocol/impl.h"
 
 #define FILL_BLOCKS 16
@@ -45,10 +45,12 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Resets the length of each stream (run of sequential writes) to 0. Call this after taking a point.
+/* Resets the length of each stream (run of sequential writes) to 0. Call this after saving a rewind
+ * point.
  *
- * A stream's length determines how many sectors saving.c copies to the undo log in advance. Without
- * the reset, a long stream would fill each new point with sectors that may never be overwritten. */
+ * The longer a stream is, the more sectors ahead of it are copied to the undo log (see saving.c).
+ * That copying starts over for each rewind point. Without the reset, it would waste space on many
+ * sectors that may never be overwritten. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

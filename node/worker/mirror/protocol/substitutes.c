@@ -1,13 +1,13 @@
-/* The holder repairs a damaged sector by overwriting it with data from the mirror (see repair.c). A
- * bad disk may fail to store that data, so this file also keeps it in memory, as a "substitute".
- * Reads use the substitute, and so succeed even if the sector on disk is still damaged. See
- * replica.c for the other terms.
+/* Keeps the content of repaired sectors in memory, in case a bad disk fails to store it. The holder
+ * repairs a sector by overwriting it with data from the mirror (see repair.c). The copy in memory
+ * is called a "substitute". With it, a read succeeds even if the sector on disk is still damaged.
+ * See replica.c for the other terms.
  *
  * Once the write of a repaired sector is flushed, the sector is read back:
  *   - If the disk returns the right data, the substitute is removed and the sector counts as
  *     repaired.
  *   - Otherwise the substitute is flagged as "refused", and stays until the sector is written
- *     again.
+ *     again or a full comparison of the copies begins.
  *
  * Invariants:
  *   - A substitute has the present content of its sector, because each write removes the
@@ -42,9 +42,8 @@ bool substitutes_have_room_for_block(const struct replica *r)
     return r->substitutes.count + r->cfg.block_sectors <= SUBSTITUTE_BLOCKS * r->cfg.block_sectors;
 }
 
-/* Keeps a repaired sector in memory until it has been verified on disk. Call this right after
- * writing the sector: the verification follows the next flush, so that flush must include the
- * write. */
+/* Keeps a repaired sector in memory until it has been verified on disk. The sector is verified
+ * after the next flush. Write the sector right before this call, so that this flush includes it. */
 void substitutes_add(struct replica *r, uint64_t offset, struct slice sector)
 {
     struct substitutes *all = &r->substitutes;

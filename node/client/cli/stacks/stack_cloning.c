@@ -23,9 +23,11 @@ static void print_copy(const char *volume, const char *source, wall_ns time)
 
 /* --- With older nodes */
 
-/* Returns the specs of the last successful deploy at or before `time`. If there is none, uses the
- * oldest successful deploy in the history, or failing that, the current specs. The caller owns the
- * result. */
+/* Returns the specs that the stack had at `time`. The caller owns the result. The specs come from
+ * the first of these sources that exists:
+ *   - the last successful deploy at or before `time`
+ *   - the oldest successful deploy in the history
+ *   - the stack as it runs now */
 static json_t *read_specs(struct stack_api *api, const char *stack,
                           const struct stack_status *status, wall_ns time)
 {
@@ -64,9 +66,9 @@ static bool has_volume(const struct volume_rows *rows, const char *name)
     return false;
 }
 
-/* Checks that none of the clone's volumes exists yet. If an original volume has no rewind points,
- * it is not copied, and the clone should get an empty volume. Without this check, the clone could
- * mount data left by an earlier clone of the same name. */
+/* Checks that the clone's volume names are all unused. This matters for a source volume without
+ * rewind points. Such a volume is not copied, so the clone would simply mount any existing volume
+ * of the new name. That volume could hold the data of an earlier clone. */
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {
     const size_t len = strlen(c->from);
@@ -89,8 +91,8 @@ static bool check_volumes_are_new(struct invocation *in, const struct stack_clon
     return is_good;
 }
 
-/* Polls until the managers know of the copied volume. If a task were scheduled before then, it
- * could start with an empty volume on another node. */
+/* Checks whether the managers know of the clone's new volume yet. The deploy must wait until they
+ * do. Otherwise they could schedule a task on another node, where it would get an empty volume. */
 static int look_for_volume(struct waiter *w)
 {
     json_auto_t *json = wait_get(w, "/cluster/volumes");

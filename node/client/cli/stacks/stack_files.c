@@ -108,8 +108,9 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
 /* Uploads the project's bind-mounted paths, and makes the services in `wanted` mount the uploaded
  * files. This applies only to a project that is read with Compose semantics.
  *
- * Pass `out_writers` only for --as-compose, and NULL otherwise. It receives the deployed services
- * that write to those paths. Unless `is_dry` is set, they are stopped before the upload. */
+ * `out_writers` must be NULL unless --as-compose was given. *out_writers receives the running
+ * services that write to the bind-mounted paths. Those services are stopped before the upload,
+ * except in a dry run. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
                           bool is_dry, json_t **out_writers)
 {

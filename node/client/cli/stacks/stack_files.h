@@ -15,9 +15,11 @@ struct compose_host stack_host_in(const char *dir);
  * are not loaded yet. `a` may be NULL. */
 bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct args *a);
 
-/* Reads the stack from its files and builds its images. With --as-compose, running services that
- * write to bind-mounted paths may be stopped; *out_writers lists those services. The caller owns
- * the result, and owns *out_writers even after a failure. */
+/* Reads a stack from its Compose files and builds its images. The caller owns the result.
+ *
+ * The option --as-compose copies bind-mounted files into volumes. To allow that, this function may
+ * stop the services that write to those files, and lists them in *out_writers. The caller owns
+ * *out_writers, even after a failure. */
 json_t *stack_read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds,
                           json_t **out_writers);
 

@@ -1,10 +1,10 @@
-/* Plans the import of a running Compose project as a stack, and carries out the steps in the order
- * defined by node/client/stack/import/steps.h.
+/* Imports a running Compose project as a stack. This file plans the import and implements its
+ * steps. For the order of the steps, see node/client/stack/import/steps.h.
  *
  * Invariants:
  *   - Planning changes nothing. Docker's volumes and the project's folders are only read.
- *   - While the application switches from Docker to Shoal, only the stack's ingress ports are kept
- *     closed. Host-mode ports and the HTTPS proxy accept clients before the switch is complete. */
+ *   - The stack's ingress ports stay closed during the switch from Docker to Shoal. Host-mode ports
+ *     and the HTTPS proxy are not covered: they accept clients before the switch is complete. */
 #include "node/client/cli/stacks/stack_import.h"
 
 #include <errno.h>
@@ -39,7 +39,8 @@
 extern char **environ;
 #endif
 
-/* The minimum timeout of the final deploy, which runs when the stack already serves clients. */
+/* The minimum timeout for the last deploy of an import. The stack already serves clients by then,
+ * so a long wait causes no downtime. */
 #define DEPLOY_WAIT_NS  (600 * NS_PER_S)
 #define REMOVAL_WAIT_NS (120 * NS_PER_S)
 
@@ -71,14 +72,16 @@ struct import {
     json_t *info;    /* this node's answer to GET /info */
     json_t *project; /* the Compose project as Docker runs it; see docker.h */
     json_t *plan;    /* the import plan; see plan.h */
-    /* The stack read from the Compose files and the override file. Its bind mounts have not been
-     * replaced by volumes yet. */
+    /* The stack as defined by the Compose files and by `override` below. Its bind mounts have not
+     * been replaced by volumes yet. */
     json_t *stack;
     const char *name;
     struct path override_path;
-    struct buf override; /* the text of the override file; empty if none is needed */
-    json_t *ports;       /* the ports on which the project listened under Docker; see ports.h */
-    time_t round;        /* when the last round of copying began, or 0 */
+    /* The text of an extra Compose file with the import's own adjustments; empty if there are
+     * none. */
+    struct buf override;
+    json_t *ports; /* the ports on which the project listened under Docker; see ports.h */
+    time_t round;  /* when the last round of copying began, or 0 */
     mono_ns stopped_at;
 };
 
@@ -327,9 +330,9 @@ static bool bring(struct import *m)
         !stack_build(&m->api, m->stack, &(struct stack_builds){ 0 }) || !send_paths(m) ||
         !create_volumes(m))
         return false;
-    /* The application still runs under Docker, and may change its configuration files. So
-     * send_paths() is called again after the application has stopped. Limit that second call to the
-     * paths that hold configuration. */
+    /* Select the paths with configuration files for a second upload. The application is still
+     * running under Docker and may change those files. They are uploaded again after it has
+     * stopped. */
     EACH_FIELD (root, at(m->plan, "Roots"))
         spec_put(root.value, "Sends", json_boolean(text_is(root.value, "Use", "settings")));
     stack_say(m->name, "copying its files while it runs");
@@ -515,8 +518,8 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* So far, the import has relied on Docker's list of the VOLUME paths in each image. Remove that
-     * list, so that this deploy looks up the images in the cluster, as later deploys will. */
+    /* Make this deploy read each image's VOLUME paths from the cluster, as all later deploys will.
+     * "ImageVolumes" holds the paths that Docker reported, and would be used instead. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);

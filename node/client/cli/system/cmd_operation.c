@@ -1,4 +1,5 @@
-/* These commands list, follow and cancel long operations, whatever their kind. */
+/* Implements `shoal operation`, which lists, waits for and cancels long-running operations such as
+ * deploys. */
 #include <string.h>
 
 #include "base/sys/clock.h"

@@ -9,8 +9,9 @@
 #include "node/client/cli/output/printable.h"
 #include "node/shared/object/points_wish.h"
 
-/* The table also lists the nodes whose loss would not affect a stack. If their count exceeds this
- * limit, a single row ("any node" or "any other") stands for all of them. */
+/* The maximum number of harmless nodes to list by name. A node is harmless if its loss would not
+ * affect the stack. Above this limit, they share one table row, labelled "any node" or "any
+ * other". */
 #define NAMED_NODES_MAX 5
 
 static bool survives(const json_t *stack)
@@ -131,9 +132,8 @@ static void add_entrances(struct listing *t, const json_t *stack)
     }
 }
 
-/* Prints one table for all stacks, calling add() for each stack to fill in its rows. `list` names
- * the JSON array that the table shows. If that array is empty in every stack, nothing is
- * printed. */
+/* Prints one table that covers all stacks. The callback add() appends the rows of one stack, based
+ * on the stack's JSON array named `list`. Prints nothing if that array is empty in every stack. */
 static void print_table(const json_t *stacks, const char *list, const char *const *titles,
                         void (*add)(struct listing *t, const json_t *stack))
 {
@@ -200,7 +200,8 @@ static void print_report(const json_t *answer)
         print_verdict(stack.value);
 }
 
-/* Returns false if no stack has that name. */
+/* Removes every stack from `stacks` except the one called `name`. Returns whether that stack was
+ * found. */
 static bool keep_only(json_t *stacks, const char *name)
 {
     for (size_t i = json_array_size(stacks); i-- > 0;)

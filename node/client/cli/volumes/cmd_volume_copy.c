@@ -70,8 +70,9 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-/* The client reads these flags from a volume's status to check that a request about the mirror has
- * taken effect. The leader may run an older version that does not understand the request. */
+/* Flags from a mirrored volume's status. The client reads them to verify that its request has taken
+ * effect. This is needed because a leader with an older version of Shoal may not understand the
+ * request. */
 struct mirror_flags {
     bool syncs_writes, is_verifying, has_checksums, knows_fsck;
 };
@@ -282,8 +283,8 @@ static int run_standby(struct invocation *in)
     return result;
 }
 
-/* Returns the time at which the volume's standby copy was taken, or 0 if there is none. A failover
- * would use that copy. */
+/* Returns the time of the data in the volume's standby copy, or 0 if the volume has none. A standby
+ * copy is a periodically refreshed copy on a second node, kept for a manual failover. */
 static wall_ns copy_time(const struct volume *v)
 {
     if (v->standby == NULL)

@@ -31,13 +31,13 @@ const struct option_def volume_inspect_options[] = {
 struct cluster_view {
     /* The answer to GET /info from the node that the client is connected to. */
     struct info_answer info;
-    /* The cluster's volumes; empty if that node cannot or will not list them. */
+    /* The cluster's volumes. Empty on a single node, or if they could not be listed. */
     struct volume_rows rows;
     bool is_loaded;
-    /* The request for `rows` failed, for example because there is no leader or the daemon is
-     * stopping. */
+    /* True if listing the cluster's volumes failed, for example because the cluster has no leader
+     * or the daemon is stopping. */
     bool has_list_failed;
-    char why[256]; /* the node's reason for that failure */
+    char why[256]; /* the node's error message, if `has_list_failed` is set */
 };
 
 struct place {

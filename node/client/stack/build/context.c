@@ -171,8 +171,8 @@ struct walk {
     const struct context *c;
     struct archive *tar; /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
-    /* The subfolders in this array are packed as empty folders. The pointer also tells what is
-     * being packed: it is NULL for a build context, and non-NULL for a bind-mounted path. */
+    /* An array of the subfolders to pack without their contents. It is non-NULL when packing a
+     * bind-mounted path, and NULL when packing an ordinary build context. */
     const json_t *hollow;
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
@@ -223,8 +223,9 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     note(w, name, strlen(name) + 1);
     note(w, numbers, strlen(numbers) + 1);
     note(w, target, strlen(target) + 1);
-    /* The fingerprint of a bind-mounted path includes the owners of its files. The current user is
-     * left out, so that two users with identical checkouts get the same fingerprint. */
+    /* For a bind-mounted path, add the file's owner to the fingerprint (the hash that detects
+     * changes). Skip this for the current user's files, so that two users with identical checkouts
+     * get the same fingerprint. */
     if (w->hollow != NULL && st->st_uid != getuid())
         note(w, numbers,
              (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,
@@ -482,8 +483,8 @@ static int wrap_archive(int fd, struct errmsg *f)
              : unwritable(&w);
     if (rc == 0)
         rc = put_header(&w, "files.tar", &st, "");
-    /* Closing the archive fails, because files.tar has a header but no contents. Ignore that error:
-     * the contents are already in `fd`, and only the header is needed. */
+    /* Ignore the error from closing the archive. libarchive reports one because it was given only
+     * the header of files.tar. The contents of files.tar are already in `fd`. */
     (void)archive_write_free(w.tar);
     if (rc == 0 && (len < 0 || pwrite(fd, start, used, 0) != WRAPPING_LEN ||
                     pwrite(fd, end, sizeof(end), len) != (ssize_t)sizeof(end)))

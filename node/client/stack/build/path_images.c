@@ -56,8 +56,8 @@ struct path_scan {
 /* Adds one file or subfolder to the scan's totals. An unreadable entry is skipped; the error is
  * reported later, when the path is packed.
  *
- * Hidden entries such as .git count only towards the size. They must not influence the guess
- * whether the folder holds application data or configuration. */
+ * Shoal uses the totals to guess whether a folder holds application data or configuration. Hidden
+ * entries such as .git would distort that guess, so they count only towards the size. */
 static int scan_entry(void *scan, int dir_fd, const char *name)
 {
     struct path_scan *l = scan;
@@ -101,8 +101,9 @@ struct path_facts stack_path_examine(const char *path, const json_t *skipped)
     return l.facts;
 }
 
-/* As realpath(), but allows missing components, such as a data folder in a fresh checkout. `steps`
- * bounds the work, because links may form a loop. */
+/* Resolves the symbolic links in `path`. Unlike realpath(), this accepts components that do not
+ * exist yet, such as a data folder in a fresh checkout. *steps limits the recursion, because links
+ * may form a loop. */
 static bool resolve(const char *path, char out[PATH_MAX], unsigned *steps)
 {
     const char *slash = strrchr(path, '/');
@@ -192,8 +193,8 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
                             "stack must be able to read it",
                             why.text);
     name = json_sprintf("%s:%s", repository, fingerprint.text);
-    /* If the files are unchanged since the last deploy, look up that deploy's image by its digest.
-     * A lookup by tag would fail on a node that fetched the image instead of building it. */
+    /* Reuse the last deploy's image if the files are unchanged. Look the image up by digest,
+     * because a node that fetched it from another node may lack the tag. */
     if (stack_is_same_tag(text_at(root, "Image"), text_at(name, "")))
         digest = stack_api_own_digest(api, text_at(root, "Image"));
     if (digest != NULL)

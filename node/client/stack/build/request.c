@@ -96,8 +96,8 @@ bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image)
 
 bool build_share(struct stack_api *api, const char *image, const json_t *digest)
 {
-    /* Make the request only once. A 503 (unavailable) answer is expected here, and should not cause
-     * a retry. */
+    /* Send the request without the usual retries. Here a 503 answer only means that no other
+     * manager has fetched the image. */
     struct stack_api once = { .client = api->client };
     json_auto_t *pinned = json_sprintf("%s@%s", image, text_at(digest, ""));
     int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);

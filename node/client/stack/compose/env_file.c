@@ -17,8 +17,8 @@ struct reader {
     char *at;
     size_t line;                /* the line number of `at` */
     struct compose_value value; /* the value being parsed */
-    /* Compose and `docker stack deploy` parse some values differently. This collects the names of
-     * the affected variables for a warning. */
+    /* The names of the variables whose values Compose and `docker stack deploy` would parse
+     * differently. They are collected for a warning. */
     char differing[400];
     struct compose_origin first_differing;
 };

@@ -16,8 +16,9 @@
 enum compose_reading {
     COMPOSE_AS_SWARM,   /* as `docker stack deploy` does */
     COMPOSE_AS_COMPOSE, /* as `docker compose up` does */
-    /* A first pass that finds the project's name and whether it sets `survive`. The caller then
-     * chooses one of the modes above. This pass reads no `env_file`. */
+    /* Reads just enough to learn the project's name and its `survive` setting, and skips every
+     * `env_file`. The caller uses the result to choose between COMPOSE_AS_SWARM and
+     * COMPOSE_AS_COMPOSE. */
     COMPOSE_OUTLINE,
 };
 

@@ -32,7 +32,8 @@ static const char *after_colon(const struct compose_value *v)
     return colon == NULL ? "" : colon + 1;
 }
 
-/* Returns the service's spec, or NULL for a sidecar or an unknown service. */
+/* Returns the service's spec, or NULL if the service is unknown or a sidecar. A sidecar has
+ * `network_mode: service:NAME`, and runs inside the tasks of service NAME. */
 static json_t *spec_of(const struct stack_reader *r, const struct compose_value *service)
 {
     json_auto_t *name = service == NULL ? NULL : reader_scoped(r, service->key);
@@ -146,9 +147,9 @@ static void name_container(const struct stack_reader *r, const struct compose_va
 
     if (name == NULL || name->kind != COMPOSE_TEXT)
         return;
-    /* Add container_name as a network alias, so that other services can resolve it. Sidecars are
-     * skipped, because spec_of() returns NULL for them. Compose does not resolve their names
-     * either. */
+    /* Add container_name as a network alias, so that other services can resolve it. As in Compose,
+     * a service with `network_mode: service:NAME` gets no alias: spec_of() returns NULL for such a
+     * service. */
     name->is_used = true;
     EACH_ITEM (network, name->text[0] == '\0' ? NULL : at(spec_of(r, service), NETWORKS)) {
         if (!text_is(network.value, "Target", "host"))
@@ -156,9 +157,9 @@ static void name_container(const struct stack_reader *r, const struct compose_va
     }
 }
 
-/* Returns whether `alias`, from a `links` entry, already names a service other than `target`.
- * Compose allows that, because only the linking service sees the alias. In Shoal it is a conflict,
- * because the whole network sees the alias. */
+/* Returns whether `alias`, from a `links` entry, already refers to a service other than `target`.
+ * Under Compose, an alias is private to the service that has the entry, so duplicates are harmless.
+ * Under Shoal, the whole network sees the alias, so duplicates conflict. */
 static bool means_another(const struct stack_reader *r, const char *alias,
                           const struct compose_value *target)
 {

@@ -1,6 +1,7 @@
-/* node/client/stack/file/clone.h - Converts a stack between the client's JSON form (stack.h) and
- * the managers' struct stack_content. Also clones a stack, for managers that are too old to do so.
- * A function that returns NULL or false has printed the error. */
+/* node/client/stack/file/clone.h - Converts a stack between the client's JSON form (see stack.h)
+ * and the managers' struct stack_content. Also makes the specs for `shoal stack clone` if the
+ * managers are too old to make them. A function that returns NULL or false has printed the
+ * error. */
 #ifndef NODE_CLIENT_STACK_FILE_CLONE_H
 #define NODE_CLIENT_STACK_FILE_CLONE_H
 

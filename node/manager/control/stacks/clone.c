@@ -27,8 +27,9 @@ struct cloning {
     struct clone_answer *answer;
 };
 
-/* A failed clone or restore does not block its stack name, so the user can simply try again. Once a
- * user has repaired that stack's services, it blocks the name like any other stack. */
+/* Checks that a clone or restore may use the stack name `name`. A stack left by a failed clone or
+ * restore may be replaced, so that the user can try again. That exception ends once a user has
+ * repaired the stack's services. */
 int check_stack_is_new(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);
@@ -69,10 +70,9 @@ static int choose_networks(struct cloning *k)
 
 /* --- Secrets and configs */
 
-/* Recreates a deleted secret or config for the clone, and calls it `name`. The contents come from
- * `kept`, which the store saved when the original was deleted. The new object belongs to the clone,
- * and is removed with it. Creates nothing if an earlier attempt at this clone has already created
- * the object. */
+/* Recreates a deleted secret or config for the clone, under the name `name`. `kept` is the store's
+ * saved copy of the deleted object. The new object belongs to the clone, so removing the clone
+ * removes it too. An object left by an earlier attempt at this clone is reused. */
 static int copy_data(struct cloning *k, unsigned kind, const struct object *kept, char *name)
 {
     const struct object *left = store_find_name(k->a->store, kind, name);
@@ -151,10 +151,11 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* Handles a volume `v` whose data cannot be cloned. `name` is the volume's name in the clone.
- *   - If no volume has that name, warns that the clone's volume starts empty.
- *   - If a failed attempt at this clone has left that volume, also only warns, to allow a retry.
- *   - Otherwise fails, because the clone would mount the data of an earlier stack. */
+/* Warns that the data of volume `v` cannot be cloned. `name` is the name of the corresponding
+ * volume in the clone, which normally starts empty.
+ *
+ * Fails if a volume called `name` exists, because the clone would mount an earlier stack's data. To
+ * allow retries, a volume left by a failed attempt at this clone is accepted. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {

@@ -8,7 +8,8 @@
  *     waiting      the deploy waits until the rewind can begin
  *     rewinding    the nodes rewind the volumes
  *
- * The services go first, because their newer version would migrate the rewound data again.
+ * The services are rolled back before the volumes. Otherwise the newer application would start on
+ * the rewound data, and run its database migrations again.
  *
  * A clone fills new volumes from the points of another stack, and then creates its services:
  *
@@ -18,13 +19,14 @@
  * A restore has the single phase `fetching`, in which the nodes read the volumes from a backup.
  *
  * Invariants:
- *   - A deploy pins its points from the start. Nothing deletes a pinned point: not a change of
- *     labels, not a lack of space, and not its age.
+ *   - A deploy "pins" the rewind points that it needs, from its start. A pinned point is kept
+ *     regardless of its age, a lack of space, or a change of labels.
  *   - A rollback changes no service until all volumes have passed `checking`.
- *   - No volume of a clone gets its final name until all volumes are copied.
- *   - A phase fails if a node reports an error or a user cancels the deploy. It also fails if it is
- *     blocked for longer than the deploy's timeout, even if the cause changes meanwhile. These
- *     rules do not apply to `rewinding`: copies/rewind.c decides when that phase ends. */
+ *   - A clone's volumes get their final names only after all of them are copied.
+ *   - A phase fails if a node reports an error or a user cancels the deploy. It also fails after
+ *     being blocked for longer than the deploy's timeout; a new obstacle does not restart that
+ *     timer. These rules do not apply to `rewinding`: copies/rewind.c decides when that phase
+ *     ends. */
 #include <errno.h>
 #include <string.h>
 
@@ -138,8 +140,9 @@ static int advance_volumes(struct plan *p, struct stack *st, struct errmsg *why)
     return worst;
 }
 
-/* Creates one of the networks that the clone lacks. Returns 1 if none is missing. If a failed clone
- * has left a network with a different `internal` setting, that network is removed first. */
+/* Creates the clone's networks, one per call. Returns 1 once all of them exist. An earlier, failed
+ * attempt may have left a network with the wrong `internal` setting. Such a network is removed, and
+ * the next call recreates it. */
 static int make_network(struct admit *a, const struct stack *st)
 {
     const struct stack_part_list *parts =
@@ -261,8 +264,8 @@ static int pin_all(struct admit *a, struct plan *p, struct stack *st,
 
         if (rc == 0)
             rc = pin_request(p, kept, &d->id, a->err);
-        /* Always report ERR_INVALID. A client would mistake ERR_CONFLICT for a concurrent deploy,
-         * and retry. */
+        /* Report every error except -ENOMEM as ERR_INVALID. pin_request() can return ERR_CONFLICT,
+         * but a client would take that to mean a concurrent deploy, and would retry. */
         if (rc < 0)
             return rc == -ENOMEM
                        ? rc

@@ -156,10 +156,9 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Called when an automatic image update has failed for the service `failed`. If a node could not
- * download the image, the failure may be temporary, so this schedules a retry. It does so for every
- * service of the stack that tried the same image. Retries that are already scheduled stay
- * unchanged. */
+/* Schedules a retry of the automatic image update that has failed for the service `failed`. Only a
+ * failed download is retried, because its cause may be temporary. The retry covers every service of
+ * the stack that tried the same image. Retries that are already scheduled stay unchanged. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

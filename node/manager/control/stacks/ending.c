@@ -67,8 +67,9 @@ static bool has_changed_nothing(const struct run *r, const struct stack_content 
     return content_hash(live) == content_hash(stack_content_of(r->a->store, &r->st, r->st.good));
 }
 
-/* `stack import` first deploys the services on one node with their ports closed. Returns whether
- * `c` holds the specs of that intermediate deploy. A rollback must never return to those specs. */
+/* Returns whether `c` holds the temporary specs that `stack import` deploys first. Those specs
+ * confine the services to one node and close their ports, so a rollback must never return to
+ * them. */
 static bool is_step_of_import(const struct stack_content *c)
 {
     for (size_t i = 0; i < c->services.count; i++)
@@ -78,10 +79,11 @@ static bool is_step_of_import(const struct stack_content *c)
     return false;
 }
 
-/* Ends a successful deploy, and records its revision as the last good one. The revision stores the
- * specs as they now are in the store, instead of as they were requested. A later rollback thus also
- * restores the values that the managers have filled in, and the services that this deploy did not
- * change. */
+/* Ends a successful deploy, and records its revision as the last good one.
+ *
+ * The revision saves the stack's current specs from the store, for later rollbacks. The specs in
+ * the deploy request would not be enough. They lack the values filled in by the managers, and the
+ * services left unchanged by this deploy. */
 static int end_done(struct run *r)
 {
     struct stack_revision *last = history_last(&r->st);
@@ -95,10 +97,10 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* Update `previous`, the default target of `stack rollback`. The new target is `good`, which
-     * still names the last successful revision before this deploy.
+    /* Set `previous`, the default target of `stack rollback`, to the last successful revision
+     * before this deploy. That revision is still in `good`.
      *
-     * In two cases the services already match `good`, so it would be a useless target:
+     * Leave `previous` alone if the services already match `good`. That happens in two cases:
      *   - This deploy was itself a rollback to `good`.
      *   - This deploy changed no service, for example because it only set up mirrors or backups. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
@@ -150,9 +152,10 @@ static int note_failure(struct run *r, const char *text)
 
 /* Returns whether the failed step triggers an automatic rollback.
  *
- * `stack deploy --detach` exits as soon as all specs are applied, and a rollback after that would
- * surprise the user. Such a deploy is therefore rolled back only if the failure comes earlier: a
- * spec is still waiting for its turn, or the spec of `failed` was refused. */
+ * `stack deploy --detach` exits as soon as all specs are applied, and a later rollback would
+ * surprise the user. A detached deploy is therefore rolled back only in these cases:
+ *   - The new spec of some service is still waiting to be applied.
+ *   - The managers refused the new spec of the failed service. */
 static bool may_undo(const struct stack_deploy *d, const struct stack_step *failed)
 {
     return !d->settings.keeps_failure &&

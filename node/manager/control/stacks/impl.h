@@ -20,12 +20,14 @@ struct clone_source {
     const char *stack;
     struct rewind_target_list points;
     bool has_egress;
-    /* A restore sets this field and those below, instead of `points`. */
+    /* The backup from which to fetch the volumes, or NULL for a clone. A restore uses `fetch`,
+     * `taken_at` and `is_trial` instead of `points`. */
     const struct stack_fetch *fetch;
     wall_ns taken_at;
     bool is_trial;
 };
-/* As admit_stack_deploy(). `source` is NULL unless the deploy is a clone or a restore. */
+/* Begins a deploy, like admit_stack_deploy(). For a clone or a restore, `source` says where the
+ * volumes' data comes from. Otherwise `source` is NULL. */
 NODISCARD int request_begin(struct admit *a, const char *name, const struct stack_request *r,
                             const struct clone_source *source, uint64_t *out_revision);
 
@@ -37,8 +39,8 @@ NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 
 /* --- data.c: the part of a rollback or clone that concerns volumes */
 
-/* These two functions begin the work on volumes for the revision that has just been added. They pin
- * the points (past states of volumes) that the revision needs. A pinned point is not deleted. */
+/* These two functions begin to rewind or fill the volumes for the stack's newest revision. They
+ * also protect the required rewind points from deletion. */
 NODISCARD int data_begin_rollback(struct admit *a, struct stack *st,
                                   const struct rewind_target_list *points);
 NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
@@ -53,8 +55,8 @@ bool data_has_turn(const struct stack_deploy *d);
  * that the phase has failed; nothing is appended then. */
 NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
                            struct errmsg *why);
-/* Cleans up after clones and rollbacks. Unpins the points that no deploy needs any more, and
- * releases the volume copies that were kept for those deploys. */
+/* Cleans up after clones and rollbacks that have ended. Allows their rewind points to be deleted
+ * again, and stops any copying into their volumes. */
 NODISCARD int data_release(struct admit *a);
 
 /* --- past.c: the services that a stack had at a time, also after its removal */
@@ -181,8 +183,8 @@ NODISCARD int protect_begin(struct admit *a, struct stack *st);
 /* Asks the stack's volumes to record a point, a state that they can later be rewound to. Returns 1
  * if any of them keeps points. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
-/* Checks on the point that protect_mark_point() has requested. Returns 1 if the node of some volume
- * has not confirmed the point yet. Volumes that failed to record the point are added to
+/* Checks whether the volumes have saved the rewind point that protect_mark_point() requested.
+ * Returns 1 while any volume's node has yet to answer. Volumes that failed to save it are added to
  * `without_point` in the stack's last revision. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 /* Whether any volume of the stack may delay unsynced writes for longer than the default 1 s. */

@@ -109,13 +109,13 @@ struct sighting {
     const struct service_spec *spec; /* NULL: read it from the service's own history */
 };
 
-/* The two known specs of a service around `time`: `last` took effect at or before it, and `next`
- * after it. A `since` of 0 means that no such spec is known. */
+/* The two known specs of a service that are closest to `time`. `last` took effect at or before
+ * `time`, and `next` took effect later. If either spec is unknown, its `since` field is 0. */
 struct sightings {
     wall_ns time;
     struct sighting last, next;
-    /* Some specs are too large to store. This is the last time, up to `time`, at which such a
-     * spec took effect, or 0 if none did. */
+    /* When the service last got a spec that was too large to store, or 0 if never. Changes after
+     * `time` are ignored. */
     wall_ns unkept_since;
 };
 
@@ -232,9 +232,9 @@ int past_read(const struct store *s, const char *stack, wall_ns time, struct sta
     add_state(&r.states, INT64_MAX, &present);
     while (then + 1 < r.states.count && r.states.items[then + 1].at <= time)
         then++;
-    /* items[then] is the last list of services that was recorded up to `time`. It lacks any service
-     * that a user created by hand between that recording and `time`. To find such services, search
-     * the following list too. */
+    /* Take the services from two lists: items[then], the last list recorded up to `time`, and the
+     * list after it. A user may have created a service by hand shortly before `time`. Such a
+     * service appears only in the second list. */
     for (size_t k = then; k < r.states.count && k <= then + 1; k++)
         for (size_t i = 0; rc == 0 && i < r.states.items[k].content->services.count; i++)
             rc = add_service(&r, &r.states.items[k].content->services.items[i],
@@ -278,9 +278,8 @@ int stack_unkept_services(const struct store *s, const char *name, struct str_li
     return rc;
 }
 
-/* Returns whether any volume of the stack has a point (a saved state of its data) from `time` or
- * earlier. `all` holds the past versions of the stack. A volume counts if a service in any of
- * those versions has used it. */
+/* Returns whether any volume of a stack has a rewind point from `time` or earlier. Checks the
+ * volumes of all services in `all`, which holds the stack's past versions. */
 static bool has_points_until(const struct store *s, const struct states *all, wall_ns time)
 {
     struct store_iter it;
@@ -310,9 +309,9 @@ static int remove_record(struct admit *a, const struct stack_content *record)
     return rc;
 }
 
-/* Stores the record of a removed stack. If the record is too large, this first drops the specs that
- * are duplicated in `revisions`. If that is not enough, it drops specs from the end of the list
- * until the record fits. */
+/* Stores `record`, the list of a removed stack's services, and leaves out specs as needed to make
+ * it fit. Specs that also exist in `revisions` are dropped first. After that, specs are dropped
+ * from the end of the list. */
 static int store_what_fits(struct admit *a, const struct states *revisions,
                            struct stack_content *record)
 {

@@ -44,7 +44,9 @@ struct requester {
 };
 
 struct requesters {
-    struct requester *items; /* owned; the items borrow from the store and the plan */
+    /* The array is owned by this struct. The pointers in its items are borrowed from the store or
+     * from a struct plan. */
+    struct requester *items;
     size_t count;
 };
 

@@ -11,7 +11,7 @@
 /* How often the leader checks on a backup or trial restore that is in progress. */
 #define BACKUP_WATCH_NS ((int64_t)NS_PER_S)
 
-/* The state of one pass, which advances the backups of one stack. */
+/* The working state of one pass, that is, one call of backups_advance() for one stack. */
 struct backup_pass {
     struct admit *a;
     /* A private copy of the stack's record. The pass edits it to produce the next version. */
@@ -43,8 +43,8 @@ NODISCARD int saving_drop_content(struct admit *a, const struct stack_saving *sa
 
 NODISCARD int stack_trial_advance(struct backup_pass *b);
 NODISCARD int stack_trial_end(struct backup_pass *b, const char *error);
-/* Removes the temporary stack `st` after its trial restore has ended. Each call does one step of
- * the removal. */
+/* Removes the temporary stack `st`, which was restored only to test a backup. Each call does one
+ * step of the removal. */
 NODISCARD int stack_trial_clean(struct admit *a, const struct stack *st);
 
 /* --- manifest.c */
@@ -62,8 +62,8 @@ struct manifest_part {
 bool manifest_part_at(const struct stack_manifest *m, size_t index, struct manifest_part *out);
 NODISCARD int manifest_add_part(struct stack_manifest *m, unsigned kind,
                                 const void *spec); /* copies `spec` */
-/* Adds the networks, secrets and configs that `spec` uses to the manifest. Returns ERR_NOT_FOUND
- * if one of the task's secrets or configs does not exist. */
+/* Extends the manifest with the networks, secrets and configs that `spec` uses. Returns
+ * ERR_NOT_FOUND if `spec->task` refers to a missing secret or config. */
 NODISCARD int manifest_add_references(const struct store *s, const struct service_spec *spec,
                                       struct stack_manifest *m, struct errmsg *why);
 
@@ -75,8 +75,8 @@ NODISCARD int adapt_to_nodes(const struct store *s, struct restore *r);
 /* --- proxy.c: the HTTPS proxy of a stack that has host names */
 
 NODISCARD int proxy_capture(const struct store *s, struct stack_manifest *m, struct errmsg *why);
-/* Creates the HTTPS proxy for a restored stack. If the proxy exists, adds the backup's
- * certificates to it instead. If neither is needed, the transaction is left unchanged. */
+/* Creates the HTTPS proxy for a restored stack, or adds the backup's certificates to the existing
+ * proxy. Does nothing if the existing proxy already has those certificates. */
 NODISCARD int proxy_restore(struct admit *a, const struct restore *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_BACKUPS_IMPL_H */

@@ -261,9 +261,9 @@ static int add_image(const struct store *s, const char *reference, struct stack_
     return (added = LIST_ADD(&m->images)) == NULL ? -ENOMEM : str_set(&added->reference, reference);
 }
 
-/* Finds the stack's images that cannot be pulled from a registry, and lists them in the
- * manifest. If an image was built from a Dockerfile, its base images are considered too, because
- * the next deploy needs them to rebuild it. */
+/* Adds the stack's images to the manifest, except those that can be pulled from a registry. The
+ * same rule applies to the base images (FROM) of the stack's Dockerfiles. The next deploy needs
+ * those base images for its builds. */
 static int add_images(const struct store *s, struct stack_manifest *m)
 {
     struct str_list names = { 0 };
@@ -294,9 +294,9 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
     return 0;
 }
 
-/* Writes the settings `s` into a service's backup labels in the manifest. This backup uses `s`, so
- * those settings are known to work. The labels may not work, for example if a user has just changed
- * them to a wrong password. A restored stack must not inherit that mistake. */
+/* Overwrites a service's backup labels in the manifest with `s`, the settings of the running
+ * backup. This ensures that a restored stack gets settings that work. The service's current labels
+ * may be broken: for example, a user may just have set a wrong password. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

@@ -27,11 +27,12 @@ static int warn(struct restore *r, const struct errmsg *text)
     return str_list_append(&r->answer->warnings, text->text);
 }
 
-/* Detects a retry. If an earlier request has already begun this restore, returns the stack revision
- * that it created. Otherwise returns NULL.
+/* Detects whether this request is a retry of a restore that has already begun. Returns the stack
+ * revision of that restore, or NULL.
  *
- * A request without a time asks for the newest backup. If the restored stack has been backed up
- * meanwhile, the retry finds that newer backup. It still counts as a retry. */
+ * A retry normally selects the same backup as the first request. The exception is a request for the
+ * newest backup (`time` is 0), because the restored stack may have been backed up meanwhile. Such a
+ * request also counts as a retry. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
@@ -109,9 +110,9 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
 /* Adds a temporary secret to the manifest, and writes its name to `name`. The secret holds the
  * repository's password or credentials, so that the nodes can fetch the volumes.
  *
- * The deploy removes the secret at its end, as it does with any secret that has the stack's label
- * but appears in no revision. The secret stays only if the stack's backup settings use it by
- * then. */
+ * The secret carries the stack's label, but no revision of the stack lists it. A deploy ends by
+ * removing such secrets as obsolete. This one survives only if the stack's backup settings use it
+ * by then. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {
@@ -250,8 +251,8 @@ int admit_restore_begin(struct admit *a, struct restore *r)
 
 /* --- The steps */
 
-/* Begins the deploy of the restored stack. The deploy is not rolled back if services fail, because
- * the restored stack may be the only remaining instance of the application. */
+/* Begins the deploy of the restored stack, with automatic rollback turned off. A rollback would
+ * remove the restored services, which may be the only remaining instance of the application. */
 static int begin_deploy(struct admit *a, struct restore *r)
 {
     const char *name = r->answer->stack;

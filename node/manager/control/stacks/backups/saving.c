@@ -12,10 +12,10 @@
  * Invariants:
  *   - A backup captures the volumes and the specs at one instant, at which no deploy was running.
  *   - Only one stack at a time is in the freezing phase. A node handles one freeze at a time, so
- *     two stacks could otherwise deadlock.
+ *     two stacks could otherwise each wait for a node that the other occupies.
  *   - A backup is complete only once it is in the catalog.
- *   - A stack whose first deploy has failed gets no scheduled backup, because the broken stack
- *     would become the newest backup, which a restore uses by default. */
+ *   - Scheduled backups begin only after the stack's first successful deploy. Otherwise the newest
+ *     backup could hold a broken stack, and a restore uses the newest backup by default. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -70,7 +70,8 @@ int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
     } else if (rc == 0) {
         all->good_at = all->saving.taken_at;
         rc = str_set(&all->snapshot, snapshot);
-        /* If the last trial restore failed, run a trial of the new backup at once. */
+        /* Backups are tested by trial restores. If the last test failed, test the new backup at
+         * once. */
         if (!str_is_empty(all->trial.error))
             all->trial.next_at = 0;
     }

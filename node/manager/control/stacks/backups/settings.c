@@ -1,8 +1,8 @@
 /* Updates a stack's backup settings from the labels of its services.
  *
  * Invariants:
- *   - A new repository or new keys take effect only after the leader has opened the repository with
- *     those keys. Until then the previous settings stay in use.
+ *   - A change of the repository or its keys (the password and credentials) is tested first. The
+ *     old settings stay in use until the leader has opened the repository with the new settings.
  *   - The settings do not change during a deploy, because the deploy may still be rolled back. */
 #include <errno.h>
 #include <stdlib.h>
@@ -73,8 +73,8 @@ static int replace(struct backup_settings **member, const struct backup_settings
     return fields_copy(&backup_settings_type, with, *member);
 }
 
-/* Cancels any backup or trial restore in progress, and clears what the stack has recorded about
- * the repository. Only `new_keys` and the sequence numbers of backups and trials are kept. */
+/* Resets the stack's backup state, and cancels any running backup or trial restore. Keeps only the
+ * counters of backups and trials, and `new_keys`, which holds settings that are not in use yet. */
 static int forget_repository(struct backup_pass *b)
 {
     struct stack_backups *all = &b->st.backups;

@@ -3,12 +3,12 @@
  * then removed with its volumes.
  *
  * Invariants:
- *   - A trial restores only a snapshot that this cluster has written, because anyone with the
- *     repository's keys can add other snapshots.
+ *   - A trial restores only backups that this cluster has written. Other backups are not trusted,
+ *     because anyone with the repository's password and credentials can add them.
  *   - Only one trial at a time runs in a cluster.
- *   - The cleanup removes only objects that are marked with the temporary stack's name. The stack's
- *     own record is removed last, so that a node that is down during the cleanup still deletes the
- *     trial's volumes when it returns. */
+ *   - The cleanup removes only objects that carry the temporary stack's name.
+ *   - The temporary stack's record is removed last, because the cleanup runs only while that record
+ *     exists. A node that was down thus still deletes the trial's volumes after it returns. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -133,9 +133,9 @@ int stack_trial_end(struct backup_pass *b, const char *error)
 {
     struct stack_trial *t = &b->st.backups.trial;
 
-    /* A trial creates its networks, secrets and configs first, and its temporary stack
-     * afterwards. If it ended between those steps, remove the objects here. stack_trial_clean()
-     * would miss them, because it runs only for stacks that exist. */
+    /* If the trial ended before its temporary stack was created, remove its networks, secrets and
+     * configs here. They are created ahead of the stack, so they may already exist. The usual
+     * cleanup, stack_trial_clean(), runs only for existing stacks. */
     if (stack_named(b->a->store, t->stack) == NULL && remove_parts(b->a, t->stack) < 0)
         return -ENOMEM;
     str_clear(&t->stack);

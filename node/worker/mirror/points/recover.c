@@ -58,9 +58,9 @@ static int remove_unlisted(void *log, uint64_t number)
     struct point_log *l = log;
 
     l->last_number = MAX(l->last_number, number);
-    /* A file can be older than every listed point if a damaged header has broken the chain. Such a
-     * file is removed below. In that case, set `lacks_past` to fetch the lost points from the other
-     * node. */
+    /* If this file is older than all recovered points, set `lacks_past` to fetch the older points
+     * from the other node. Each file's header links to the next file, so a damaged header makes all
+     * older files unusable. Such files are removed below. */
     if (number != 0 && l->all.count > 0 && number < l->all.items[0].number && l->cfg.gap_len != 0)
         l->all.items[0].lacks_past = true;
     return log_find_number(l, number) != NULL ? 0

@@ -1,6 +1,11 @@
-/* Decides which points to keep, merge or drop. docs/decisions/points.md gives the reasons. The
- * policy sets the retention time (`keep`) and the disk space that the points may use (the budget).
+/* Decides which rewind points to keep, merge or drop. See docs/decisions/points.md for the reasons.
  *
+ * Each point has a file with the old contents of the sectors that were overwritten before the next
+ * point. Together these files form the "log". Merging a point removes it, and folds its file into
+ * the previous point's file. That saves space, because a sector in both files is then stored only
+ * once.
+ *
+ * The policy sets the retention time (`keep`) and the disk space for the log (the budget):
  *   - The oldest point is dropped once the point after it is older than `keep`.
  *   - When half of the budget is used, old points are merged. Points at round times, such as full
  *     hours, and explicitly requested points are kept.
@@ -8,11 +13,12 @@
  *     free the most space for the least loss of history go first.
  *   - If merging cannot free enough space, the oldest point is dropped.
  *
- * Merging never removes a "precious" point: one taken before a rewind or one of the last deploys.
+ * Rewinds and deploys first save a point, so that they can be undone. The points saved by rewinds
+ * and by the last few deploys are "precious": merging never removes them.
  *
- * A point's age is computed by adding up the time spans between consecutive points, starting at
- * that point. A span in which the wall clock may have jumped counts as zero, so a jump of the clock
- * never makes a point expire. */
+ * A point's age is the sum of the time spans between consecutive points, from itself to the
+ * present. A span counts as zero if the wall clock may have jumped during it. A clock jump
+ * therefore never makes a point expire. */
 #include "node/worker/mirror/points/impl.h"
 
 #define PRECIOUS_DEPLOYS 5
@@ -22,8 +28,8 @@
 #define PREDICTION_SPAN_MIN 10
 /* The retention rules are applied this many times in each interval. */
 #define REVIEWS_PER_INTERVAL 60
-/* A merge waits until the file has been closed for `cfg.interval` / READERS_PER_INTERVAL. The delay
- * lets other processes finish reading the file. */
+/* Sets the delay between closing a rewind point's file and merging it: `cfg.interval` divided by
+ * this number. The delay lets other processes finish reading the file. */
 #define READERS_PER_INTERVAL 16
 
 /* The rules for thinning out old points. `age` and `spacing` are in intervals, normally minutes.
@@ -34,9 +40,9 @@ static const struct tier {
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* The points of the last hour are merged last, provided that they fit into half of the budget. To
- * achieve that, merit_of_merging() divides their score by WORTH_OF_LAST_HOUR. LAST_HOUR is in
- * intervals, normally minutes. */
+/* These constants favour the rewind points of the last hour when space is short. If those points
+ * fit into half of the budget, merit_of_merging() divides their score by WORTH_OF_LAST_HOUR. They
+ * are then the last to be removed. LAST_HOUR is in units of `cfg.interval`, normally minutes. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -47,9 +53,11 @@ static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
     return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
 }
 
-/* Returns the time from `p` to the following list entry, p[1]. `next` is the point to which the
- * file of `p` links, and is usually p[1] too. The two differ if p[1] was fetched from the other
- * node, whose clock may have been ahead. The earlier of their times is therefore used. */
+/* Returns the time from rewind point `p` to its successor.
+ *
+ * There are two candidates for the successor: p[1] follows `p` in the list, and `next` is named in
+ * the file header of `p`. They differ if p[1] was fetched from the other node. That node's clock
+ * may have been ahead, so the earlier of the two timestamps is used. */
 static int64_t time_to_neighbour(const struct point *p, const struct point *next)
 {
     return measured(p, p->since, next == NULL ? p[1].since : MIN(p[1].since, next->since));
@@ -72,9 +80,9 @@ static bool is_of_last_deploys(struct deploys *d, const struct point *p)
             return false;
     if (d->count == PRECIOUS_DEPLOYS)
         return false;
-    /* Do not count a point whose time was corrected after a clock jump. If this copy of the volume
-     * missed the correction, it may have the point under both its old and its corrected time, and
-     * would count the deploy twice. */
+    /* Do not count a rewind point whose timestamp was corrected after a clock jump. If this node
+     * missed the correction, its list may also contain the same point with the old timestamp. One
+     * deploy would then count twice. */
     if (!p->is_redated)
         d->times[d->count++] = p->since;
     return true;
@@ -100,9 +108,9 @@ static void assess(struct point_log *l)
     }
 }
 
-/* Sets `is_precious` on every point that could be the oldest, so that no merge removes it. The
- * oldest point is normally first in the list. But if a clock was wrong, a newer point from the
- * other copy may have been inserted ahead of it. */
+/* Protects every rewind point that could be the oldest from being merged, by setting `is_precious`.
+ * The oldest point is normally first in the list. However, a wrong clock can make a point fetched
+ * from the other node look older, and so put it first. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
@@ -128,8 +136,9 @@ static bool has_oldest_expired(const struct point_log *l)
 /* --- Space */
 
 struct space {
-    /* Sizes in bytes. `used` is the size of all point files. `counted` is the same, minus the
-     * points that are kept to undo a rewind. `counted` must stay within `limit`. */
+    /* Sizes in bytes. `used` is the size of all point files, and `counted` is the part that must
+     * stay within `limit`. Each rewind first saves a point for `--undo`; such points are excluded
+     * from `counted`. */
     uint64_t used, counted, limit;
     /* An upper bound on what `counted` would be if all points were merged. It is computed from the
      * file sizes alone; survey.c gets a better figure by reading the files. */
@@ -180,11 +189,11 @@ static double mean_rate(uint64_t len, int64_t span)
     return (double)len / (double)MAX(span, 1);
 }
 
-/* Estimates how fast the log would grow if all its points were merged, in bytes per nanosecond. The
- * merged log has reached `len` bytes in the time `span`, which gives a mean rate.
+/* Estimates how fast the point files would grow if they were fully merged, in bytes per nanosecond.
+ * Returns the mean rate, `len` bytes in the time `span`, or the recent rate if that is lower.
  *
- * If recent growth was slower, the recent rate is returned instead. That happens when an
- * application keeps rewriting the same sectors, because each sector takes space only once. */
+ * A merged file stores each sector only once. Growth therefore slows down when an application keeps
+ * rewriting the same sectors. */
 static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
 {
     const struct growth_sample *s = &l->growth.earlier;
@@ -194,11 +203,12 @@ static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t spa
     return MIN(mean_rate(len, span), mean_rate(len - MIN(len, s->len), span - s->span));
 }
 
-/* Returns the budget, in bytes, that is needed to keep points for the whole retention time.
+/* Returns how many bytes are needed to keep rewind points for the whole retention time.
  *
- * The log now covers the duration `span`, and would take `len` bytes if fully merged. It is assumed
- * to keep growing at `rate`. The growth is capped at the volume's size, because a merged point
- * stores each sector only once. A third is added on top for unmerged points. */
+ * The existing points cover the duration `span`, and would take `len` bytes if fully merged. The
+ * estimate assumes further growth at `rate`. That growth is capped at the volume's size, because a
+ * merged file stores each sector only once. The total is then raised by one third to allow for
+ * unmerged points. */
 static double budget_for(const struct point_log *l, uint64_t len, int64_t span, double rate)
 {
     const double at_this_rate = (double)len + rate * (double)(l->policy.keep - span);
@@ -261,10 +271,11 @@ static bool can_be_merged(const struct point *p)
     return !p->is_precious && !p->lacks_past && p->predecessors <= 1;
 }
 
-/* Returns whether `p` can safely be merged away now. That requires two things:
- *   - The point after `p` is confirmed on disk. Without that, a crash could bring back the deleted
- *     file of `p`, and recovery would mistake it for the newest point.
- *   - Other processes have had time to finish reading the file of `p`. */
+/* Returns whether a merge can safely delete the file of rewind point `p` now. The conditions are:
+ *   - The next point is recorded on disk as complete ("confirmed"). A crash can undo the deletion,
+ *     and recovery must not then mistake `p` for the newest point.
+ *   - If a rewind has discarded `p`, that fact is on disk too; see forgo_may_return().
+ *   - Other processes have had time to finish reading the file. */
 static bool is_ripe(const struct point_log *l, const struct point *p)
 {
     return p->next != 0 && p->next <= l->syncs.confirmed_on_disk && !forgo_may_return(l, p) &&
@@ -293,9 +304,10 @@ static const struct point *find_surplus(const struct point_log *l, const struct 
  * The score rises with the space freed and with the point's age. It falls with the gap that would
  * be left in the history, and with the point's importance.
  *
- * A merge frees at most the size of the smaller of its two files. As a result, the last point
- * before a burst of writes is kept, and the points within the burst are removed. If all files are
- * of similar size, older points end up further apart. */
+ * A merge joins the files of `p` and the previous point, and frees only the sectors stored in both.
+ * It thus frees at most the size of the smaller file. Points within a burst of writes score high,
+ * because both files are large. The last point before the burst scores low, and is kept. If all
+ * files are of similar size, older points end up further apart. */
 static double merit_of_merging(const struct point_log *l, const struct point *p)
 {
     const double freed =
@@ -352,7 +364,7 @@ static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 
 /* --- Steps */
 
-/* Drops the oldest point, and keeps it from being fetched again. */
+/* Drops the oldest rewind point, and prevents it from being fetched back from the other node. */
 static bool drop_oldest(struct point_log *l)
 {
     if (!log_may_drop_oldest(l))
@@ -363,9 +375,9 @@ static bool drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Call this before removing the point `leaving` to save space. It prevents that point from being
- * fetched back from the other node until the budget grows. The restriction does not apply if the
- * point is removed because the disk is nearly full. */
+/* Records that the rewind point `leaving` is about to be removed to meet the space budget. It will
+ * be fetched back from the other node only after the budget has grown. That restriction is skipped
+ * if the cause is a nearly full disk instead of the budget. */
 static void note_crowding(struct point_log *l, const struct space *s, const struct point *leaving)
 {
     const size_t next = (size_t)(leaving - l->all.items) + 1;
@@ -386,12 +398,14 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
     merge_begin(l, victim);
 }
 
-/* Returns a point to merge as a last resort, or NULL. It chooses a point that follows a gap in the
- * history (`lacks_past`), and sets that flag on the next point. Points after a gap are normally
- * kept, but frequent disconnections can create too many of them.
+/* Chooses a rewind point to merge as a last resort, or returns NULL.
  *
- * A point that has just been fetched is spared unless disk space is low. Otherwise the log would
- * remove it and fetch it again endlessly. */
+ * The candidates are the points with `lacks_past`, which follow a gap in this node's history. They
+ * are normally kept, but each disconnection from the other node can add one. The successor of the
+ * chosen point inherits the flag.
+ *
+ * A point just fetched from the other node is chosen only if disk space is low. This avoids an
+ * endless cycle of removing and fetching it. */
 static const struct point *find_lacking_victim(struct point_log *l)
 {
     for (struct point *p = l->all.items + 1; p + 1 < l->all.items + l->all.count; p++) {
@@ -471,10 +485,11 @@ static bool review(struct point_log *l)
     if (forgo_drop_oldest(l) || (has_oldest_expired(l) && drop_oldest(l)))
         return true;
     predict(l, &s);
-    /* There are two cases in which no merge may start:
-     *   - A job has failed recently. If the log is over its limit, drop the oldest point instead.
-     *   - `pin` is set, so an operation may be reading the files. Drop the oldest point only if the
-     *     log is over its limit and disk space is low as well. */
+    /* Do not start a merge in these two cases:
+     *   - A background job has failed recently. If the rewind points exceed their space limit, drop
+     *     the oldest one instead.
+     *   - A rewind or other operation has reserved points (`pin`), and may be reading their files.
+     *     Drop the oldest point only if the limit is exceeded and disk space is also low. */
     if (l->policy.pin != 0 || l->now < l->merge_at)
         return s.counted > s.limit && (l->policy.pin == 0 || l->shrinks_to != 0) &&
                drop_for_space(l, &s);

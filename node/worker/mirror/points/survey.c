@@ -1,8 +1,9 @@
-/* Implements two jobs that read all point files, from the newest to the oldest.
+/* Implements two background jobs, the survey and the check. Both read the files of all rewind
+ * points, from the newest to the oldest.
  *
- * A survey measures how small the files could become through merging. For each point, it sets
- * `least_len` to the total size that this file and all later ones would have after every possible
- * merge. Points with `is_precious` cannot be merged away. A survey reads only record headers.
+ * A survey measures how small the files could become through merging (see merge.c). It sets each
+ * point's `least_len` to the fully merged size of that point's file and all later files. Points
+ * with `is_precious` are exempt from merging. A survey reads only the record headers in each file.
  *
  * A check reads all bytes, to find damage. */
 #include "node/worker/mirror/points/impl.h"

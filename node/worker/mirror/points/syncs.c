@@ -1,8 +1,9 @@
-/* Decides when the point files are synced, when a write may go to the image, and when a point is
- * confirmed, that is, safe to read.
+/* Orders the writes and syncs of a volume's disk image and of its rewind point files. Also decides
+ * when a rewind point is "confirmed", that is, safe to read.
  *
- * The kernel may put a write on disk at any moment after it was issued. So a write to the image is
- * held back until the records with the old content have been synced:
+ * Before a sector of the image is overwritten, its old content is saved as a record in a point
+ * file. The kernel may put writes on disk in any order. So the write to the image is held back
+ * until the record has been synced:
  *
  *     sync the records -> write the image -> sync the image -> confirm the new points
  *
@@ -10,8 +11,8 @@
  *
  * Invariants:
  *   - A write goes to the image only when all records and headers written before it are on disk.
- *   - A point is confirmed only when its file is on disk, and so are all writes to the image that
- *     preceded the point. Otherwise a crash could change the point's content. */
+ *   - A rewind point is confirmed only when its file and all earlier writes to the image are on
+ *     disk. Otherwise a crash could change the point's content. */
 #include "node/worker/mirror/points/impl.h"
 
 uint64_t point_log_hold(struct point_log *l)
@@ -58,9 +59,9 @@ static struct point_sync begin_records_sync(struct point_log *l)
     const struct point *newest = newest_point(l);
     struct files_syncs *s = &l->syncs;
 
-    /* Padding reserves space for future records, which speeds up later syncs (see writer_pad()).
-     * Add it only if the newest file has grown a little since the last sync. A file that grows fast
-     * would fill the padding at once. */
+    /* Pad the newest file if it is growing slowly. Padding reserves space for future records, which
+     * speeds up later syncs (see writer_pad()). A fast-growing file gains nothing, because it would
+     * fill the padding at once. */
     if (newest != NULL && newest->number == s->newest && newest->len > s->newest_len &&
         newest->len - s->newest_len <= l->cfg.padding_len / 4)
         writer_pad(l, &l->writer, newest);

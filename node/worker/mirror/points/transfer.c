@@ -1,22 +1,26 @@
-/* Fetches missing points from the other copy, and reads the points that the other copy asks for.
+/* Fetches missing rewind points from the other copy of a mirrored volume, and answers that copy's
+ * requests for points.
  *
  * Invariants:
- *   - The header of a fetched file is written only when its records and its directory entry are on
- *     disk. So after a crash, the file is either complete or ignored.
- *   - A point's `lacks_past` (points are missing before it) is cleared only when the point that was
- *     fetched into the gap is on disk. The fetched point inherits the flag. */
+ *   - The header of a fetched file is written only after its records and its directory entry are on
+ *     disk. Recovery ignores a file without a header, so it never uses a partly fetched file.
+ *   - The flag `lacks_past` on a point means that points are missing just before it. When a point
+ *     is fetched into that gap, it inherits the flag. The original flag is cleared only after the
+ *     fetched point is on disk. */
 #include "node/worker/mirror/points/transfer.h"
 
 #include "node/worker/mirror/points/impl.h"
 
 #define RETRIES_PER_INTERVAL 60
-/* The other node refuses a fetch if the two nodes have no point in common. Each refusal doubles the
- * retry delay, up to this many times. Together the delays last about two intervals (normally two
- * minutes). By then the holder can have announced a new point, which both nodes will have. */
+/* How many times the retry delay doubles while the other node refuses to send rewind points. That
+ * node refuses if the two nodes have no point in common. The delays add up to about twice
+ * `cfg.interval`, normally two minutes. That is long enough for both nodes to take a new, common
+ * point. */
 #define REFUSALS_MAX 7u
 
-/* Returns whether point `a` may be older than point `b`. Use it where file numbers do not give the
- * order. It compares the epochs first, and then the timestamps.
+/* Returns whether rewind point `a` may be older than rewind point `b`. Use this when the points'
+ * file numbers cannot be compared. Epochs are compared first, then timestamps. A volume's epoch
+ * rises each time another copy takes over.
  *
  * If the timestamps are further apart than the retention time, a clock may have been wrong. The
  * order is then unknown, and the result is true. */
@@ -147,13 +151,14 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* A fetch is needed if this node has missed the point, or if the point extends the history
-     * further back. Any other fetch only restores a point that was merged away here. Such a fetch
-     * is optional, and is not worth further requests or a full disk. */
+    /* Whether this fetch is required: it fills a gap left by missed rewind points, or extends the
+     * history further back. Any other fetch only brings back a point that this node removed to save
+     * space. That is not worth further requests or a full disk. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
-    /* This copy may already have the point that was sent, because the two copies can order points
-     * differently after a clock was wrong. In that case, continue with the points before it. */
+    /* If this node already has the received rewind point, skip it and continue with older points.
+     * This can happen after a clock was wrong, because the two nodes may then order their points
+     * differently. */
     if (known != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
@@ -210,11 +215,11 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
     return p == goal;
 }
 
-/* Finds the newest point between `request->after` and `request->before`, and prepares to send the
- * records from that point up to `shared`.
+/* Prepares to send the newest rewind point between `request->after` and `request->before`. It is
+ * sent as its differences from `shared`, a newer point that both nodes have.
  *
- * The two bounds are points on the requesting node, and may not exist here. A bound that exists
- * here is compared by its position in the list. Any other is compared by epoch and time. */
+ * The two bounds are points on the requesting node. If this node has a bound too, positions in the
+ * local list give the order. Otherwise log_may_be_earlier() decides. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
@@ -248,9 +253,9 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     return POINT_FAILED;
 }
 
-/* Starts to answer a fetch request, trying each local point that matches `request->shared`. Two
- * points can match: this copy may have taken the point twice, and a crash may have left the first
- * one incomplete. */
+/* Starts to answer the other node's request for a rewind point. Tries every local point that
+ * matches `request->shared`. A mirror can take the same point twice while it catches up, and a
+ * crash may have left the first one incomplete. */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out)
 {

@@ -1,9 +1,10 @@
-/* node/worker/mirror/points/transfer.h - Transfers points between the two copies of a mirrored
- * volume, so that a copy gets the points that it has missed. Pure.
+/* node/worker/mirror/points/transfer.h - Transfers rewind points between the two copies of a
+ * mirrored volume, so that each copy gets those that it has missed. Pure.
  *
- * A shared point is one that both copies have; the two copies had identical data at that point. So
- * the sender's records between an older point and a shared point are valid in the receiver's log
- * too. The receiver fetches one point at a time, newest first. */
+ * A rewind point is stored as records of its differences from a newer point. A "shared" point is
+ * one that both copies have, with identical data. The sender transmits the differences between the
+ * missed point and a newer shared point, so the receiver can use them unchanged. The receiver
+ * fetches one point at a time, newest first. */
 #ifndef NODE_WORKER_MIRROR_POINTS_TRANSFER_H
 #define NODE_WORKER_MIRROR_POINTS_TRANSFER_H
 
@@ -19,8 +20,8 @@ struct point_name {
  * up can take a point twice. */
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name);
 
-/* Asks for the newest point between `after` and `before`, both exclusive. The answer has the
- * records from that point up to `shared`, a point that both copies are expected to have. */
+/* A request for the newest rewind point between `after` and `before`, both exclusive. The answer
+ * contains its differences from `shared`, a newer point that both nodes are expected to have. */
 struct point_request {
     struct point_name before, shared, after; /* an `after` of zeros sets no lower bound */
 };
@@ -37,9 +38,9 @@ enum point_answer {
 
 /* --- The receiver */
 
-/* Pass true if this node may have missed points that the other node has taken, for example while
- * they were disconnected. The next local point then gets the flag `lacks_past`, which causes the
- * missed points to be fetched. */
+/* Records whether this node may have missed rewind points, for example while it was disconnected
+ * from the other node. If so, the next point taken here gets the flag `lacks_past`. That flag
+ * causes the missed points to be fetched. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
 /* Returns whether this copy is still waiting to fetch missing points from the other copy. Returns
@@ -64,8 +65,8 @@ void point_fetch_cancel(struct point_log *l);
  * means "records follow". Read them with point_send_next(). */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out);
-/* Returns POINT_PAUSED with the next record in `*out`, which is valid until the next call, or
- * POINT_SENT after the last record. */
+/* Reads the next record to send into `*out`, which stays valid until the next call. Returns
+ * POINT_PAUSED if it has read a record, POINT_SENT if none is left, or POINT_FAILED. */
 enum point_answer point_send_next(struct point_log *l, struct point_record *out);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_TRANSFER_H */

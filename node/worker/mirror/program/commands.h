@@ -47,16 +47,16 @@ NODISCARD int shut_down_copy(const char *dir, const char *target, const char *na
 /* Finds the names of the files that contain lost sectors. A sector is lost if it is damaged in both
  * copies of the volume. `sectors` is a list such as "17,4711,".
  *
- * The sectors of a new file look unused for a while. So if a sector seems to belong to no file, the
- * daemon repeats the search later with `is_final` set. Only then are unused sectors left out of the
- * report.
+ * A sector may seem unused only because its file is new, and the file's metadata is not written
+ * yet. In that case the daemon repeats the search later, with `is_final` set. Only this final
+ * search leaves unused sectors out of the report.
  *
  * The report goes to MIRROR_LOST_FILES in `dir`. Line 1 repeats `sectors`. Line 2 has '?' (search
  * again) or '!' (done), followed by the file names. */
 NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
-/* Exposes the volume's image, as it was at `time`, through a FUSE file (point_view.h). Runs until
- * that file is unmounted. */
+/* Serves a FUSE file that contains the volume's disk image as it was at `time`; see point_view.h.
+ * Runs until that file is unmounted. */
 NODISCARD int view_point(const char *dir, wall_ns time, uint64_t room, struct errmsg *why);
 
 /* Tests whether this machine supports mirrored volumes, by mounting a tiny one and writing to it.

@@ -43,8 +43,9 @@ static struct {
     struct fuse_buf request; /* libfuse allocates it once */
     bool is_ending;
     time_t flush_count;
-    /* The sequence number of the last write that was answered without waiting for a flush. Reads
-     * wait until that write has been applied to the image, or they could return older data. */
+    /* The sequence number of the last write that was acknowledged before it was durable. Reads wait
+     * until that write has reached the volume's image file. Otherwise they could return stale
+     * data. */
     uint64_t answered_early;
     struct open_read reads[REQUESTS_MAX];
     struct open_write writes[REQUESTS_MAX];
@@ -242,8 +243,8 @@ bool device_step(void)
     answer_writes();
     if (!device.is_ending)
         return replica_needs_step(device.replica);
-    /* Fail the reads that are still pending. This second call is needed because the device may have
-     * been detached in the middle of the first one. */
+    /* Call answer_reads() again to fail all remaining reads. The call above may have left some
+     * pending, because the device can be detached while that call runs. */
     answer_reads();
     fuse_session_destroy(device.session); /* closing /dev/fuse aborts the connection */
     device.session = NULL;

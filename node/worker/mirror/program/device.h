@@ -13,8 +13,8 @@
 
 #define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
 
-/* The server reports this value as the atime of the FUSE file. The process that mounts the volume
- * learns from it that each write is durable on completion, so no flushes are needed. */
+/* Tells the mounting process that every completed write is durable, so it can turn off flushes. The
+ * FUSE server passes this value as the atime of its file. */
 #define DEVICE_WRITES_THROUGH 1
 /* An open() flag for the FUSE file. Writes through such a descriptor are answered at once, and are
  * durable only after fsync(). */

@@ -1,13 +1,14 @@
-/* Performs a replica's disk requests, with Linux AIO where possible, and otherwise on threads.
+/* Performs the disk I/O for this node's copy of a mirrored volume. Uses Linux AIO where possible,
+ * and threads otherwise.
  *
- * The event loop submits reads and writes of the image with RWF_NOWAIT. The kernel refuses a
- * request that would block, for example to update the file's timestamp. A thread then resubmits
- * that request without the flag.
+ * The event loop submits reads and writes of the volume's image file with RWF_NOWAIT. The kernel
+ * refuses a request that would block, for example on an update of the file's timestamp. A thread
+ * then resubmits that request without the flag.
  *
- * Threads also do the work that AIO cannot do: syncs, saving the bitmaps and the state, and reading
- * checksums that are not cached. They take over all reads and writes if AIO is unavailable, or if
- * the file system does not support RWF_NOWAIT or direct I/O (tmpfs has no direct I/O before Linux
- * 6.6). */
+ * Threads also run syncs, save the copy's bitmaps and state, and read uncached checksums. They take
+ * over all reads and writes in these cases:
+ *   - AIO is unavailable.
+ *   - The file system lacks RWF_NOWAIT or direct I/O. tmpfs has no direct I/O before Linux 6.6. */
 #include "node/worker/mirror/program/disk.h"
 
 #include <errno.h>

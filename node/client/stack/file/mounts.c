@@ -57,7 +57,8 @@ static void read_option(struct stack_reader *r, const struct compose_value *v, c
                      option);
 }
 
-/* Returns the text before the separator. `*rest` becomes the text after it, or NULL if there is none. */
+/* Splits `*rest` at the first separator, like strsep(), and returns the first part. Sets `*rest` to
+ * the remainder, or to NULL if no separator is found. */
 static const char *cut_at(char **rest, char separator)
 {
     char *part = *rest;

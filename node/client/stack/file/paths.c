@@ -1,18 +1,19 @@
 /* Decides how the cluster stores a project's bind-mounted files. paths_apply.c then rewrites the
  * specs.
  *
- * A "root" is a file or folder that is stored as one unit. Each root is of one of three kinds:
- * read-only, data or settings. The code calls this kind the root's "use"; see paths.h.
+ * A "root" is a file or folder that is stored as one unit. Each root has one of three "uses":
+ *   - read-only: containers only read the files.
+ *   - data: the application owns the files. Only the deploy that adds the root sends them.
+ *   - settings: containers may write to the files, and each deploy updates the files too.
  *
  * Invariants:
- *   - Once a root has a volume, later deploys keep its volume and its kind, unless the user chooses
- *     another kind under `paths` in x-shoal.
+ *   - Once a root has a volume, later deploys keep that volume and the root's use. Only the user
+ *     can choose another use, under `paths` in x-shoal.
  *   - Within a stack, a volume's name depends only on the path. A deploy can thus find the volume
  *     again after `stack rm`, which keeps the volumes but forgets the roots.
- *   - The files of a data root are sent only once, by the deploy that adds the root.
  *   - If a settings root is missing on the client, the cluster keeps the files sent earlier.
- *   - A folder that could be either data or settings counts as data. It might be a database, which
- *     a deploy would damage by replacing some of its files with a developer's versions. */
+ *   - In case of doubt, a folder counts as data. The folder might hold a database, and overwriting
+ *     some of its files with a developer's versions would damage that database. */
 #include "node/client/stack/file/paths.h"
 
 #include <ctype.h>
@@ -73,7 +74,8 @@ static json_t *relative_to(const char *dir, const char *path)
 }
 
 /* Converts `path` to a form that can be part of a volume name: "./db/data" becomes "db-data_". A
- * hash is added if another path could give the same result. The caller owns the result. */
+ * long path or one with punctuation also gets a hash, to keep the names unique. The caller owns the
+ * result. */
 static json_t *words_of(const char *path)
 {
     const char *below = paths_below(path, ".");
@@ -228,11 +230,13 @@ static json_t *source_of(const struct planner *p, const char *path)
 
 /* --- Symbolic links */
 
-/* Resolves the symbolic links in the project's bind-mounted paths. Returns a map from each link to
- * its real path. The caller owns the map.
+/* Finds the bind-mounted paths that go through a symbolic link. Returns a map from each such path
+ * to its real path. The caller owns the map.
  *
- * A link is left out if its storage is already decided: it has a volume, or the user has listed it
- * under `paths` in x-shoal. Paths above or below such a link are left out too. */
+ * The map omits a link in these cases:
+ *   - The link has a volume from an earlier deploy.
+ *   - The user has chosen the link's storage under `paths` in x-shoal.
+ *   - The link lies above or below a link of those two kinds. */
 static json_t *find_links(const struct planner *p)
 {
     json_auto_t *own = json_object();
@@ -287,8 +291,9 @@ static bool is_shared(const struct planner *p, const json_t *links, const char *
 /* Replaces symbolic links in p->binds with their real paths, so that the same files are not stored
  * twice. For example, if ./current links to ./v2 and both are mounted, both mounts will use ./v2.
  *
- * A link is replaced only if some of its files also belong to another bind mount or to an existing
- * volume. Other links are kept, so that the user can redirect them before the next deploy.
+ * A link is replaced only if it shares files with another bind mount or an existing volume. Any
+ * other link is stored under its own name. That name stays valid if the user later changes the
+ * link's target.
  *
  * Returns a map from each replaced link to its real path. The caller owns the map. */
 static json_t *follow_links(const struct planner *p)
@@ -385,8 +390,9 @@ static const char *guess_use(const json_t *bind, const struct path_facts *facts)
     return "settings";
 }
 
-/* Chooses the name of the volume for `root`. A folder gets its own volume. Single files from the
- * same folder share one volume, to keep the number of mirrors low. */
+/* Chooses the name of the volume that will store a bind-mounted file or folder. A folder gets its
+ * own volume. Single files from the same folder share one volume, because each additional volume
+ * may need its own mirror. */
 static void name_volume(const struct planner *p, const json_t *bind, bool is_file, json_t *root)
 {
     const char *path = text_at(bind, "Path"), *slash = strrchr(path, '/');
@@ -432,8 +438,8 @@ static void keep_volume(const json_t *held, json_t *root)
         spec_put(root, members[i], json_deep_copy(at(held, members[i])));
 }
 
-/* Returns whether this deploy should send the files of `root` again, to replace those that an
- * earlier deploy has sent. */
+/* Returns whether this deploy should upload the local path `source` again. `root` describes what an
+ * earlier deploy has stored for that path. */
 static bool sends_again(const struct planner *p, const char *source, const json_t *root,
                         const struct path_facts *facts)
 {
@@ -479,9 +485,9 @@ static void check_size(struct planner *p, const json_t *root, const struct path_
 
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind);
 
-/* Scans the local path `source`, so that the caller can tell whether it holds data or settings. The
- * scan skips anything inside it that is stored separately. For example, if ./data has its own
- * volume, a database there does not make "." look like data. */
+/* Collects the size and other facts of the local path `source`. The caller uses them to tell
+ * application data from settings. Subpaths that are stored separately are skipped. For example, if
+ * ./data has its own volume, a database there does not make "." look like data. */
 static struct path_facts examine_root(const struct planner *p, const char *source, bool is_new)
 {
     json_auto_t *inner = json_object();
@@ -495,8 +501,8 @@ static struct path_facts examine_root(const struct planner *p, const char *sourc
     return p->in->examine(source, inner);
 }
 
-/* Returns whether a path that was missing at the first deploy now exists as a file. That deploy
- * treated it as an empty data folder. */
+/* Returns whether `source` was missing at the first deploy and is now a file. A deploy assumes that
+ * a missing path is an empty data folder, which was wrong in this case. */
 static bool has_appeared_as_file(const struct planner *p, const char *source, const json_t *bind)
 {
     const json_t *volume = recorded_volume(p, bind);
@@ -529,7 +535,7 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
     const json_t *held = begins_anew ? NULL : json_object_get(p->record, text_at(bind, "Path")),
                  *volume = begins_anew ? NULL : recorded_volume(p, bind);
     const char *setting = setting_of(p, source);
-    /* If the data is already in a volume, do not examine the client's copy. */
+    /* Application data is uploaded only once. After that, the local files need no scan. */
     const bool is_filled =
         volume != NULL && strcmp(str_or(setting, text_at(volume, "Use")), "data") == 0;
     const struct path_facts facts =
@@ -591,12 +597,14 @@ static bool is_folder_of_data(const struct planner *p, const char *source, const
     return facts.kind != PATH_FILE && strcmp(guess_use(bind, &facts), "data") == 0;
 }
 
-/* Returns whether the path gets its own volume. A path inside a folder that has a volume is
- * normally stored in that folder's volume. There are two exceptions:
- *   - a path that is listed under `paths` in x-shoal;
- *   - a data folder inside a folder that may hold settings, such as ./data when "." is mounted too.
- * If the outer folder got its volume in an earlier deploy, the data must stay in that volume. The
- * inner path then gets its own volume only if `paths` declares it as "settings". */
+/* Returns whether the bind-mounted path `source` gets its own volume.
+ *
+ * Normally, a folder's volume also stores all paths inside the folder. The exceptions depend on
+ * when the outer folder got its volume:
+ *   - In this deploy: an inner path gets its own volume if `paths` in x-shoal lists it. So does a
+ *     data folder inside a possible settings folder, such as ./data inside ".".
+ *   - In an earlier deploy: existing data must stay where it is. An inner path gets its own volume
+ *     only if `paths` declares it as "settings". */
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind)
 {
     const char *outer = paths_root_of(p->roots, source);
@@ -616,9 +624,9 @@ static bool begins_volume(const struct planner *p, const char *source, const jso
     return true;
 }
 
-/* Warns if `source` is a text file that is mounted read-only from inside a data folder. Such a file
- * looks like configuration, but deploys do not update it. It is treated as data, because a service
- * that mounts the whole folder may write to it. */
+/* Warns about a likely configuration file that deploys will not update. This applies to a text file
+ * that lies in a data folder and has its own read-only mount. The file counts as application data,
+ * because another container may change it through a mount of the whole folder. */
 static void warn_of_settings_in_data(const struct planner *p, const char *source,
                                      const json_t *bind)
 {

@@ -24,8 +24,8 @@
 #include "node/client/stack/file/stack.h"
 
 #define PATH_BYTES_MAX (16 * GIB) /* the size limit of one path sent by a deploy */
-/* If a read-only path is larger than this, `stack import` copies it directly into a volume, as it
- * does with data, instead of packing it into an image. */
+/* The size above which `stack import` copies a read-only bind mount directly into a volume. Smaller
+ * ones are packed into an image. */
 #define PATH_BYTES_TO_COPY GIB
 
 struct path_facts {
@@ -66,23 +66,23 @@ bool paths_overlap(const char *a, const char *b);
  * link. Any other path is returned unchanged. The result is borrowed. */
 const char *paths_followed(const json_t *roots, const char *source);
 
-/* Decides how each bind-mounted path is stored, and returns the map of roots described above. The
- * caller owns the map. On failure, prints the errors and returns NULL.
+/* Decides how each bind-mounted path is stored. Returns the `roots` map; see the top of this file.
+ * The caller owns the map. On failure, prints the errors and returns NULL.
  *
- * Some paths remain bind mounts. A warning is printed for each one whose data would be lost with
- * its machine. */
+ * Some paths remain bind mounts, so their files exist on only one machine. This function warns if
+ * the loss of that machine would lose data. */
 json_t *stack_paths_decide(const struct path_planner *p);
 
-/* Rewrites the stack's specs to use `roots` instead of bind mounts. A root that has a volume
- * becomes a volume mount. Each container also gets a label that lists the container's roots and the
- * images that hold their files. */
+/* Replaces the bind mounts in the stack's specs. `roots` is the result of stack_paths_decide(). A
+ * path that is stored in a volume becomes a volume mount. Each container also gets a label that
+ * lists its replaced paths and the images with their files. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
-/* Finds the deployed services that can write to a bind mount which is about to become a volume.
- * Returns a map from name to spec, which the caller owns. Call it before stack_paths_apply().
+/* Finds the deployed services whose writable bind mounts are about to become volumes. Returns a map
+ * from name to spec, which the caller owns. Call this before stack_paths_apply().
  *
- * Prints an error and returns NULL if a volume would be filled from the wrong path. For example,
- * the service mounts /srv/app/data, but the user now deploys from a checkout in /tmp/app. */
+ * Prints an error and returns NULL if a new volume would get the wrong files. For example, a
+ * service keeps its data in /srv/app/data, but a deploy from /tmp/app would copy /tmp/app/data. */
 json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots);
 
 /* Whether a deploy copies project files into `volume`. Call it after stack_paths_apply(). */

@@ -8,13 +8,16 @@
 
 struct rewrite {
     const json_t *stack, *roots;
-    const json_t *given;      /* the container's original mounts */
-    json_t *mounts, *entries; /* its new mounts, and the entries of its LABEL_FILES */
+    const json_t *given; /* the container's original mounts */
+    /* The container's new mounts, and the entries for the container's label LABEL_FILES. */
+    json_t *mounts, *entries;
 };
 
-/* Makes a file or folder of the project, `root`, appear at `target` in the container. This adds an
- * entry to the label LABEL_FILES. If the files are stored in a volume, it also adds a volume mount.
- * `below` selects a path inside `root`, or is "" for all of it. */
+/* Mounts a project file or folder (`root`) at the path `target` in the container. `below` selects a
+ * subpath of `root`; pass "" to mount everything.
+ *
+ * The mount is always recorded in the label LABEL_FILES. Files that are stored in a volume get a
+ * volume mount as well. */
 static void mount_root(const struct rewrite *w, const json_t *root, const char *below,
                        const char *target, bool is_read_only)
 {
@@ -50,9 +53,9 @@ static bool is_mounted_over(const struct rewrite *w, const char *target)
     return false;
 }
 
-/* Adds a mount for each subpath of `bind` that has its own volume. For example, a container that
- * mounts "." also needs the volume of ./data. Otherwise it would not see what other containers
- * write to ./data. */
+/* Adds a mount for each subpath of `bind` that has its own volume. For example, suppose that ./data
+ * is stored separately from ".". A container that mounts "." then needs both, or it would miss what
+ * other containers write to ./data. */
 static void mount_inner_roots(const struct rewrite *w, const json_t *bind)
 {
     const struct slice outer = stack_mount_target(bind);

@@ -18,7 +18,7 @@ struct stack_reader {
     json_t *defined; /* section -> key -> spec; an external object has only a "Name" */
     bool survives;   /* the top-level `x-shoal` sets `survive` */
     const struct compose_value *backup_key; /* `backup` in the top-level `x-shoal`, or NULL */
-    /* The labels that `backup_key` adds to each service; owned, or NULL. */
+    /* The stack's backup settings, as labels to add to each service; owned, or NULL. */
     json_t *backup_labels;
     bool has_failed;
 };
@@ -82,11 +82,11 @@ bool stack_file_report_near_miss(struct stack_reader *r, struct compose_value *v
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec);
 
-/* These functions of as_compose.c apply only to projects read with Compose semantics. Call them in
- * this order:
- *   - stack_file_imply_order() for each service except sidecars, before any service is read;
- *   - stack_file_container_as_compose() for each container;
- *   - stack_file_relate() after all services are read. */
+/* These functions make a stack behave as it would under Docker Compose; see as_compose.c. Do not
+ * use them for a file that is read by Swarm's rules. Call them in this order:
+ *   - Before reading the services, call stack_file_imply_order() for each one. Skip sidecars.
+ *   - Call stack_file_container_as_compose() for each container.
+ *   - After reading all services, call stack_file_relate(). */
 void stack_file_imply_order(struct stack_reader *r, struct compose_value *service);
 void stack_file_container_as_compose(struct stack_reader *r, const struct compose_value *service,
                                      json_t *container);

@@ -242,8 +242,8 @@ static bool mentions_survival(const struct compose_value *v)
 /* Returns whether the key looks like a misspelling of `x-shoal` or `survive`.
  *
  * Users may choose similar names on purpose, such as x-shell or x-shoal-defaults for YAML anchors.
- * To avoid false alarms, a key that is two or three letters away from `x-shoal` counts as a typo
- * only if its value also contains a word like "survive". */
+ * A difference of two or three letters from `x-shoal` is therefore weak evidence. In that case, the
+ * key's value must also contain a word like "survive". */
 static bool is_near_miss(const struct compose_value *v)
 {
     const size_t own_len = strlen(OWN_KEY);

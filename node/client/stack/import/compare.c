@@ -117,8 +117,9 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         { "working_dir", "WorkingDir", "Dir" },
     };
     const json_t *image = at(p->container, "ImageConfig"), *config = at(p->container, "Config");
-    /* The first two rows above do not apply to a service with an empty `entrypoint`. Its spec
-     * stores `command` in "Command" instead of "Args", so that case is compared here. */
+    /* Handle a service with an empty `entrypoint`. Its spec stores Docker's "Cmd" in "Command"
+     * instead of "Args". If "Cmd" and "Command" match, the loop below skips the rows for
+     * `entrypoint` and `command`. */
     const bool runs_command = !is_set(at(config, "Entrypoint")) && !is_set(at(p->spec, "Args")) &&
                               json_equal(at(config, "Cmd"), at(p->spec, "Command"));
 

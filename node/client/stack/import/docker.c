@@ -192,8 +192,8 @@ static void add_other(const json_t *listed, json_t *project)
                   "Mounts", at(listed, "Mounts")));
 }
 
-/* Returns the container's UID or GID map (owned), or NULL if it equals this process's map or the
- * container has exited. */
+/* Reads the container's uid_map or gid_map from /proc. The caller owns the result. Returns NULL if
+ * the container has exited, or has the same mapping as this process. */
 static json_t *read_id_map(const json_t *container, const char *file)
 {
     struct buf own, theirs;

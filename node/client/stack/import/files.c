@@ -32,12 +32,13 @@
 #define LIST_MAX    (64 * MIB)
 #define BLOCK_BYTES (64 * KIB)
 
-/* This shell script runs one round of copying. Its arguments are:
+/* This shell script copies files with rsync. The import runs it repeatedly to catch up with the
+ * application's writes. The arguments are:
  *   - $1, $2: the source and the destination.
  *   - $3, $4: the values for rsync's --usermap and --groupmap, or "".
- *   - $5: the time of the previous round, or "". Files changed since then are copied even if rsync
- *     considers them up to date.
- *   - $6: a `find` condition that limits the files to which $5 applies, or "".
+ *   - $5: the time of the previous run, or "". Files changed since then are copied by force, even
+ *     if rsync considers them up to date.
+ *   - $6: a `find` condition that restricts this forced copying, or "".
  *
  * rsync's status 24 (a file vanished) is not an error. If $1 is a symbolic link to a file, the
  * script follows the link, as Docker's bind mount did. */
@@ -108,8 +109,8 @@ static struct path directory_of(const json_t *copy)
                                     : path_of("%.*s", (int)(strrchr(from, '/') + 1 - from), from);
 }
 
-/* Returns the device and inode of the source directory. They change when it is unmounted, mounted
- * over or replaced. */
+/* Returns "DEVICE:INODE" for the source directory. The result changes if the directory is
+ * unmounted, hidden by another mount, or replaced. */
 static struct path identity_of(const json_t *copy)
 {
     struct stat st;
@@ -190,9 +191,9 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
                         path);
 }
 
-/* Checks that the containers will still have access to a path that the import does not copy. Under
- * Docker, the containers ran with remapped user IDs, and the files are owned by those IDs. Shoal
- * does not remap IDs, so the owners will no longer match.
+/* Checks that the containers will still have access to files that the import leaves in place. With
+ * userns-remap or rootless Docker, user 999 in a container may be user 100999 on the host. Shoal
+ * does not remap IDs, so that user would no longer own its files.
  *
  * That is harmless for files of the container's root user, because root may use any file. It is
  * also harmless for world-readable files in a read-only mount. */
@@ -262,15 +263,15 @@ static bool patch(const char *from, const char *to)
     return is_equal && run((const char *const[]){ "touch", "-r", from, to, NULL }, &output);
 }
 
-/* Updates one file in the volume by writing only the blocks that have changed. `below` is appended
- * to `source` to get the original file, and to `real_copy` to get the destination.
+/* Updates one file in the volume by writing only the blocks that have changed. The original file is
+ * `source` + `below`, and the destination is `real_copy` + `below`.
  *
- * These cases are left to rsync:
- *   - If patching fails, the destination is removed.
- *   - If the destination has several hard links, it is removed too. In the source, those names may
- *     have become separate files.
- *   - If the destination's path has a symbolic link, nothing is done. The link could lead out of
- *     the volume, and rsync replaces it anyway. */
+ * rsync runs afterwards, and copies the whole file in these cases:
+ *   - The update fails. This function removes the destination.
+ *   - The destination has several hard links. This function removes it too, because the application
+ *     may have replaced the original links with separate files.
+ *   - The destination's path has a symbolic link. This function does nothing, because the link
+ *     could lead out of the volume. */
 static bool patch_or_remove(const char *source, const char *real_copy, const char *below)
 {
     const struct path from = path_of("%s%s", source, below), to = path_of("%s%s", real_copy, below);
@@ -322,8 +323,8 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
     const bool is_patched = is_stopped && *since != '\0' && patch_large_files(from, to.text, since);
     struct errmsg output;
 
-    /* A write to a memory-mapped page does not update the file's timestamp if the page is already
-     * dirty, so the next round would miss it. Flushing the source first prevents that. The last
+    /* Flush the source before copying. The next round of copying finds changed files by their
+     * timestamps, but a write through mmap() updates the timestamp only on a clean page. The last
      * round (`is_stopped`) skips the flush, which would only lengthen the downtime. */
     if ((!is_stopped && !run((const char *const[]){ "sync", "-f", from, NULL }, &output)) ||
         !run((const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users, groups,

@@ -14,8 +14,9 @@
  * plan.h. */
 bool import_files_seem_written(const char *path, const char *since, const char *compose_file);
 
-/* Records each source's size ("Bytes") and its device and inode ("Identity") in `copies`. Checks
- * that rsync is installed and that all copies fit on the disk of `dir`. */
+/* Measures the paths to be imported, which are listed in `copies`. Each entry gets a size ("Bytes")
+ * and a device and inode ("Identity"). Fails if rsync is missing, or if the disk of `dir` has too
+ * little room. */
 bool import_files_measure(json_t *copies, const char *dir);
 
 /* Checks that the stack will be able to access the files that the import does not copy (the plan's

@@ -32,9 +32,9 @@ struct import_facts {
 /* Returns owned. NULL: the project cannot move as it is, and `why` says what to do. */
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
-/* Copies two things from Docker's containers into `stack`: their host names, and the VOLUME paths
- * of their images ("ImageVolumes"). The Compose files need not state either. Later deploys do not
- * need Docker for this, because they keep the host name and volumes of the deployed service. */
+/* Adds to `stack` the host name of each Docker container, and the VOLUME paths of each image
+ * ("ImageVolumes"). Both may be absent from the Compose files. Only the import has to ask Docker
+ * for these values; later deploys take them from the deployed service. */
 void import_add_identity(json_t *stack, const json_t *project);
 
 /* Appends the plan's "Override" as YAML.  ERR_TOO_LARGE, -ENOMEM */

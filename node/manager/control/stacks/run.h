@@ -42,15 +42,16 @@ NODISCARD int deploy_end_because(struct run *r, const char *name, const char *wh
 /* Marks step `s` as failed, and then continues, ends or undoes the deploy. Undoing replaces the
  * list of steps, so the caller must not use `s` afterwards. */
 NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text);
-/* Fails step `s` because admission (the validation of requests) has refused its spec with `err`.
- * Discards the changes that admission has already added to the transaction. If `err` is -ENOMEM,
- * returns it without failing the step, because the spec is not at fault. */
+/* Fails step `s` after its service spec was refused with the error `err`. Discards all changes in
+ * the current transaction. -ENOMEM is not the spec's fault, so that error is only returned, and the
+ * step does not fail. */
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
 /* Fails the deploy after an error in copying or rewinding volumes.
  *
- * A rollback may fail before it has rewound any volume (`data.can_undo`). The data is then still
- * new, so the services are returned to their newer version too. In that case the revision's
- * `point_at` is cleared, so that clients do not offer a rewind to that time. */
+ * A rollback with a rewind first restores the old services, and then the old data. If no volume has
+ * been rewound yet (`data.can_undo`), this function undoes the rollback, so that services and data
+ * match again. It also clears the revision's `point_at`, which clients would otherwise offer as a
+ * time to rewind to. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */
@@ -60,11 +61,12 @@ NODISCARD int deploy_remove_services(struct run *r);
  * Returns NULL only if the stored deploy is damaged. */
 const struct service_spec *deploy_spec_of(const struct run *r, const struct stack_step *s);
 size_t deploy_specs_per_entry(const struct stack *st);
-/* Starts the steps whose dependencies are ready, as many as fit into one Raft log entry. Returns 1
- * if a service was changed or a step has failed, and otherwise 0 or an error.
+/* Starts the deploy's next steps, as many as fit into one Raft log entry. A step can start once its
+ * dependencies are ready. Returns 1 if a service was changed, a step has failed, or a step awaits a
+ * rewind point. Otherwise returns 0 or an error.
  *
- * If a port or host name moves from service A to service B, the step for B waits until A has
- * released it. When nothing else can start, this function updates A to release it. */
+ * A deploy may move a port or host name from service A to service B. B's step then waits for A. If
+ * no other step can start, this function removes the port or host name from A. */
 NODISCARD int deploy_start_next(struct run *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_RUN_H */

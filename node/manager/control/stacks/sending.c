@@ -13,18 +13,18 @@
 /* How long a deploy waits for another service to release a port that a new spec needs. After this
  * time the spec is submitted anyway, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
-/* Before a deploy changes services, it asks the nodes to save a rewind point at a time T. This
- * margin applies on both sides of T:
+/* The time margin around the rewind point that is saved before a deploy changes services. The
+ * deploy asks the nodes to save the rewind point at a time T.
  *   - T is this far in the future, so that the request reaches the nodes in time.
- *   - The deploy waits this long after T, because older nodes do not confirm the point. */
+ *   - The deploy waits this long after T, because nodes of older releases send no confirmation. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
-/* How far ahead the point is scheduled if a volume has a write delay (a setting that keeps writes
- * in memory for longer). The node starts to flush those writes when it receives the request for the
- * point. A slow SD card may need this long to store them all. */
+/* How far ahead a deploy schedules its rewind point if a volume has a write delay. Such a volume
+ * buffers writes in memory, and its node must flush them before saving the rewind point. A slow SD
+ * card may need this long for the flush. */
 #define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
-/* A large deploy puts several specs into each Raft log entry: up to 1 + steps / STEPS_PER_SPEC. The
- * reason is that every entry repeats the stack object, which lists all steps. With one spec per
- * entry, a deploy of N services would write N entries of size O(N). */
+/* Determines how many service specs a deploy may put into one Raft log entry:
+ * 1 + steps / STEPS_PER_SPEC. Large deploys need this batching, because every entry repeats the
+ * list of all steps. With one spec per entry, N services would take N entries of size O(N). */
 #define STEPS_PER_SPEC 32
 /* Once the services in a Raft log entry take this many bytes, no more specs are added to it. */
 #define SPECS_LEN_MAX (256 * KIB)
@@ -45,12 +45,12 @@ int deploy_remove_services(struct run *r)
     return rc;
 }
 
-/* Returns whether the ordinary service `s` has already run `spec` to completion, like a job. A task
- * counts if it is from an earlier revision and has the container settings of `spec`. All such tasks
+/* Returns whether service `s` has already run `spec` to completion, although `s` is not a job. This
+ * examines the tasks of earlier revisions that have the container settings of `spec`. All of them
  * must have ended, and the last one must have succeeded.
  *
- * Looking only at the restart policy would not do. A server may have the same policy as a one-time
- * command, and a rollback must start the server again. */
+ * A rollback must restart servers, but must not repeat one-time commands. The restart policy alone
+ * cannot tell the two apart. */
 static bool has_completed(const struct store *store, const struct service *s,
                           const struct service_spec *spec)
 {
@@ -70,12 +70,12 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
-/* Returns whether to store `spec` without starting a task. A rollback or restore does this for
- * jobs, and for services that have run to completion, so that they do not run twice.
+/* Returns whether to store `spec` without starting a task. This keeps a rollback or restore from
+ * repeating one-time work: a job, or a service that has run to completion.
  *
  * The result is always false in these cases:
  *   - The job has a schedule, so a deploy does not start it anyway.
- *   - A manager is too old to skip runs. It would start the task when it became the leader.
+ *   - A manager runs an older release without this feature. As leader, it would start the task.
  *   - The user has set LABEL_JOB_ON_ROLLBACK to "run". */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
@@ -116,8 +116,8 @@ static int put_service(struct run *r, const struct service *live, const struct s
     bool is_image = live != NULL && follows_tag(r);
     int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
 
-    /* An earlier spec may refer to objects that a user has since removed. The store still keeps
-     * those objects, but only a rollback may use them. */
+    /* Let a rollback use removed objects, which its old spec may still refer to. The store keeps
+     * such objects, but hides them from other deploys. */
     r->a->sees_removed = restores(r);
     if (rc == 0 && is_image)
         rc = take_image(wanted, &spec);
@@ -148,9 +148,10 @@ const struct service_spec *deploy_spec_of(const struct run *r, const struct stac
                                                   : NULL;
 }
 
-/* Returns whether the service still has the image that an automatic image update expects. If not, a
- * user has changed the image, and the update must leave it alone. The update expects the image of
- * the last successful revision. While the update is being undone, it expects the new image. */
+/* Returns whether an automatic image update may replace the image of service `name`. An image that
+ * a user has set in the meantime must stay. So the service must still have the expected image:
+ *   - normally, the image of the stack's last successful revision;
+ *   - while the update is being undone, the image that the update has set. */
 static bool has_image_to_replace(const struct run *r, const char *name)
 {
     uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;
@@ -162,13 +163,13 @@ static bool has_image_to_replace(const struct run *r, const char *name)
            strcmp(was->spec->task.container->image, live->spec.task.container->image) == 0;
 }
 
-/* Starts a step: submits the spec if it has changed, and decides whether the deploy waits for the
- * service. A deploy never waits for a scheduled job, whose next run may be hours away.
+/* Starts the deploy's step for one service. Submits the spec if it has changed, and decides whether
+ * to wait for the service. A deploy never waits for a scheduled job, whose next run may be hours
+ * away.
  *
- * Returns 1 if the spec is refused. What happens to the step then depends on the transaction:
- *   - If the transaction was empty, the step fails.
- *   - Otherwise the step is retried later, because a failure would discard the other steps'
- *     specs. */
+ * If the spec is refused, this returns 1 and normally fails the step. But failing a step discards
+ * the whole transaction. So if the transaction already has other specs, the step is retried later
+ * instead. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
@@ -262,9 +263,9 @@ size_t deploy_specs_per_entry(const struct stack *st)
     return 1 + st->deploy.steps.count / STEPS_PER_SPEC;
 }
 
-/* Returns whether another spec may follow `last` in the same Raft log entry. None may follow if
- * `last` could take a port or other shared resource. The next spec would be validated without
- * seeing `last`, so both services could get the same resource. */
+/* Returns whether another spec may follow `last` in the same Raft log entry. A spec with a port or
+ * other shared resource must end the entry. Validation does not see earlier specs of the same
+ * entry, so it could give that resource to a second service. */
 static bool has_room_after(const struct run *r, const struct service_spec *last)
 {
     const struct change_list *changes = &r->a->out->changes;

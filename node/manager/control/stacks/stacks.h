@@ -24,8 +24,8 @@ struct clone_request;
     /* the parts that the client has created for this deploy */                                    \
     X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL)                   \
     X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                                \
-    /* for a rollback: the revision that the specs come from, or 0 if the client took them */      \
-    /* from its own record of an earlier deploy */                                                 \
+    /* Present only in a rollback: the revision to return to. The value 0 means that the */        \
+    /* specs come from the client's own record of an earlier deploy. */                            \
     X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL)                                     \
     /* the stack's change counter when the client began to prepare this request; used to detect */ \
     /* concurrent deploys */                                                                       \
@@ -43,10 +43,12 @@ FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
                                  uint64_t *out_revision);
 
-/* Checks in advance whether the deploy would refuse any spec of the request, and returns
- * ERR_INVALID if so. Call it after admit_stack_deploy() has accepted the request. It adds nothing
- * to the transaction, and the parts in `created` need not exist yet. A rollback always passes,
- * because it restores as much as it can. */
+/* Validates the request's service specs in a dry run. Returns ERR_INVALID if the deploy would
+ * refuse one. Call this after admit_stack_deploy() has accepted the request.
+ *
+ * The transaction stays unchanged. The networks, secrets and configs in `r->created` need not exist
+ * yet. A rollback is not checked: it should restore the other services even if one spec is
+ * refused. */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
 /* Redeploys the stack with a new image for some services, and changes nothing else. `images` maps
@@ -66,20 +68,22 @@ NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct 
 NODISCARD int admit_stack_cancel(struct admit *a, const struct stack *st);
 
 /* Ends the stack's deploy and deletes the stack's history. The services, networks, secrets and
- * configs are not removed. The service specs are kept while the volumes still have points (saved
- * past states), so that the removed stack can still be cloned. */
+ * configs are not removed.
+ *
+ * A removed stack can still be cloned from the rewind points of its volumes. Its service specs are
+ * therefore kept for as long as those rewind points exist. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Repairs a `spec` from an older client that ignores `x-shoal` in the Compose file. If the stack's
- * `survive` label or backup labels are missing, adds them back with a warning.
+/* Adds back the settings that an older client has left out of `spec`:
+ *   - Such a client ignores `x-shoal` in the Compose file. The stack's `survive` and backup labels
+ *     are added back, with a warning.
+ *   - Such a client always reads the file by Swarm's rules. A service that was deployed by Docker
+ *     Compose's rules gets its default host name and restart policy back.
  *
- * Such a client also reads the file by Swarm's rules. If the service was deployed by Docker
- * Compose's rules, this restores its default host name and restart policy.
- *
- * Fails with ERR_INVALID if the service would lose any other setting that needs Compose's rules, or
- * if `spec` replaces a volume with a host directory. */
+ * Fails with ERR_INVALID if Swarm's rules would drop any other setting. Also fails if `spec`
+ * replaces a volume with a host directory. */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
 /* Whether the stack's last successful revision gave this service any of the settings that
@@ -96,13 +100,13 @@ const struct stack *stack_named(const struct store *s, const char *name);
 bool stack_is_busy(const struct stack *st);
 /* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
-/* Returns the time to add to the step's timeout, because a rolling update pauses between tasks.
- * This is the service's update delay. Returns 0 if the service has no update, or if the update had
- * finished by step->progressed_at. */
+/* Returns the extra time that a deploy step gets before it times out. The result is the pause
+ * between tasks in the service's rolling update. It is 0 if there is no update, or if the update
+ * had finished by step->progressed_at. */
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
-/* Estimates how long the deploy may need, at a slow rate, to copy, fetch or rewind its volumes. The
- * deploy does not count as stuck during that time. Returns 0 if no such work is running. */
+/* Returns a generous estimate of the time that the deploy needs to copy, fetch or rewind volumes.
+ * The deploy does not count as stuck during that time. Returns 0 if no such work is running. */
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
 /* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);

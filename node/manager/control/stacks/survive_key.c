@@ -18,8 +18,8 @@
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/image_volumes.h"
 
-/* Guesses whether the stack was deployed with the Compose key `survive`. That key puts
- * LABEL_SURVIVE on every service. Individual services may set the label to `false`. */
+/* Guesses whether the stack's Compose file had `survive` in its top-level `x-shoal`. The guess is
+ * yes if every service has LABEL_SURVIVE, and at least one of these labels is true. */
 static bool seems_to_have_key(const struct store *s, const char *stack)
 {
     bool has_survivor = false;
@@ -52,8 +52,8 @@ static const struct mount *find_replaced_volume(const struct task_container *now
 
 /* --- Compose's meaning */
 
-/* `variable` and the items of `list` have the form "NAME=VALUE". Returns the item with the same
- * NAME as `variable`, or NULL if there is none. */
+/* Returns the item of `list` that has the same name as `variable`, or NULL. All strings have the
+ * form "NAME=VALUE". */
 static const char *find_variable(const struct str_list *list, const char *variable)
 {
     const size_t len = strcspn(variable, "=");
@@ -132,9 +132,9 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* If `next` has no restart policy, carries `on-failure` over from `now`. That policy is the default
- * for a stack with Compose semantics. Other policies are not carried over: they need an explicit
- * `restart:` in the Compose file, so the user must have deleted that setting. */
+/* Copies the restart policy `on-failure` from the current spec to `next`, if `next` has no policy.
+ * A current client adds that policy as a default, but an older client does not. Any other policy
+ * came from the Compose file, so its absence means that the user has removed it. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||
@@ -205,9 +205,9 @@ static int keep_key(const struct store *s, const struct service *live, struct se
                                "or later, or give each service the label " LABEL_SURVIVE "=false");
 }
 
-/* Puts the stack's backup labels back into `spec` if it has none. They are taken from `live`, the
- * deployed service. A new service takes them from another service of the stack instead, except for
- * the labels that contain commands. */
+/* Adds the stack's backup labels to `spec` if they are missing. The labels are copied from `live`,
+ * the deployed version of the service. For a new service, they are copied from another service of
+ * the stack, without that service's backup commands. */
 static int keep_backups(const struct store *s, const struct service *live,
                         struct service_spec *spec, struct str_list *warnings)
 {

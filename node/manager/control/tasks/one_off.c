@@ -1,6 +1,8 @@
-/* Creates the job that runs a one-off command for a service, and chooses the job's node. Removes
- * the job when its lease is no longer renewed. Also removes a job that would delay the drain of a
- * node or an operation on a volume. */
+/* Creates and removes the jobs that run one-off commands, and chooses their nodes.
+ *
+ * While the client is connected, a manager renews a lease on the job. The job is removed when that
+ * lease expires. It is also removed if it would delay a node's drain or an operation on a
+ * volume. */
 #include "node/manager/control/tasks/one_off.h"
 
 #include <errno.h>
@@ -312,10 +314,11 @@ int one_off_make(const struct store *store, const struct service *s,
 
 /* --- The end */
 
-/* Returns whether the one-off command must be ended because it would delay the drain of its node,
- * or an operation on a volume that it mounts. Ordinary jobs are allowed to finish first, but a
- * one-off command may be an interactive shell that never exits. If the command's volume cannot
- * leave the drained node, the command keeps running there, as any other task would. */
+/* Returns whether a one-off command delays a node's drain or an operation on a volume. Such a
+ * command must be ended. Unlike an ordinary job, it may be an interactive shell that never exits.
+ *
+ * A drain does not end a command whose volume has to stay on the drained node. Other tasks of that
+ * volume stay too. */
 static bool is_in_the_way(struct plan *p, const struct service *job)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, &job->id);

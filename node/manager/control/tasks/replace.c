@@ -290,10 +290,11 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
-/* Returns true if all of these hold:
+/* Returns whether the node of the replacement task `t` has just come back up. All of these must
+ * hold:
  *   - `t` replaces a task whose node was lost.
  *   - The node of `t` was down too, and came back after the replacement began.
- *   - It came back less than NODES_RETURN_WAIT_NS ago. */
+ *   - That return was less than NODES_RETURN_WAIT_NS ago. */
 static bool has_just_got_node_back(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);
@@ -303,9 +304,10 @@ static bool has_just_got_node_back(struct plan *p, const struct task *t)
            !plan_is_due(p, n->status.since + NODES_RETURN_WAIT_NS);
 }
 
-/* Returns whether the node just assigned to the replacement task `t` may be as unreachable as the
- * lost node. Placement constraints often restrict a task to the nodes of one site. If that site is
- * cut off, its nodes are marked down some seconds apart, so the new node may only seem to be up. */
+/* Returns whether the replacement task `t` may have been assigned to an unreachable node. With
+ * placement constraints, the old task and its replacement are often at the same site. If that site
+ * is cut off, its nodes are marked down some seconds apart. The replacement's node may thus still
+ * be listed as up. */
 static bool may_be_cut_off_too(const struct task *t)
 {
     return t->status.state == TASK_ASSIGNED && t->spec.placement != NULL &&

@@ -189,8 +189,9 @@ static bool was_there_at(struct plan *p, struct update_start o, const struct tas
         return false;
     if (!task_state_is_terminal(t->status.state))
         return !task_is_dead(p, t);
-    /* The task has ended; find out whether it ended after the update's start. Use the time at which the
-     * store was updated, because the status has a time from the node's clock, which may be off. */
+    /* Check whether the task ended after the update began. Use the managers' timestamp,
+     * `updated_at`. The timestamp in the task's status comes from the node's clock, which may be
+     * wrong. */
     stored = plan_stored_task(p, t);
     return stored != NULL &&
            (!task_state_is_terminal(stored->status.state) || stored->updated_at >= o.at);

@@ -162,8 +162,8 @@ static const struct node *installing_node(const struct store *s, const struct vo
 /* Returns whether it is too late to interrupt the activity `present`:
  *   - A move or restore must finish once a node starts to put the new files in place. The old files
  *     may already be gone.
- *   - Work on a mirror, such as a conversion, must finish once it starts to stop the volume's
- *     tasks. An interruption would leave it unclear whether the volume is mounted. */
+ *   - Work on a mirror, such as adding one, must finish once the volume's tasks are being stopped.
+ *     After an interruption, the managers would not know whether the volume is mounted. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {
     if (present <= ACTIVITY_ADOPTION)
@@ -178,9 +178,9 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* A deploy's rewind must not wait for unmirroring, or each would wait for the other.
-     * Unmirroring waits until the deploy has released its rewind point (ACTIVITY_PIN), and the
-     * deploy releases the point only after the rewind. */
+    /* Let a deploy rewind the volume even if the mirror is about to be removed. Waiting would cause
+     * a deadlock: the removal itself waits until the deploy no longer needs its rewind point
+     * (ACTIVITY_PIN). */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;

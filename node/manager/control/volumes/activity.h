@@ -13,8 +13,8 @@
 
 enum activity {
     ACTIVITY_MOVE,
-    /* The volume is switching to its standby copy. Switching to a mirror takes no time, and
-     * therefore has no entry in this enum. */
+    /* The volume is switching to its standby copy, a periodically refreshed copy on another node. A
+     * switch to a mirror is instantaneous, so it does not count as an activity. */
     ACTIVITY_FAILOVER,
     ACTIVITY_ADOPTION,
     ACTIVITY_RESTORE,
@@ -34,7 +34,8 @@ enum activity {
     /* A stack clone or rollback is using one of the volume's rewind points, so that point must not
      * be deleted. */
     ACTIVITY_PIN,
-    ACTIVITY_CLONE, /* the volume is being filled from a point of another volume */
+    /* The volume is being filled from a rewind point of another volume. */
+    ACTIVITY_CLONE,
     ACTIVITY_LASTING_COUNT,
 
     /* The activities below are never seen in progress: each either finishes at once or turns into
@@ -44,13 +45,14 @@ enum activity {
     /* Stands for any work that is safe only while the volume's data is not being moved or replaced,
      * such as deleting an old copy. */
     ACTIVITY_AT_REST,
-    /* A label asks for a mirror, or for a larger size. The scheduler applies the label when it
+    /* Creating or growing a mirror because a label asks for it. The scheduler does this when it
      * places a task that mounts the volume. */
     ACTIVITY_LABELLED_SIZE,
     ACTIVITY_STANDBY_CHANGE,
-    ACTIVITY_POINTS_CHANGE, /* a change of how long points are kept */
-    /* When a user lowers the retention limits, the rewind points beyond the new limits are kept for
-     * a while. This activity is the user's request to delete them now. */
+    /* A change of how long rewind points are kept. */
+    ACTIVITY_POINTS_CHANGE,
+    /* A user's request to delete surplus rewind points now. After the retention limits are lowered,
+     * such points are otherwise kept for a while. */
     ACTIVITY_POINTS_FREEING,
     ACTIVITY_UNBINDING,
     ACTIVITY_COUNT
@@ -80,12 +82,13 @@ struct activity_id {
 /* Returns the operation ID that users see for an activity in progress. */
 struct activity_id activity_id(const struct volume *v, enum activity a);
 
-/* An "installation" is the last step of an in-place restore or an adoption: it replaces the
- * volume's files. Returns the state of that step, or NULL if neither activity is in progress. */
+/* Returns the state of the step that replaces the volume's files. This is the last step of an
+ * in-place restore and of `shoal volume adopt`. Returns NULL if neither is in progress. */
 const struct installation *volume_installation(const struct volume *v);
 
-/* Returns what happens if the activity `wanted` is requested while `present` is in progress. If the
- * table says to interrupt `present`, but it is too far along for that, `wanted` has to wait. */
+/* Returns what happens if the activity `wanted` is requested while the activity `present` is in
+ * progress. The answer comes from the table in activity.c. However, ENCOUNTER_DISPLACES becomes
+ * ENCOUNTER_WAITS once it is too late to interrupt `present`. */
 enum encounter activity_meets(const struct store *s, const struct volume *v, enum activity wanted,
                               enum activity present);
 

@@ -8,18 +8,17 @@
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* The size of a new volume depends on the free space of its node. Before rounding, it is:
+/* These constants derive the size of a new volume from the free space of its node. Before rounding:
+ *   - The volume starts at free / EMPTY_SHARE.
+ *   - Once it is more than USED_AT_PERCENT full, it grows to free / USED_SHARE.
  *
- *     at first                             free / EMPTY_SHARE, but at least IMPORT_ROOM
- *     when more than USED_AT_PERCENT full  free / USED_SHARE
- *
- * The first size never exceeds the second. IMPORT_ROOM exists because growing takes some seconds,
- * and a bulk import could fill a smaller volume in that time. */
+ * Growing takes some seconds, and a bulk import could fill a small volume in that time. The
+ * starting size is therefore raised to IMPORT_ROOM, but never above free / USED_SHARE. */
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
-/* A new volume grows to 1/USED_SHARE of the free space once it is fuller than this. The threshold
- * is low, to leave room for the writes that arrive while the volume grows. */
+/* The usage, in percent, above which a new volume grows for the first time. The threshold is low,
+ * to leave room for writes during the resize. */
 #define USED_AT_PERCENT 15
 /* Up to this size, a volume grows by doubling. A larger volume grows by this many bytes or by a
  * quarter of its size, whichever is more. */
@@ -38,8 +37,9 @@ static uint64_t room_of(const struct node *n)
 
 /* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX.
  *
- * The rounding keeps the size stable while the free space varies. That matters after a failed
- * attempt to mirror a volume, because each increase of the size triggers another attempt. */
+ * `bytes` is derived from the free disk space, which varies constantly. A failed attempt to mirror
+ * a volume is repeated whenever the wanted size increases. The rounding avoids most such
+ * retries. */
 static uint64_t size_within(uint64_t bytes)
 {
     uint64_t size = EMPTY_SIZE_MAX;
@@ -49,8 +49,9 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* Returns whether the node must unmount a volume to grow it. New volumes start larger on such a
- * node, because growing restarts their tasks, which could interrupt a database's initialization. */
+/* Returns whether the node must unmount a volume to grow it. Unmounting restarts the volume's
+ * tasks, which could interrupt a database's initialization. New volumes therefore start larger on
+ * such a node. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;

@@ -1,6 +1,6 @@
-/* node/worker/mirror/program/disk.h - Performs a replica's disk requests asynchronously, many at
- * once, so that the event loop does not block. The module's state is global, so a process can use
- * it for only one image. Call all functions from the event loop's thread. */
+/* node/worker/mirror/program/disk.h - Performs asynchronous I/O on the disk image of a mirrored
+ * volume. Many requests can run at once, without blocking the event loop. The module's state is
+ * global, so a process can open only one image. Call all functions from the event loop's thread. */
 #ifndef NODE_WORKER_MIRROR_PROGRAM_DISK_H
 #define NODE_WORKER_MIRROR_PROGRAM_DISK_H
 

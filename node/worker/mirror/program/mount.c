@@ -56,9 +56,12 @@ static int open_image(const char *dir, int flags, struct errmsg *why)
     return file;
 }
 
-/* Mounts a single-file FUSE file system on `dir`/image, and hands it to the volume's server
- * process. Returns a descriptor of that file, on which writes are durable only after fsync(). The
- * mount is in a private namespace, so it disappears when this process exits. */
+/* Opens the volume's disk image through FUSE, and returns the descriptor. Writes to it are durable
+ * only after fsync().
+ *
+ * This mounts a single-file FUSE file system on `dir`/image. The volume's server process answers
+ * the FUSE requests. The mount is in a private namespace, and disappears when the calling process
+ * exits. */
 static int open_served_file(const char *dir, struct errmsg *why)
 {
     const int fuse = ext4_mount_fuse_file(path_of("%s/image", dir).text, why);
@@ -171,8 +174,8 @@ int set_write_delay(const char *dir, const char *target, uint32_t delay_s, struc
     return rc < 0 ? rc : ext4_set_write_delay(target, delay_s, why);
 }
 
-/* e2fsck works on the FUSE file and not directly on the image, so the mirror receives its repairs
- * like any other writes. */
+/* Runs e2fsck on the volume. The repairs are written through FUSE to the volume's server process,
+ * which sends them to the mirror like any other writes. */
 int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
 {
     int namespaces[NAMESPACES], rc = begin(dir, "", namespaces, why);
@@ -195,9 +198,9 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc;
 }
 
-/* Returns how many bytes a rewind may use to save the present data for an undo. `room` is the free
- * disk space minus a reserve. The size of the existing points is added, because they are dropped
- * when the disk runs low. The result never exceeds the space that is actually free. */
+/* Returns how many bytes a rewind may use to save the data that it overwrites. `room` is the free
+ * disk space minus a reserve. The space of existing rewind points counts as available too, because
+ * they are deleted when the disk runs low. The result never exceeds the space that is free now. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -210,9 +213,9 @@ static uint64_t room_for_undo_point(const char *dir, uint64_t room)
     return statvfs(dir, &fs) < 0 ? room : MIN(room, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
-/* Does a dry run of the rewind, and sets `out->written` to the bytes that it would write. Adding up
- * the sizes of the point files would miss the sectors that must be reset to zeros, because the
- * files store no data for them. */
+/* Does a dry run of the rewind, and stores the number of bytes to write in `out->written`. The file
+ * sizes of the rewind points would give too low a number. Those files store no data for all-zero
+ * sectors, but the rewind still has to write the zeros. */
 static int count_writes(const char *dir, const struct switch_order *s, struct past *out,
                         struct errmsg *why)
 {
@@ -242,12 +245,12 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
     return slice_of(bits, point_view_close(&view, rc, &ignored) < 0 ? 0 : count / 8);
 }
 
-/* Checks that there is room to save all data that the rewind will overwrite, which is needed to
- * undo the rewind.
+/* Checks that there is room to make the rewind reversible. For that, every overwritten sector must
+ * be saved.
  *
- * The rewind can skip sectors that were both unused and all zeros at the target point. Finding the
- * unused sectors requires mounting that point, which takes time. So `s->unused` is set only if
- * space is short or if there are many zeros to skip. */
+ * This may also set `s->unused` to the sectors that ext4 was not using at the target time. The
+ * rewind need not reset those sectors to zeros. Finding them requires a slow mount of the past
+ * state. That is done only if space is short or the rewind would write many zeros. */
 static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
                        struct errmsg *why)
 {
@@ -274,12 +277,13 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
                                         : "free that much space on the volume's holder");
 }
 
-/* Restores the image to its content at the target point. The writes go through the FUSE file, so
- * that they reach the mirror and the old data is saved for an undo.
+/* Restores the disk image to the rewind point `order->target`. The writes go through FUSE to the
+ * volume's server process. That process sends them to the mirror, and appends each overwritten
+ * sector to the undo log.
  *
- * It is safe to run this again after a crash or a failover at any stage. The interrupted run has
- * added records to the point files. But those do not change the target point, because only the
- * earliest record of each sector is read. */
+ * It is safe to run this again after a crash or a failover at any stage. For each sector, a rewind
+ * uses the first log record after the target time. Records appended by an interrupted run therefore
+ * do not change the result. */
 static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
     struct switch_order s = { .undo_point = order->has_no_undo ? order->target : order->undo_point,
@@ -287,16 +291,17 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     struct point newest = { 0 };
     int file, rc = point_files_find(dir, order->target, &s.target, &newest, why);
 
-    /* Managers that were restored from a backup may order a finished rewind again. Ignore such an
-     * order. The undo point is taken just before a rewind, and no further point is taken until the
-     * rewind ends. So if a newer point exists, the rewind has finished. */
+    /* Do nothing if this rewind has already finished. Managers that were restored from a backup may
+     * request it again. Each rewind begins by saving a rewind point (`undo_point`), and no other is
+     * saved until the rewind ends. A newer rewind point thus proves that the rewind has ended. */
     if (newest.since > order->undo_point)
         return 0;
     if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* Check that there is enough space, unless this run undoes a rewind: an undo must work even if
-     * space is short. An undo is recognised by its target, which is the newest point. */
+    /* Check the disk space, except when reverting an unfinished rewind, which must work even if
+     * space is short. Every rewind first saves the current state as a new rewind point. So if the
+     * target is the newest rewind point, this run is reverting to that saved state. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);

@@ -32,11 +32,12 @@
 /* The delay before a redial grows by this much with each attempt, up to a second. */
 #define REDIAL_NS (20 * NS_PER_MS)
 #define NONCE_LEN 16
-/* If a connection that the holder opened is lost, the mirror gives the holder this long to
- * reconnect. After that, the mirror dials the holder. */
+/* How long the mirror waits for the holder to reconnect before dialling the holder itself. This
+ * applies only if the holder had opened the lost connection. */
 #define MIRROR_WAIT_NS NS_PER_S
-/* When the copies cannot connect directly, their daemons relay the traffic. A direct connection is
- * then retried at doubling intervals, up to this maximum. */
+/* The longest interval between attempts to replace a relayed connection with a direct one. The
+ * interval doubles with each attempt. The daemons act as relays while holder and mirror cannot
+ * connect directly. */
 #define DIRECT_RETRY_NS (60 * NS_PER_S)
 #define IN_LEN          (256 * KIB)
 /* Writes are accepted while less than half of the send buffer is used. The other half is for the
@@ -232,8 +233,8 @@ static int read_handshake(struct handshake *h, size_t len, uint8_t *out_payload)
     return rc < 0 ? rc : 1;
 }
 
-/* Removes a handshake from `n->handshakes` and returns it. Its socket then stays open when
- * network_disconnect() closes the old connection. */
+/* Removes a handshake from `n->handshakes` and returns it. This protects the handshake's socket
+ * from network_disconnect(), which closes all sockets in that array. */
 static struct handshake detach_handshake(struct network *n, enum network_way way)
 {
     const struct handshake h = n->handshakes[way];
@@ -326,8 +327,8 @@ static int read_answer(struct network *n, enum network_way way)
 }
 
 /* On the holder, reads and answers the mirror's first handshake message. If several handshakes run
- * at once, the first one to reach this function wins. Both copies agree on the winner, because the
- * mirror uses only a connection on which the holder has answered. */
+ * at once, the holder answers only the first to get here. The mirror waits for that answer, so both
+ * sides choose the same connection. */
 static int read_offer(struct network *n, enum network_way way)
 {
     uint8_t answer[1 + REPLICA_HELLO_LEN], salt[REPLICA_SALT_LEN];

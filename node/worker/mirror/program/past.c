@@ -50,10 +50,10 @@ void past_close(struct past *p)
     free(p->reader.buffer);
 }
 
-/* Marks `sector` as done, and returns whether to copy its content from the record `r`. Returns
- * false in two cases:
+/* Marks `sector` as done, and returns whether to copy its old content from the undo record `r`.
+ * Returns false in two cases:
  *   - The sector was already done, for example through an earlier record.
- *   - At the time of the point, the sector was all zeros and the file system did not use it. */
+ *   - When the rewind point was saved, the sector was all zeros and unused by the file system. */
 static bool claim(struct past *p, const struct point_record *r, uint64_t sector)
 {
     if (past_has(p, sector))
@@ -96,8 +96,9 @@ static int copy_record(struct past *p, int target, const struct point_record *r)
     return 0;
 }
 
-/* Reads the next undo record. If a point file has vanished because files were merged, starts again
- * from the first file; the caller skips the sectors that it has copied already. */
+/* Reads the next record of the undo log. The server process may merge the log's files meanwhile, so
+ * a file can vanish. Reading then restarts at the rewind point `p->from`, and the caller skips the
+ * sectors that it has already copied. */
 static int next_record(struct past *p, struct point_record *out)
 {
     int rc = point_reader_next(&p->reader, out);

@@ -20,8 +20,8 @@ struct past {
     /* The caller may set these after past_open(). */
     uint64_t written_max;
     uint8_t *first_sector; /* if not NULL, sector 0 is copied here instead of to the target file */
-    /* This bitmap shows which sectors were free in the file system when the point was taken.
-     * past_copy() skips a free sector if its old content is all zeros. */
+    /* A bitmap of the sectors that were free in the file system at the rewind point `from`.
+     * past_copy() skips such a sector if its old content is all zeros. */
     struct slice unused;
     bool skips_zeros; /* do not write zeros, because the target file reads as zeros already */
 };
@@ -31,9 +31,9 @@ NODISCARD int past_open(struct past *p, const char *dir, const struct point *fro
 
 void past_close(struct past *p);
 
-/* For each sector that has changed since the point, writes the old content to the same offset in
- * the file `target`. Call it again to pick up sectors that have changed since the last call. If
- * `target` is -1, the bytes are only counted. */
+/* Copies the old content of every sector that has changed since the rewind point `p->from`. Each
+ * sector goes to its own offset in the file `target`. A further call copies the sectors that have
+ * changed in the meantime. If `target` is -1, the bytes are only counted. */
 NODISCARD int past_copy(struct past *p, int target, struct errmsg *why);
 
 static inline bool past_has(const struct past *p, uint64_t sector)

@@ -285,7 +285,8 @@ static void step(void)
         network_write(&server.network);
         was_full = was_full && network_can_send(&server.network);
     }
-    /* The mirror takes longer to answer than the local disk, so the messages were sent first. */
+    /* Start the local disk I/O only after sending to the mirror. Both then work in parallel, and
+     * the slower one, the mirror, has a head start. */
     disk_submit();
     if (device_step())
         server.step_at = 0;
@@ -392,9 +393,9 @@ static int open_replica(const char *dir)
     return rc < 0 ? rc : network_init(&server.network, server.replica, server.image.header.secret);
 }
 
-/* Returns whether this node is the mirror, has told the holder that it is shutting down, and is
- * still connected. The process must not exit until the holder closes the connection, or the
- * connection times out. */
+/* Returns whether this process is a mirror that has announced its shutdown but is still connected
+ * to the holder. The process must keep running until the holder disconnects or the connection times
+ * out. */
 static bool is_leaving(void)
 {
     const struct mirror_status s = replica_status(server.replica);

@@ -11,12 +11,12 @@
 
 struct switch_order {
     struct point target;
-    /* The time of the point to restore if the rewind is interrupted. It is stored in the marker
-     * that replaces sector 0 of the image while the rewind is unfinished. */
+    /* The time of the rewind point to restore after an interruption. During the rewind, this time
+     * is stored in sector 0 of the disk image. */
     wall_ns undo_point;
     bool has_no_undo;
-    /* This bitmap shows which sectors were free in the file system at the point `target`. The
-     * rewind skips a free sector if its old content is all zeros. */
+    /* A bitmap of the sectors that were free in the file system at the rewind point `target`. The
+     * rewind skips such a sector if its old content is all zeros. */
     struct slice unused;
 };
 

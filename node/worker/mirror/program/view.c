@@ -21,9 +21,9 @@
 #include "node/worker/mirror/program/device.h"
 #include "node/worker/mirror/program/past.h"
 
-/* How often this process copies new records from the undo log to its temporary file. The records
- * hold the old content of sectors that the application has overwritten. They are copied even while
- * the view has no readers, because the log may soon delete them to save space. */
+/* How often this process copies new records from the undo log to a temporary file. The records hold
+ * the old content of sectors that the application has overwritten. Copying continues even without
+ * FUSE requests, because the log may soon delete the records to save space. */
 #define FOLLOW_MS 1000
 
 static struct {

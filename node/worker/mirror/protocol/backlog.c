@@ -1,18 +1,17 @@
-/* The backlog is a queue of entries that wait to be applied: the application's writes on the
- * holder, or the received messages on the mirror. It lets the replica work without blocking on the
- * disk.
+/* Implements the backlog, a queue that keeps the event loop from blocking on the disk. On the
+ * holder, the entries are the application's writes. On the mirror, they are the received messages.
  *
  * An entry may need disk I/O before it can be applied: reading checksums, saving bitmaps, or
- * reading the content that it will overwrite. Each step starts this I/O for the waiting entries, so
- * that it runs in parallel, and then applies the entries that are ready.
+ * reading the data to be overwritten. Each pass of the event loop starts this I/O for the waiting
+ * entries in parallel. It then applies the entries that are ready.
  *
  * Invariants:
- *   - Entries are applied in order. The exception is a comparison, which has to read a whole
- *     extent: later entries may overtake it, unless they write to that extent.
- *   - An entry is applied only immediately after it was found to be ready. If a point were taken or
- *     bitmap bits were cleared in between, the entry could need more I/O.
- *   - The first entry always gets a buffer for its read. If necessary, later entries give up
- *     theirs. */
+ *   - Entries are applied in order, with one exception. A request to compare an extent (a
+ *     fixed-size range of the disk image) needs a long read. Later entries may overtake that
+ *     request, unless they write to the extent.
+ *   - Nothing happens between checking that an entry is ready and applying it. Saving a rewind
+ *     point or clearing a bitmap could make the entry need more I/O.
+ *   - The first entry always gets a read buffer. If necessary, later entries give up theirs. */
 #include <string.h>
 
 #include "base/check.h"
@@ -171,7 +170,8 @@ static void answer_passed_comparisons(struct replica *r)
         struct entry e = b->passed[0];
 
         memmove(b->passed, b->passed + 1, --b->passed_count * sizeof(e));
-        (void)mirror_apply(r, &e); /* applying can fail only for writes and points */
+        /* The entry is a comparison, and applying a comparison cannot fail. */
+        (void)mirror_apply(r, &e);
         free_entry(r, &e);
     }
 }
@@ -189,9 +189,9 @@ static enum readiness apply_first(struct replica *r)
         return AWAITS_DISK;
     /* Prepare the later entries again in two cases:
      *   - The first entry cannot get a read buffer. The later entries must release theirs.
-     *   - The first entry was fully prepared, yet has just started another read. That happens after
-     *     a new point is taken, because old content must then be saved again. The later entries are
-     *     probably affected too. */
+     *   - The first entry was fully prepared, yet has just started another read. The cause is a new
+     *     rewind point: after each one, the first write to a sector must save the sector's old
+     *     content. The later entries probably need such a read too. */
     if (is == LACKS_MEMORY || (first->has_asked && !had_load && first->load != NULL))
         ask_again(r, /*releases_loads=*/is == LACKS_MEMORY);
     if (is == AWAITS_DISK && first->message.kind == MESSAGE_COMPARE &&

@@ -64,7 +64,8 @@ void buffers_step(struct replica *r)
     q->release_at = r->now + RELEASE_EVERY_NS;
 }
 
-/* Returns the first of `count` free sectors in a row, or SIZE_MAX. */
+/* Finds `count` consecutive free sectors in the pool. Returns the index of the first one, or
+ * SIZE_MAX if there is no such range. */
 static size_t find_room(const struct pool *p, size_t count)
 {
     const uint8_t *const end = p->is_used + p->sectors;

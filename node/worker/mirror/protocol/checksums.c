@@ -24,9 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* The placeholder for the checksum of a lost sector (one that could not be repaired) whose correct
- * checksum is not known. Keeping an outdated checksum would be unsafe: old data on the mirror could
- * match it, and a later repair would accept that data. */
+/* A placeholder for an unknown checksum. It is stored for a damaged sector that could not be
+ * repaired. Keeping an outdated checksum would be unsafe: old data on the mirror could match it,
+ * and a later repair would accept that data. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -86,10 +86,11 @@ void checksums_init(struct replica *r)
 
 /* --- Tombstones and the list of lost sectors */
 
-/* Returns word `i` of a tombstone, the pattern that is stored in place of a lost sector. The
- * pattern includes the sector number, so it counts as a tombstone only at its own position. A
- * user can therefore store a damaged image as a file in another volume, without making sectors
- * of that volume look lost. */
+/* Returns word `i` of a tombstone, the pattern that replaces a sector damaged beyond repair.
+ *
+ * The pattern depends on the sector number. A user might store a damaged disk image as a file in
+ * another volume. The tombstones in that file then land in different sectors, and count as ordinary
+ * data. */
 static uint32_t tombstone_word(uint64_t sector, size_t i)
 {
     return UINT32_C(0x6c6f7374) ^ ((uint32_t)sector * (uint32_t)(2 * i + 1));
@@ -114,11 +115,12 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
-/* Adds the sector to the list of lost sectors. Uses `r->checksums.entries` as scratch space.
+/* Records that the sector at `offset` is lost: it is damaged and could not be repaired. Uses
+ * `r->checksums.entries` as scratch space.
  *
- * A later repair relies on the sector's checksum, even after a crash. So the checksum is made
- * durable first. If it may be outdated, it is replaced by CHECKSUM_UNKNOWN. Otherwise the repair
- * could accept outdated data from the mirror. */
+ * The sector's checksum is made durable first, because a later repair verifies the mirror's data
+ * against it. An outdated checksum could let old data pass, so a doubtful checksum is replaced by
+ * CHECKSUM_UNKNOWN. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;
@@ -332,10 +334,10 @@ static bool sum_next(struct replica *r)
     return true;
 }
 
-/* Call this once the sync that the previous sweep() requested has finished. It clears the dirty bit
- * of each extent whose checksums are now durable, and saves how many extents have checksums.
+/* Clears the dirty bit of each extent whose checksums are now durable. Also saves how many extents
+ * have checksums. sweep() requests a disk sync; call this function after that sync has finished.
  *
- * An extent stays dirty if it was written after that sweep, or still needs new checksums. */
+ * An extent stays dirty if it was written after the request, or still needs new checksums. */
 static void record_clean_extents(struct replica *r)
 {
     const struct checksums *c = &r->checksums;
@@ -343,9 +345,9 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* On a mirror that has not caught up, first mark the dirty extents for comparison
-     * (BITMAP_MARKS). The holder has marked them too, but would lose its marks if its disk were
-     * rolled back. */
+    /* On a mirror that has not caught up, copy the dirty bits to BITMAP_MARKS before clearing them.
+     * That bitmap lists the extents to compare with the holder. The holder lists these extents too,
+     * but would forget them if its disk were reset to an earlier state. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {

@@ -112,9 +112,9 @@ static void end_extent(struct replica *r, struct compared_extent *x)
     load_release(r, &x->load);
 }
 
-/* `damaged` has a bit for each damaged block of the extent. Starts to repair the first of these
- * blocks, skipping those whose repair has already failed. Returns false if none is left. After the
- * repair, the extent is read again, because the damage may have been transient. */
+/* Starts to repair the next damaged block of extent `x`, or returns false if none is left.
+ * `damaged` has a bit for each damaged block. Blocks whose repair has already failed are skipped.
+ * After the repair, the extent is read again, because the damage may have been transient. */
 static bool must_repair(struct replica *r, struct compared_extent *x, uint64_t damaged)
 {
     const uint64_t untried = damaged & ~x->unrepaired;
@@ -233,9 +233,9 @@ bool compare_receive(struct replica *r, const struct message *m)
     return true;
 }
 
-/* If the next extents are all zeros on the holder, asks whether they are all zeros on the mirror
- * too, so that neither copy has to read them. Returns false if the next extent must be compared by
- * hashes. */
+/* Tries to compare the next extents without reading them. If they are all zeros on the holder, the
+ * mirror only has to confirm the same for its side. Returns false if the next extent must be
+ * compared by hashes. */
 static bool ask_about_blanks(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
@@ -316,10 +316,11 @@ static void advance_window(struct replica *r)
 
 /* --- Full comparisons */
 
-/* Returns whether to start a requested comparison of the whole image. The comparison is postponed
- * while the mirror speaks protocol version 1, which cannot send sectors to the holder. If the
- * comparison ran anyway, a sector that is damaged on the holder would be declared lost, and its
- * intact copy on the mirror would be overwritten. */
+/* Returns whether to start a requested comparison of the whole disk image.
+ *
+ * The comparison is postponed while the mirror speaks protocol version 1. Such a mirror cannot send
+ * sectors back, so the holder could not repair a damaged sector. The holder would declare the
+ * sector lost, and overwrite the mirror's intact copy. */
 static bool is_full_comparison_due(const struct replica *r)
 {
     return holder_has_whole_mirror(r) && r->session.protocol >= 2 && r->comparison_due != 0 &&
@@ -364,8 +365,9 @@ void compare_step(struct replica *r)
          * the mirror had earlier announced a shutdown (`has_mirror_left`). */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
-        /* Take a point now, so that holder and mirror have one in common. The mirror works
-         * backwards from it to fetch the points that it has missed. */
+        /* Save a rewind point now, so that holder and mirror have one in common. Each older rewind
+         * point is stored as differences from the next newer one. The mirror therefore needs a
+         * common one as a base for fetching those that it has missed. */
         if (past_is_exchanged(r))
             points_take_now(r);
         points_send_current(r);

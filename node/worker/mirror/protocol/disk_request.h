@@ -32,7 +32,8 @@ struct replica_state;
 
 struct disk_request {
     enum disk_verb verb;
-    uint64_t offset; /* in the image, or in the bitmap */
+    /* The byte offset in the disk image. For VERB_SAVE_BITS, it is the offset in the bitmap. */
+    uint64_t offset;
     size_t len;
     uint8_t *data; /* must be sector-aligned for reads and writes of the image */
     union {

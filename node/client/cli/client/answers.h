@@ -24,8 +24,8 @@ bool get_volume_rows(struct invocation *in, struct volume_rows *out);
  * Returns "" if `answer` is NULL or has no ID. */
 struct id begun_id(const json_t *answer);
 
-/* Like enum_text(), but returns "unknown" for an unrecognized value, which a newer daemon may
- * send. */
+/* Returns the name of an enum value, or "unknown" if this client does not know the value. A newer
+ * daemon may send such values. */
 const char *answer_text(const struct enum_names *names, int value);
 
 /* A time in the API's RFC 3339 format. The text is empty if the time is 0. */

@@ -139,9 +139,9 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* Polls until `volume adopt` can recover the data of a removed volume. The node keeps that data for
- * a while under a new name, a->aside. The wait ends when the manager lists the new name in place of
- * the old one, or at the deadline. */
+/* Polls until a removed volume's data has been set aside, or until the deadline. The data is kept
+ * as another volume, named a->aside. The wait ends when the manager lists that volume and no longer
+ * lists the removed one. From then on, the user can get the data back with `shoal volume adopt`. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

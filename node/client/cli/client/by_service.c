@@ -88,11 +88,11 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
     return status < 0 ? status : out[0] != '\0';
 }
 
-/* Finds out where to request the log of the container `name`, and updates *out. If the container is
- * on another node, the client must request its task's log.
+/* Determines the API route for the log of container `name`, and stores it in *out. For a container
+ * on another node, the route is that of the container's task.
  *
- * That log also covers the task's sidecars (additional containers). A sidecar's ID has the form
- * TASK.NAME, so only the part before the dot is used. */
+ * A task may have additional containers (sidecars), with IDs of the form TASK.NAME. Their output is
+ * in the task's log too. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

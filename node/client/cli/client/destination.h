@@ -18,9 +18,9 @@ struct destination {
 /* Selects the context and opens in->client. Returns an exit status; an error has been printed. */
 int destination_open(struct destination given, struct invocation *in);
 
-/* Returns the argument that names a new machine, such as "ssh://root@h4", or NULL if there is none.
- * Commands such as `init` and `stack restore` make that machine the first manager. The result is
- * borrowed. */
+/* Returns the command-line argument that names a machine to set up as the first manager. For `shoal
+ * init ssh://root@h4`, that is "ssh://root@h4". Returns NULL if the command has no such argument.
+ * The result is borrowed. */
 char *destination_new_machine(const struct invocation *in);
 
 /* Whether destination_open() lets the client choose among the managers of a saved context. */

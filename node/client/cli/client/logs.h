@@ -11,8 +11,9 @@ extern const struct option_def logs_options[];
  * one. False: out of memory. */
 bool logs_print(struct buf *rest, const uint8_t *bytes, size_t len);
 
-/* Prints the log from GET <prefix>/<argument>/logs, using the options above. The command's argument
- * is resolved by by_service_locate_log(). */
+/* Runs a `logs` command: prints the log of the object named on the command line. `prefix` is the
+ * API route for that kind of object, such as "/services"; see by_service_locate_log(). The
+ * command's options are `logs_options`. */
 int logs_run(struct invocation *in, const char *prefix);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_LOGS_H */

@@ -105,8 +105,8 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        /* Omit the status line. The details say what blocks the operation, so print them anyway if
-         * there is an error or the caller has asked to see the result. */
+        /* The caller wants no status line in this state. The operation's details may still be
+         * needed, because they say what blocks the operation. */
         if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL)
             show_details(f, record, stderr);
         return;

@@ -1,6 +1,6 @@
-/* Sets up a machine as a manager, so that a backup can be restored on it. Then saves the settings
- * for connecting to that machine as a client context. The client often still has a context for the
- * cluster that made the backup. That context is reused only if the cluster ID is the same. */
+/* Sets up a machine as a manager, so that a backup can be restored on it. The settings for
+ * connecting to the machine are saved as a client context. An existing context is reused only if it
+ * has the ID of the machine's cluster. */
 #include "node/client/cli/cluster/bare_machine.h"
 
 #include <stdio.h>
@@ -62,9 +62,9 @@ static void select_free(const char *wanted)
     }
 }
 
-/* Saves the new client context, `made`, and makes it current. The client may already know other
- * managers of the same cluster, and normally keeps their addresses. It drops them if the whole
- * cluster was restored from a backup, because those managers are gone. */
+/* Saves the new client context, `made`, and makes it current. If the same cluster already has a
+ * saved context, the managers' addresses are carried over from there. The exception is a cluster
+ * restored from a backup, whose former managers are gone. */
 static int remember(struct cli_context *made, const struct bare_cluster *cluster)
 {
     struct cli_context known = { 0 };

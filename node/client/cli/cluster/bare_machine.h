@@ -7,9 +7,9 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Checks that the user passed none of bare_machine_options; only --advertise-addr is allowed. Call
- * this if the command line names no machine, since the options would then have no effect. Returns
- * false after printing an error. */
+/* Rejects the options that only apply to setting up a machine. Call it when the command line names
+ * no machine. It checks all of `bare_machine_options` except --advertise-addr. If the user gave one
+ * of them, prints an error and returns false. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* Says how to create the cluster on the machine, for example from a backup. If the struct is

@@ -3,14 +3,14 @@
  * If the survivor is a manager, it makes itself the only manager, removes the other node, and fails
  * that node's volumes over to itself.
  *
- * If the survivor is a worker, it leaves the cluster and creates a new one. It waits until its
- * copies of the old volumes have been converted to local volumes, and then gives those the original
- * names (`volume adopt`).
+ * If the survivor is a worker, it leaves the cluster and creates a new one. The node converts its
+ * copies of the old volumes to local volumes with new names. The client then restores the original
+ * names, as `shoal volume adopt` does.
  *
  * Each step is chosen from the current state, so a second run finishes an interrupted one.
  *
- * If the lost machine returns, it must not write to its own copy of a mirrored volume, or the two
- * copies would diverge. What stops it depends on its role:
+ * The lost machine may return. It must not write to its copy of a mirrored volume, or the two
+ * copies would diverge. The safeguard depends on the lost machine's role:
  *   - If it was a worker or one of two managers, it has no quorum.
  *   - If it was the only manager, it waits to hear from its worker after a boot. See
  *     node/manager/control/plan/two_machines.h. */
@@ -26,8 +26,8 @@
 #include "node/client/cli/prompt.h"
 #include "node/shared/object/deletion.h"
 
-/* How long to wait for a change to appear in the manager's answers, such as this node's first
- * status report after the recovery. */
+/* The time limit for each wait during a takeover, such as the wait for this node's first status
+ * report. */
 #define REPORT_WAIT_NS (30 * NS_PER_S)
 
 struct takeover {
@@ -222,14 +222,15 @@ static int fail_over(struct takeover *t, const char *name)
     t->volume = name;
     if (await(t, look_at_mirror) != EXIT_OK)
         return EXIT_ERROR;
+    /* The volumes of a task fail over together, so this volume may already be on this node. */
     if (text_is(t->seen, "NodeID", text_at(t->info, "Swarm.NodeID")))
-        return EXIT_OK; /* already failed over, along with another volume of the same task */
+        return EXIT_OK;
     if (exit_of(call(t->in, "POST", NULL, &begun, "/volumes/%s/failover",
                      in_url(t->in, name).text)) != EXIT_OK)
         return EXIT_ERROR;
     print_warnings(begun);
-    /* If the volume requires two copies, it cannot be mounted with only one left, so do not wait
-     * for it. check_writable() tells the user what to do. */
+    /* Do not wait for a volume that is configured to require both copies. It cannot be mounted now,
+     * because only one copy is left. check_writable() tells the user what to do. */
     if (json_is_true(at(t->seen, "Mirror.Set.NeedsBoth")))
         return EXIT_OK;
     return operation_wait(t->in, SHOWS_PROGRESS, false, "failover:%s:%s", name,

@@ -19,10 +19,12 @@ bool spec_seccomp_mode(const char *word, json_t *container);
 /* False: `text` is not a JSON object. */
 bool spec_seccomp_profile(const char *text, json_t *container);
 
-/* A service spec stores the settings Privileged, Devices and HostIP as labels. This function
- * converts those labels to JSON fields, so that command-line options can edit them. Call it before
- * spec_options_apply(). Afterwards, call both spec_access_fold_*() functions to convert the fields
- * back to labels. */
+/* Prepares a service spec for options such as --device-add and --publish-add. The spec stores
+ * Devices and each port's HostIP as labels, but the options edit JSON fields. This function creates
+ * the fields that the options in `a` need.
+ *
+ * Call it before spec_options_apply(). Afterwards, call both spec_access_fold_*() functions to
+ * convert the fields back to labels. */
 void spec_access_unfold(const struct args *a, json_t *spec);
 
 #endif /* NODE_CLIENT_CLI_SPEC_ACCESS_H */

@@ -40,11 +40,10 @@ static bool from_local(wall_ns reading, int is_dst, wall_ns *out)
     return true;
 }
 
-/* Converts a local date and time, `reading`, to an absolute time. `name` is a zone abbreviation
- * such as CET or CEST. Returns false if the user's time zone does not use that abbreviation at that
- * time.
+/* Converts a local date and time, `reading`, to an absolute time. Fails unless `name` is the local
+ * zone's abbreviation at that time, such as CET in winter or CEST in summer.
  *
- * When daylight saving time ends, one hour occurs twice. The abbreviation tells the two apart. */
+ * When daylight saving time ends, one hour occurs twice. `name` says which occurrence is meant. */
 static bool from_own_zone(wall_ns reading, const char *name, wall_ns *out)
 {
     for (int is_dst = 0; is_dst <= 1; is_dst++) {

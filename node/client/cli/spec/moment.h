@@ -9,9 +9,9 @@
 #define MOMENT_FORMS \
     "a time such as 14:06, \"2026-12-31 14:06\" or 2026-12-31T14:06:00Z, or an age such as 10m"
 
-/* Parses a time in one of MOMENT_FORMS. As in log timestamps, the time may also have fractional
- * seconds, am or pm, and a UTC offset or zone name. A time without a date means its latest
- * occurrence at or before `now`. */
+/* Parses a time in one of MOMENT_FORMS. The time may also have fractional seconds, am or pm, and a
+ * UTC offset or zone name. A time without a date, such as 14:06, means the most recent 14:06 at or
+ * before `now`. */
 bool moment_read(const char *given, wall_ns now, wall_ns *out);
 
 /* Returns whether `given` is a time without a date. `given` must be valid for moment_read(). */
@@ -34,8 +34,9 @@ struct moment_message {
 };
 struct moment_message moment_localize(const char *message);
 
-/* Converts the text to a form that the API accepts for `since` and `until`. Text that moment_read()
- * rejects is passed on for the API to validate. */
+/* Converts a time typed by the user to a value for the API parameters `since` and `until`. If
+ * moment_read() cannot parse `text`, returns it unchanged and leaves the validation to the
+ * daemon. */
 struct moment_text moment_for_api(const char *text, wall_ns now);
 
 #endif /* NODE_CLIENT_CLI_SPEC_MOMENT_H */

@@ -1,5 +1,5 @@
-/* Tells the user what to keep in order to restore a stack after the loss of all machines. This is
- * printed at deploy time, while the stack's file is still available. */
+/* Tells the user what to keep in order to restore a stack after the loss of all machines. The
+ * notice is printed during a deploy, while the user still has the Compose file. */
 #include "node/client/cli/stacks/backup_notice.h"
 
 #include <string.h>
@@ -33,8 +33,8 @@ static bool differs(const json_t *spec, const char *label, const char *value)
 
 /* Returns whether `spec` changes the backup repository, or its password, credentials or host key.
  *
- * The API shows the repository only to admins. For other users, old->repository is empty and is not
- * compared. That is safe, because only admins can change the repository. */
+ * The API shows the repository only to admins. For other users, old->repository is empty, and the
+ * repository counts as unchanged. Those users are not allowed to change it anyway. */
 static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
 {
     return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||

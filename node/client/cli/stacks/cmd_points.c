@@ -142,9 +142,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* When a user shortens the retention period, the older points are not deleted at once. The
-     * "FreePoints" request deletes them. An older manager would misread that request. But it never
-     * reports leftover points, so this check ensures that it never gets the request. */
+    /* Send "FreePoints" only if rewind points are left over from an earlier, longer retention
+     * period. This check also keeps the request from older managers, which would misread it: they
+     * never report leftover points. */
     if (!has_any) {
         printable_printf(stdout,
                          "nothing to delete: volume %s has no points left over from an earlier, "
@@ -182,8 +182,8 @@ static wall_ns find_point(struct invocation *in, wall_ns asked)
     return time;
 }
 
-/* Returns whether stderr and stdout are different files. If they are the same, as after `2>&1`, a
- * message on stderr would corrupt the file that is being extracted to stdout. */
+/* Returns whether stderr and stdout are different files. After `2>&1` they are the same, and a
+ * message on stderr would corrupt the data written to stdout. */
 static bool is_stderr_apart(void)
 {
     struct stat out, err;

@@ -373,8 +373,8 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     return exit_after(last, &api, &s);
 }
 
-/* Returns whether the stack's latest revision is a failed rollback. Revisions with a number up to
- * and including `earlier` are ignored. */
+/* Returns whether the stack's latest revision is a failed rollback, and is newer than revision
+ * `earlier`. */
 static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_t earlier)
 {
     struct stack_status status;
@@ -387,9 +387,12 @@ static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_
     return has_failed;
 }
 
-/* Refuses a rollback with data if the target revision may keep fewer points (saved volume states)
- * than the current one. Managers older than 0.15.0 delete the excess points as soon as the specs
- * are rolled back. The rewind that follows might need one of those points. */
+/* Refuses `stack rollback --with-data` if the target revision may keep fewer rewind points than the
+ * current one.
+ *
+ * With managers older than 0.15.0, the command first rolls back the service specs and then rewinds
+ * the volumes. Those managers delete the excess points in the first step, although the second step
+ * may need one of them. */
 static bool check_points_stay(struct invocation *in, const struct stack_status *status,
                               uint64_t revision)
 {

@@ -88,8 +88,9 @@ static int run_trial(struct invocation *in)
 
 /* --- Building the request. A function that returns false has printed the error. */
 
-/* Reads the repository's password from --password-file or a prompt. It is not trimmed, so that it
- * matches the stack's secret byte for byte. restic itself ignores surrounding white space. */
+/* Reads the backup repository's password from --password-file or a prompt. White space is kept, so
+ * that the password matches the stack's password secret byte for byte. The backup program, restic,
+ * ignores white space around a password. */
 static bool read_password(const struct args *a, struct bytes *out)
 {
     const char *path = args_text(a, "password-file", NULL);
@@ -114,8 +115,9 @@ static bool read_password(const struct args *a, struct bytes *out)
            stack_report("the repository's password is empty; give it with --password-file");
 }
 
-/* Reads the file without its carriage returns and NULs. A password manager may have changed a
- * key's line endings, and ssh would then refuse the key. */
+/* Reads the backup repository's credentials from `path`, dropping carriage returns and NULs. The
+ * file may be an SSH key whose line endings were changed by a password manager. ssh would refuse
+ * such a key. */
 static bool read_credentials(const char *path, struct bytes *out)
 {
     enum text_encoding encoding;

@@ -90,8 +90,8 @@ static int print_rows(struct invocation *in, const struct rewind_target_list *vo
 
 /* --- A row for each run of points, as programs have read it since 0.14.0 */
 
-/* Consecutive points are shown as one table row. Returns the last point of the row that begins with
- * `first`. A new row begins:
+/* Returns the last rewind point of the table row that begins with `first`. Each row shows a series
+ * of consecutive points. A new row begins:
  *   - after a gap longer than POINTS_INTERVAL_NS;
  *   - at a point that was saved on request (`is_marked`), for example before a deploy. */
 static const struct point_span *end_of_run(const struct point_span *first,

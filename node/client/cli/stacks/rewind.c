@@ -63,8 +63,8 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* This flag makes the client report that older points are being fetched from the mirror.
-         * That can be true only while the mirror is connected. */
+        /* Ignore `holder_lacks_past` while the mirror is disconnected. Otherwise the client would
+         * wrongly report that the holder is fetching its missing rewind points from the mirror. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -252,9 +252,11 @@ static bool fetch_times(struct invocation *in, const char *volume, struct claim_
     return is_read;
 }
 
-/* Drops the volumes created after `time` from the plan. Otherwise a volume added by a deploy would
- * prevent a rewind to before that deploy. If all volumes are too new, one is kept in the plan. The
- * rewind then fails with an error that says how far back that volume can go. */
+/* Drops the volumes created after `time` from the plan. They have no state to return to, and would
+ * make the whole rewind fail.
+ *
+ * If all volumes are too new, one stays in the plan. The user then gets an error that says how far
+ * back that volume can go. */
 static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
@@ -267,12 +269,12 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* The managers requested a point at `time`, for example before a deploy. Checks that every volume
- * still has that point.
+/* Checks that every volume still has the rewind point requested by the managers at `time`. The
+ * managers request such points before a deploy, for example.
  *
- * If it is missing, the client cannot choose the closest earlier point instead. `time` is from the
- * managers' clock, but ordinary points are dated only by the node that holds the volume, and the
- * two clocks differ. */
+ * A missing point is an error, because the closest earlier point cannot be determined. `time` comes
+ * from the managers' clock, but the other points are timestamped by the holder's clock. The two
+ * clocks differ. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -289,12 +291,12 @@ static bool check_mark(const struct rewind_target_list *targets, const struct pa
     return true;
 }
 
-/* Returns the time to rewind to, or 0 after printing an error. `asked` is the time that the user
- * gave. Normally this searches backwards from there for a time at which every volume has a point.
+/* Returns the time to rewind to, or 0 after printing an error. The search goes backwards from
+ * `asked`, the user's choice, until every volume has a rewind point.
  *
- * The exception is a point that has different timestamps on the managers and on the volume's node.
- * If the user chose such a point, the result is the managers' timestamp. See
- * point_rows_exact_time(). */
+ * The user may also choose a point that the managers requested, for example before a deploy. Such a
+ * point has two timestamps: one from the managers and one from the volume's holder. If they differ,
+ * the managers' timestamp is returned without a search. See point_rows_exact_time(). */
 static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
                            wall_ns asked)
 {
@@ -424,11 +426,11 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
     fields_deinit(&volume_type, &v);
 }
 
-/* Warns before a rewind with --no-undo if the mirror is disconnected, out of sync or missing
- * points.
+/* Warns if a rewind with --no-undo may lose rewind points older than its target.
  *
- * The volume's node may have fetched the target point from the mirror. In that case the rewind
- * deletes all earlier points on that node, and only the mirror can bring them back. */
+ * The risk arises when the holder originally got the target point from the mirror. The rewind then
+ * deletes the holder's older points (see node/worker/mirror/points/forgo.c). Getting them back
+ * requires a mirror that is connected, in sync and has all its points. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

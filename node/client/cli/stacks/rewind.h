@@ -18,15 +18,15 @@ void rewind_plan_deinit(struct rewind_plan *plan);
 bool rewind_plan_add(struct rewind_plan *plan, const char *volume);
 bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack);
 
-/* Chooses one target time for all volumes. It searches backwards from `time` until every volume has
- * a point. Volumes created after `time` are first dropped from the plan, but the plan always keeps
- * at least one volume. */
+/* Chooses one target time for all volumes in the plan. The search goes backwards from `time` until
+ * every volume has a rewind point. Volumes created after `time` are first dropped from the plan,
+ * but at least one volume always stays. */
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
 /* Plans to undo the last rewind: sets each volume's target to its state just before that rewind.
  * Volumes that were not part of that rewind are dropped from the plan. */
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
-/* Plans to undo all rewinds: sets each volume's target to its state before its first rewind.
- * Volumes already in that state are dropped from the plan. */
+/* Plans to undo all rewinds (--present). Each volume is to return to the state that it had before
+ * its first rewind. Volumes with no record of that state are dropped from the plan. */
 bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan);
 
 /* Prints the plan, and warns if the rewind may cause older points to be deleted. */
@@ -37,9 +37,9 @@ void rewind_print_done(const char *undo);
 /* Performs the rewind and returns the exit status. See rewind_print_done() for `undo`. */
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 
-/* The saved states of the volumes in a plan. Both arrays have one item per volume:
- *   - spans[i] lists the times to which volume i can be rewound, as reported by its node.
- *   - points[i] is the managers' record, which says for example why a state was saved. */
+/* The rewind points of the volumes in a plan. Both arrays have one item per volume:
+ *   - spans[i] comes from the holder of volume i, and lists the times available for a rewind.
+ *   - points[i] comes from the managers, and has details such as why a point was saved. */
 struct pasts {
     struct point_spans *spans;
     struct volume_points *points;

@@ -318,8 +318,8 @@ static int add_node_error(const struct walk *w, const struct volume *v, struct o
         operation_say(op, op->state, "%s%s%s", str_or_empty(op->message),
                       str_is_empty(op->message) ? "" : "; ", op->error) < 0)
         return -ENOMEM;
-    /* If the operation has details, they already contain the error from restic, the backup program
-     * (in full, if the client is an admin). Do not add it again. */
+    /* Do not repeat the error if `op` already has details. Those details contain the backup
+     * program's error; an admin sees it there in full. */
     return op->details.count > 0 ? 0 : add_detail(op, op->error, found.way_out.text);
 }
 
@@ -447,9 +447,10 @@ static int examine_drains(struct walk *w)
 /* A node that could take a copy may still be deleting an earlier one. */
 #define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 
-/* Reports one piece of unfinished work in `op`. The first call sets the operation's state and
- * message. Later calls matter only if they report a failure: the first failure replaces the state
- * and message, and further failures are appended to op->details. */
+/* Reports one piece of unfinished work in `op`. If there are several pieces:
+ *   - The first piece sets the operation's state and message.
+ *   - The first failed piece overrides that state and message.
+ *   - Further failed pieces are appended to op->details. All other pieces are ignored. */
 static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
 {
     if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))

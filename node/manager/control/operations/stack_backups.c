@@ -9,8 +9,8 @@
 #include "base/time/time_text.h"
 #include "node/manager/control/stacks/backups/backups.h"
 
-/* A stack has two numbered series of runs: backups and trial restores. This struct describes one
- * series. */
+/* The state of either a stack's backups or its trial restores. Each of the two series has its own
+ * sequence numbers. */
 struct series {
     uint64_t number;
     bool is_running, is_asked;

@@ -44,13 +44,14 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
 {
     const struct mirror_set *old = &before->mirror->set, *set = &after->mirror->set;
 
-    /* `set` records which copies of the volume are in sync. The rules below apply only when `set`
-     * changes. They do not apply while the mirror is "in doubt", for example after a restore of the
-     * cluster. The old set may then be outdated, so a node's report may overwrite it. */
+    /* Check only changes to `set`, the managers' record of which volume copies are in sync. Skip
+     * the checks if the old record may be outdated ("in doubt"), as after a restore of the cluster.
+     * A node's report is allowed to overwrite such a record. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
-    /* Every change of `set` needs a new version, or the nodes ignore the change. The old holder
-     * could then miss a failover, and declare the new holder's copy out of sync. */
+    /* Every change of `set` must change its version, or the nodes would ignore the change. After an
+     * ignored failover, the old holder would still act as the holder. It could then declare the new
+     * holder's copy out of sync. */
     PLAN_REQUIRE(p, after->name, set->version != old->version);
     /* Only a new epoch fences the former holder. */
     PLAN_REQUIRE(p, after->name,

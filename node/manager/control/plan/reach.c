@@ -13,8 +13,8 @@ static bool lists(const struct id_list *ids, const struct node *n)
     return false;
 }
 
-/* Returns whether the two nodes can reach each other without a relay. A report from either node
- * counts, because managers do not report their links to workers. */
+/* Returns whether the two nodes can reach each other without a relay. Both nodes' reports are
+ * consulted, because a link between a worker and a manager is reported only by the worker. */
 static bool is_direct(const struct node *a, const struct node *b, enum reach_view view)
 {
     const struct observed *x = &a->description.observed, *y = &b->description.observed;

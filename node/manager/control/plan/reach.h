@@ -1,9 +1,9 @@
 /* node/manager/control/plan/reach.h - Computes which nodes a leader would still reach after the
  * loss of one node. Pure.
  *
- * The rules are those of node/transport/link: two nodes have a link if one can dial the other, or
- * if a manager has direct links to both and can relay. The input is the nodes' reports of which
- * direct connections have worked (observed.h). */
+ * Two nodes have a direct link if one can dial the other. They have a relayed link if a manager has
+ * direct links to both. These rules match node/transport/link. Each node reports which of its
+ * direct connections have worked; see observed.h. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_REACH_H
 #define NODE_MANAGER_CONTROL_PLAN_REACH_H
 

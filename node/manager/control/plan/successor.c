@@ -1,6 +1,6 @@
 /* Chooses a new leader when the current leader's node is drained. Only an active, healthy manager
- * with a direct link to every running node qualifies. Any other manager might soon give up the
- * leadership again. */
+ * with a direct link to every running node qualifies. These conditions avoid a second change of
+ * leader soon afterwards. */
 #include "node/manager/control/plan/successor.h"
 
 #include <string.h>

@@ -1,8 +1,8 @@
-/* node/manager/control/plan/successor.h - Chooses the manager that takes over the leadership when
- * the leader's node is drained. Pure.
+/* node/manager/control/plan/successor.h - Chooses a new leader when the current leader's node is
+ * drained. Pure.
  *
- * A drained manager should not lead: it may be a small machine that is there only to vote, and that
- * lacks the memory for the programs that a leader runs. */
+ * A drained manager should not lead, because it may be a small machine added only to vote. A leader
+ * runs extra programs, and such a machine may lack the memory for them. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_SUCCESSOR_H
 #define NODE_MANAGER_CONTROL_PLAN_SUCCESSOR_H
 

@@ -1,5 +1,5 @@
-/* In a cluster of one manager and one worker, decides when the manager must assume that the worker
- * has continued alone as a new cluster. */
+/* Guards against split brain in a cluster of one manager and one worker. The worker may have
+ * continued alone as a new cluster (`shoal recover --take-over`). */
 #include "node/manager/control/plan/two_machines.h"
 
 #include <errno.h>
@@ -10,8 +10,9 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* Returns whether `n` is a worker that could continue alone as a new cluster. Workers can do so
- * since Shoal 0.15.0. CAPABILITY_STACK_BACKUPS is unrelated, but identifies that version. */
+/* Returns whether `n` is a worker that could continue alone as a new cluster. That requires Shoal
+ * 0.15.0. CAPABILITY_STACK_BACKUPS came with the same release, and serves here only as a version
+ * check. */
 static bool could_take_over(const struct node *n)
 {
     return n->spec.role == ROLE_WORKER && node_has(&n->description, CAPABILITY_STACK_BACKUPS);

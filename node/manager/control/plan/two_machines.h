@@ -1,8 +1,9 @@
-/* node/manager/control/plan/two_machines.h - In a cluster of one manager and one worker, keeps the
- * two machines from each writing to their own copy of a mirrored volume. Pure.
+/* node/manager/control/plan/two_machines.h - Prevents split brain in a cluster of one manager and
+ * one worker. The two copies of a mirrored volume must not be written independently. Pure.
  *
- * While the manager is lost, a user may let the worker take over, as a new cluster. The old manager
- * is a quorum by itself, so it could resume writing when it returns. Two rules prevent that:
+ * While the manager is lost, a user may let the worker continue as a new cluster (`shoal recover
+ * --take-over`). The old manager is a quorum by itself, so it could resume writing when it returns.
+ * Two rules prevent that:
  *
  *   - After a boot, the manager mounts a mirrored volume only once the worker has reported, or a
  *     user has removed the worker. This also holds if the worker was already down before the boot.
@@ -10,7 +11,8 @@
  *     isolation from the loss of the worker. But it keeps dialling the worker. As soon as the
  *     worker answers as a node of another cluster, the manager stops all its tasks.
  *
- * Below, a copy is "in doubt" if the manager's record of whether it is in sync may be outdated. */
+ * The manager records whether each copy is in sync. A copy is "in doubt" if that record may be
+ * outdated. */
 #ifndef NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
 #define NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H
 
@@ -24,15 +26,15 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
  * begins when the manager starts. It ends when the worker reports or is marked down. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
-/* Call this when a node is marked down without ever having reported to this manager process. If the
- * node is the worker of a two-node cluster, it may have taken over, so this function marks the
- * worker's copies as in doubt. */
+/* Flags the volume copies on `node` as in doubt: their recorded sync state may be outdated. Acts
+ * only on the worker of a two-node cluster, which may have continued alone as a new cluster. Call
+ * it when a node is marked down without ever having reported to this manager process. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Call this for a node that was already down when the manager started. If the node is a worker that
- * could have taken over, this function does two things:
- *   - It sets the worker's `is_absent` flag. The flag stays set until the worker returns.
- *   - It sets `of_holder.is_in_doubt` on each mirrored volume that the worker holds. */
+/* Records that `node` was already down at the manager's start. Acts only on a worker that could
+ * have continued alone as a new cluster:
+ *   - Sets the worker's `is_absent` flag, which stays set until the worker returns.
+ *   - Sets `of_holder.is_in_doubt` on each mirrored volume that the worker holds. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
 /* Marks the mirror of `v` as in doubt if the mirror is on an absent worker (`is_absent`). That
@@ -40,14 +42,19 @@ void two_machines_note_absence(struct plan *p, const struct id *node);
  * the manager to change the mirror's state. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
-/* Call this for each node. It acts only on a worker that is known to have continued alone as a new
- * cluster. It sets the worker's `has_taken_over` flag, pauses the manager's node, and kills the
- * manager's tasks. The pause lasts at least until a user removes the worker or adds a node. */
+/* Pauses the manager's node and kills its tasks, if the worker is known to have continued alone as
+ * a new cluster. Also sets the worker's `has_taken_over` flag. The pause lasts at least until a
+ * user removes the worker or adds a node.
+ *
+ * Call it for each node; it acts only when `node` is that worker. */
 void two_machines_fence(struct plan *p, const struct id *node);
 
-/* Returns the worker if it has taken over or may have, and otherwise NULL. A takeover is suspected
- * if the worker is unreachable and a mirrored volume is in doubt. The worker could then be serving
- * clients on the floating addresses, so the manager must not assign those addresses. */
+/* Returns the worker of a two-node cluster if it may be running as a separate cluster, or else
+ * NULL. That is the case after a known takeover. It is also suspected while the worker is down and
+ * a mirrored volume's sync state is in doubt.
+ *
+ * Such a worker may be using the cluster's floating addresses, so the manager must not assign
+ * them. */
 const struct node *two_machines_rival(const struct store *s);
 
 #endif /* NODE_MANAGER_CONTROL_PLAN_TWO_MACHINES_H */

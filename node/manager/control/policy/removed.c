@@ -75,12 +75,12 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
     return false;
 }
 
-/* A removed stack can still be cloned if its volumes have rewind points. For that purpose,
- * stacks/past.c saves the stack's specs. Returns true if `stack` is such a stack, and its specs
- * have not been saved yet.
+/* Returns whether `stack` has been removed, but its specs still have to be saved. stacks/past.c
+ * saves them so that the removed stack can be cloned. This applies only to a stack whose volumes
+ * have rewind points.
  *
- * The delay arises because `docker stack rm` only removes the stack's objects one by one. It never
- * tells the managers that the whole stack is gone. */
+ * The specs cannot be saved during `docker stack rm`. That command removes objects one by one, and
+ * never tells the managers that the whole stack is gone. */
 static bool awaits_record(const struct store *store, const char *stack)
 {
     struct store_iter it;

@@ -23,9 +23,8 @@ bool rollback_needs(const struct store *store, unsigned kind, const struct id *i
  * works for a removed secret or config. The string is borrowed. */
 const char *data_stack(unsigned kind, const struct object *o);
 
-/* A stack can be cloned even after its removal. Returns whether such a clone would need the secret
- * or config `o`. If a name was created and removed several times, a clone needs only the last
- * object with that name. */
+/* Returns whether the secret or config `o` must be kept for cloning a removed stack. Among several
+ * removed objects with the same name, only the latest is needed. */
 bool clone_needs(const struct store *store, unsigned kind, const struct object *o);
 
 /* Brings back what the service uses, under its former name if that is free. Accepts NULL. */

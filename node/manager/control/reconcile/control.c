@@ -40,9 +40,9 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-/* Each reconcile pass has a budget of planning steps; see steps_for(). A large service gets a
- * larger budget: one step for every TASKS_PER_STEP tasks. Every pass has to scan all tasks of the
- * service, and this ratio makes the steps take about as long as that scan. */
+/* Scales the work limit of a reconcile pass with the size of the service. A large service gets one
+ * planning step per TASKS_PER_STEP tasks; see steps_for(). Each pass must scan all tasks of the
+ * service anyway. With this ratio, the steps take about as long as that scan. */
 #define TASKS_PER_STEP 32
 
 struct queued_report {
@@ -188,8 +188,9 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
-    /* Postpone the nodes' reports until the second pass. The first pass sets `is_absent` on a
-     * worker that is down, and the handling of reports depends on that flag. See two_machines.h. */
+    /* Run one reconcile pass before handling any reports from nodes. That pass sets `is_absent` on
+     * a worker that is down. The code that handles reports relies on this flag; see
+     * two_machines.h. */
     c->reports_went_last = true;
 }
 

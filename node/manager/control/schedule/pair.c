@@ -71,8 +71,9 @@ const char *volume_stack(struct plan *p, const struct volume *v)
     }
     if (v->services.count > 0)
         return "";
-    /* Search the specs of all services for the volume. `v->services` is of no use yet: a service is
-     * added to that list only when its first task gets a node, and the mirror is placed earlier. */
+    /* No service is listed in `v->services`, so search the specs of all services for the volume.
+     * This happens when a new volume's mirror is placed. A service enters the list only later, when
+     * its first task gets a node. */
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         const struct wanted_volumes wanted =
             stack_of(&s->spec)[0] == '\0' ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, 1);
@@ -218,7 +219,7 @@ static bool lists(const struct id_list *ids, const struct node *n)
     return false;
 }
 
-/* Whether a volume whose holder is `a` has needed a relay to reach `b`. */
+/* Returns whether node `a` has needed a relay to mirror any of its volumes to node `b`. */
 static bool has_used_relay(const struct pairs *all, const struct site *a, const struct node *b)
 {
     for (size_t i = 0; i < all->volumes.count && a->has_relayed_copy; i++) {
@@ -232,9 +233,9 @@ static bool has_used_relay(const struct pairs *all, const struct site *a, const 
     return false;
 }
 
-/* Returns whether the two nodes need a relay to reach each other. For two workers this may be a
- * guess, because nodes report only their links to managers. The guess is yes if each worker already
- * uses a relay for the traffic of its containers. */
+/* Returns whether the two nodes need a relay to reach each other. Links between workers are not
+ * reported, so for two workers the answer may be a guess. They are assumed to need a relay if both
+ * already use one for their containers' traffic. */
 static bool needs_relay(const struct pairs *all, const struct site *a, const struct site *b)
 {
     const struct observed *x = &a->node->description.observed, *y = &b->node->description.observed;

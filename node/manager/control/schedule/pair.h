@@ -14,11 +14,11 @@
  * mirror, which needs no additional space. */
 struct pair_needs {
     const struct group *group; /* the volumes; NULL if they have no records in the store yet */
-    /* Extra disk space to require, on top of the size of the volumes in `group`. It is not required
-     * of a node that already stores those volumes. */
+    /* The disk space that a node needs in addition to the size of the volumes in `group`. Ignored
+     * for a node that already stores those volumes. */
     uint64_t bytes;
-    /* The volumes should share nodes with the other volumes of this stack. NULL or "" means no
-     * preference. */
+    /* The name of a stack. The rating prefers nodes that already store volumes of that stack. NULL
+     * or "" means no preference. */
     const char *stack;
     /* Set if the service's placement deliberately spreads the volumes over nodes. The rating then
      * ignores zones and distances. */
@@ -44,9 +44,10 @@ struct pair_rating {
     bool shares_zone;
     /* The round-trip time, in coarse classes; each synced write waits for one round trip. */
     unsigned distance;
-    /* These measure how far the pair would scatter the stack's volumes. The first counts the
-     * stack's other volumes that the proposed holder does not hold. The second counts those that
-     * are not stored on the proposed mirror's node. */
+    /* How much this pair of nodes would scatter the stack's volumes. Both fields count the stack's
+     * other mirrored volumes:
+     *   - `apart_from_holder` counts those with a different holder.
+     *   - `apart_from_mirror` counts those with no copy on the proposed mirror's node. */
     size_t apart_from_holder, apart_from_mirror;
 
     /* The two fields below measure load. Callers use them to choose among equally rated pairs. */
@@ -57,8 +58,8 @@ struct pair_rating {
     size_t copies;
 };
 
-/* pairs_survey() computes the data that all ratings for `needs` share. The result lives in the
- * plan's arena; NULL: out of memory (p->err). */
+/* pairs_survey() collects the facts about all nodes for later calls of pair_rate(). The result is
+ * allocated in the plan's arena. If memory runs out, it sets p->err and returns NULL. */
 struct pairs;
 struct pairs *pairs_survey(struct plan *p, struct pair_needs needs);
 

@@ -431,10 +431,11 @@ static struct pair_rating rate_holder(const struct schedule *s, const struct pai
     return best;
 }
 
-/* Rates each node as the holder of the mirrored volumes that the task asks for. With `survive:
- * true`, the volumes of one stack prefer the same node, and different stacks prefer different
- * nodes, so that the loss of one machine interrupts few stacks. Replicas that each have their own
- * volume are always spread over the nodes. */
+/* Rates each node as a possible holder of the task's mirrored volumes.
+ *
+ * With `survive: true`, the rating favours keeping a stack's volumes on one node, and different
+ * stacks on different nodes. The loss of one machine then interrupts few stacks. But if each
+ * replica of a service has its own volume, those volumes are always spread over the nodes. */
 static void rate_holders(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct wanted_volumes wanted = volumes_of_task(p, t);

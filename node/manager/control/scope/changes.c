@@ -97,8 +97,9 @@ static int check_result(struct scope_check *sc, unsigned kind, const struct obje
     }
 }
 
-/* Returns whether the object holds the saved specs of a removed stack. Those specs need no
- * permission check: they run only in a clone of the stack, and only an admin can make a clone. */
+/* Returns whether the object holds the saved specs of a removed stack. Saving those specs needs no
+ * permission check, because it starts no containers. The specs are run only if an admin later
+ * clones the stack. */
 static bool is_record(unsigned kind, const struct object *o)
 {
     return kind == OBJECT_STACK_CONTENT && !str_is_empty(object_stack_content(o)->removed_stack);

@@ -336,9 +336,9 @@ static int check_volume(const struct scope_check *sc, const char *source)
     return is_own ? 0 : scope_refuse_unlisted(sc, "volume", source);
 }
 
-/* Checks that the grant allows the volume name `source`. If `source` ends in the template
- * IMAGE_VOLUME_OF_SLOT, each replica gets its own volume: NAME, NAME-2, NAME-3 and so on. The grant
- * must then allow both NAME and the numbered names. */
+/* Checks that the client may use the volume name `source`. If `source` ends in the template
+ * IMAGE_VOLUME_OF_SLOT, each replica gets its own volume: NAME, NAME-2, NAME-3 and so on. The
+ * client then needs permission for both NAME and the numbered names. */
 int scope_check_volume(const struct scope_check *sc, const char *source)
 {
     const size_t len = strcspn(source, "{");
@@ -366,9 +366,9 @@ static int note_stack(struct scope_check *sc, const char *stack)
     return str_map_set(&sc->overlapping, stack, "");
 }
 
-/* Returns whether the service is a clone of one of the grant's services. For example, cloning stack
- * shop as test copies the service shop_web to test_web, and gives the copy the network alias
- * shop_web. */
+/* Returns whether `spec` is a clone of one of the client's own services. A clone is recognized by
+ * its network alias. For example, cloning the stack "shop" as "test" creates the service "test_web"
+ * with the alias "shop_web". */
 static bool is_clone(const struct scope_check *sc, const struct service_spec *spec)
 {
     const size_t stack_len = claim_to_object(stack_of(spec), spec->name);
@@ -388,7 +388,8 @@ static bool is_clone(const struct scope_check *sc, const struct service_spec *sp
 
 struct survey {
     struct scope_check *sc;
-    struct str_map own_images; /* the repositories that the grant's services run */
+    /* The image repositories that the client's own services use. */
+    struct str_map own_images;
 };
 
 typedef int (*visit_container)(struct survey *s, const struct service_spec *spec,
@@ -424,14 +425,14 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
     return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
 }
 
-/* `spec` is a service outside the client's grant. Adds the names of its image and volumes to
- * sc->taken, so that the client cannot use them.
+/* Bars the client from using the image and volumes of another owner's service, `spec`. Their names
+ * are added to sc->taken.
  *
- * The image is left out if it is pinned by digest and one of these is true:
+ * The image stays usable if `spec` refers to it by digest and one of these is true:
  *   - One of the client's own services runs the image too.
  *   - `spec` is a clone of one of the client's services.
  *
- * A digest alone is not enough, because the image may be private. */
+ * Any other image may be private, so it is barred even with a digest. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

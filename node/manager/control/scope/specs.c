@@ -136,11 +136,12 @@ static bool has_label(const struct service_spec *s, const char *key, const char 
     return strcmp(str_or_empty(str_map_get(&s->labels, key)), value) == 0;
 }
 
-/* Checks that the spec names the same backup repository and keys as the stack's current settings,
- * which an admin has deployed. Backups contain secrets, such as the private keys of certificates. A
- * client with a limited grant must therefore not send backups to a repository of its own.
+/* Checks that the spec leaves the stack's backup repository, password, credentials and host key
+ * unchanged. Only an admin may choose them. Otherwise a restricted client could send backups to its
+ * own repository, and read secrets such as certificates' private keys.
  *
- * The grant need not cover the secrets that hold the backup keys. */
+ * The client needs no permission for the secrets that hold the repository's password and
+ * credentials. */
 static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
 {
     const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));
@@ -212,10 +213,12 @@ static int check_dns_name(const struct scope_check *sc, const char *name)
     return scope_refuse_unlisted(sc, "host-name", name);
 }
 
-/* Returns the container's host name, which the caller checks against the grant. Returns NULL for
- * the default host name, such as "shop-web-1" for the service shop_web. The default cannot divert
- * other services' traffic: it has no dot, and in DNS a service's name takes precedence over a host
- * name. */
+/* Returns the container's host name if it needs a permission check, or else NULL. A freely chosen
+ * host name could divert other services' traffic.
+ *
+ * The default name, such as "shop-web-1" for the service shop_web, needs no check. It has no dot,
+ * so it cannot pose as a domain. It cannot pose as a service either, because DNS lookups prefer
+ * service names to host names. */
 static const char *hostname_of(const struct service_spec *s)
 {
     const char *name = s->task.container == NULL ? NULL : s->task.container->hostname;

@@ -53,8 +53,9 @@ static bool is_used(const struct stack_service_list *services, const struct mani
     return false;
 }
 
-/* When a stack is restored under another name, gives the new stack its own secrets and configs.
- * Those of the original stack may have been removed or changed. */
+/* Gives a stack restored under another name its own secrets and configs, taken from the backup.
+ * Sharing them with the original stack would be unsafe: the originals may have been changed or
+ * removed since the backup. */
 static int copy_data(const struct stack_clone *names, const struct stack_manifest *from,
                      struct stack_manifest *to)
 {

@@ -1,11 +1,11 @@
-/* node/manager/control/stacks/backups/backups.h - Backs up whole stacks, tests their backups with
- * trial restores, and restores them. See docs/formats/stack-backups.md. Pure.
+/* node/manager/control/stacks/backups/backups.h - Backs up and restores whole stacks, and tests the
+ * backups with trial restores. See docs/formats/stack-backups.md. Pure.
  *
- * stacks_pass() advances the backup state, which is stored in the stack. Each volume is saved and
- * fetched by its holder, the node that has its data. The catalog, which lists the backups, is read
- * and written by jobs in the leader's daemon. The daemon finds a job with catalog_order_of(), and
- * reports the job's result with admit_catalog_result(). A new leader repeats an unfinished job. See
- * admit.h for the errors. */
+ * stacks_pass() advances the backup state, which is stored in the stack. Each volume's holder backs
+ * up and restores that volume. The list of backups is called the catalog. Jobs in the leader's
+ * daemon read and write it. The daemon finds a job with catalog_order_of(), and reports the job's
+ * result with admit_catalog_result(). A new leader repeats an unfinished job. See admit.h for the
+ * errors of the admit_*() functions. */
 #ifndef NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H
 #define NODE_MANAGER_CONTROL_STACKS_BACKUPS_BACKUPS_H
 
@@ -96,8 +96,9 @@ struct restore {
     char password[48], credentials[48];
 };
 
-/* Checks and prepares a restore, and refuses one that is known to fail. Appends nothing to the
- * transaction. If an earlier request has already begun this restore, sets r->answer->revision. */
+/* Validates and prepares a restore, without changing the cluster's state. Refuses the restore if it
+ * is certain to fail. If an earlier request has already begun the same restore, sets
+ * r->answer->revision to that restore's stack revision. */
 NODISCARD int admit_restore_begin(struct admit *a, struct restore *r);
 /* Appends the changes for the next step of the restore. Call it once per transaction, until the
  * last step sets r->answer->revision. */

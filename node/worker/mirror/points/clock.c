@@ -29,9 +29,9 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* This clock must not go backwards, so step forward by 2 ns instead. A step of 1 ns would be
-     * too small: a point is timestamped 1 ns after the last write, and the next write needs a later
-     * time than the point. */
+    /* Never go backwards: if `time` is before c->now, advance by 2 ns. That leaves room for a
+     * rewind point between two writes. After a write at T, the rewind point gets T + 1 ns and the
+     * next write gets T + 2 ns. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

@@ -1,9 +1,10 @@
-/* node/worker/mirror/points/clock.h - Keeps the clock that timestamps a volume's points. It runs on
- * the holder, the node that mounts the volume. Pure.
+/* node/worker/mirror/points/clock.h - Keeps the point clock, with which a volume's holder
+ * timestamps rewind points. Pure.
  *
- * This clock normally follows the wall clock. When the wall clock jumps (a "step"), this clock
- * waits before adopting the new time, because most wrong steps are soon reverted. While waiting, it
- * advances with the monotonic clock. It goes backwards only when it adopts a step. */
+ * The point clock normally follows the wall clock. But it ignores a jump (a "step") of the wall
+ * clock at first, because most wrong jumps are soon reverted. Meanwhile it advances with the
+ * monotonic clock. If the jump lasts, the point clock switches to the new time. Only that switch
+ * can move it backwards. */
 #ifndef NODE_WORKER_MIRROR_POINTS_CLOCK_H
 #define NODE_WORKER_MIRROR_POINTS_CLOCK_H
 
@@ -11,9 +12,11 @@
 
 #include "base/units.h"
 
-/* Initialise with zeros. An offset describes one setting of the wall clock: it is the wall time
- * minus the monotonic time. This clock uses `offset`, and used `former_offset` before it last
- * adopted a jump. `other_offset` is a new setting that it has not adopted yet. */
+/* The state of the clock that timestamps rewind points. Initialise it with zeros. Each offset is a
+ * wall time minus the monotonic time:
+ *   - `offset` is in use now.
+ *   - `former_offset` was in use before this clock last followed a jump of the wall clock.
+ *   - `other_offset` results from a new jump, which this clock has not followed yet. */
 struct point_clock {
     wall_ns now; /* this clock's time; 0 before the first point_clock_advance() */
     int64_t offset, former_offset, other_offset;

@@ -1,18 +1,19 @@
 /* Saves disk space during a rewind that cannot be undone (--no-undo).
  *
- * Normally, a rewind saves the old content of each sector that it overwrites. The content goes
- * into the file of a point (a saved state of the volume). Each such file links to a newer one,
- * and a point is read by following that chain.
+ * Normally, a rewind saves the old content of each sector that it overwrites. The content goes into
+ * the file of a point (a saved state of the volume). Each such file links to a newer one, and a
+ * point is read by following that chain.
  *
- * The "target" is the point to which the volume is rewound. A rewind with --no-undo keeps only
- * the target, and the older points whose chain leads through the target. All other points are
- * discarded. A sector therefore need not be saved again if it is already in the target's file,
- * or in a later file of the chain. A background job finds those sectors.
+ * The "target" is the point to which the volume is rewound. A rewind with --no-undo keeps only the
+ * target, and the older points whose chain leads through the target. All other points are
+ * discarded. A reader uses the first version of a sector that it finds in the chain. So a sector
+ * need not be saved again if the target's file or a later file already has it. A background job
+ * finds those sectors.
  *
  * Invariants:
- *   - When a point is discarded, `is_confirmed` is cleared in its header. As with any change of
- *     a header, writes to the image wait until the header is on disk.
- *   - Sectors are skipped only until the next point is taken. */
+ *   - When a point is discarded, `is_confirmed` is cleared in its header. Writes to the volume wait
+ *     until that header is on disk.
+ *   - Once the next point is taken, all overwritten sectors are saved as usual. */
 #include <stdlib.h>
 
 #include "node/worker/mirror/points/impl.h"
@@ -32,11 +33,13 @@ int point_log_forgo_after(struct point_log *l, wall_ns time)
     forgo_end(l);
     if (target == NULL)
         return l->error;
-    /* Cancel the background job. It may be fetching a point that depends on one of the points
-     * discarded below. */
+    /* Cancel the background job, which may be fetching a rewind point from the other node. A
+     * fetched point is stored as differences from a newer local point, and the loop below may
+     * discard that local point. */
     job_cancel(l);
     /* Make earlier deletions of point files durable first. Otherwise a crash could bring back a
-     * point that is newer than the target, and whose header still says that it is valid. */
+     * deleted point that is newer than the target. It would look valid, because the loop below
+     * invalidates only existing points. */
     log_sync_removals(l);
     l->forgoing.to_learn = l->syncs.confirmed = target->number;
     l->syncs.confirmed_on_disk = MIN(l->syncs.confirmed_on_disk, target->number);
@@ -69,12 +72,12 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Deletes the oldest point if a rewind with --no-undo has discarded it. Returns whether it was
- * deleted.
+/* Deletes the oldest rewind point if a rewind with --no-undo has discarded it. Returns whether it
+ * was deleted.
  *
- * A rewind can discard even points that are older than its target. That happens if the target was
- * fetched from the other node, because no older local file then links to the target. The discarded
- * points can be fetched again later. */
+ * Each point's file links to a newer file. Such a rewind keeps an older point only if these links
+ * lead to the rewind's target. If the target was fetched from the other node, the older local files
+ * link past it and are discarded. They can be fetched again later. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;
@@ -88,8 +91,9 @@ bool forgo_drop_oldest(struct point_log *l)
     return true;
 }
 
-/* Starts the job that finds the sectors whose old content is already saved, so that the rewind can
- * skip saving them. If memory is short or a file is damaged, all sectors are saved as usual. */
+/* Starts the background search for sectors whose old content is already saved. A rewind with
+ * --no-undo can overwrite those sectors without saving them again. If memory is short or a file is
+ * damaged, all sectors are saved as usual. */
 void forgo_step(struct point_log *l)
 {
     const uint64_t first = l->forgoing.to_learn;

@@ -11,8 +11,10 @@ struct record_writer {
     uint64_t padded_len; /* the file's length with its padding, if it has any */
     struct saved_group {
         uint64_t group, sectors;
-        uint64_t blanks; /* mask of the sectors that were saved as zeros and still are zeros */
-    } * saved;           /* the cache; may be NULL */
+        /* One bit per sector. It is set if the sector was all zeros when saved, and has stayed
+         * so. */
+        uint64_t blanks;
+    } * saved; /* the cache; may be NULL */
 };
 
 /* Tracks the syncs of the point files. Syncs are numbered consecutively, and only one runs at a
@@ -41,8 +43,8 @@ struct job {
         syncing_stage;
     /* A sync is in progress. The job that started it may have been cancelled since. */
     bool is_syncing;
-    /* The file number of the point that the job is merging or reading. If the job fetches a missing
-     * point, it will insert that point just before `subject`. */
+    /* The file number of the rewind point that the job is merging or reading. For JOB_FETCH, it
+     * identifies the local point that will directly follow the fetched point. */
     uint64_t subject;
     struct point draft; /* the file to which the job appends records */
     /* The job syncs the files numbered from `syncs_from` to `draft.number`. */
@@ -60,8 +62,8 @@ struct seen_sectors {
 };
 
 struct forgoing {
-    /* While a JOB_FORGO waits to start, this identifies the target point of the rewind. The job
-     * will read that point's file first. 0 if no such job is waiting. */
+    /* The number of the first file for a pending JOB_FORGO to read, or 0 if none is pending. The
+     * file belongs to the target point of the rewind. */
     uint64_t to_learn;
     struct seen_sectors covered;
 };
@@ -74,9 +76,9 @@ struct survey {
     uint64_t len; /* the length that the files read so far would have if merged */
 };
 
-/* Two measurements from which retention.c estimates how fast the log grows. Each gives the size
- * that the log would have if its points were merged. `later` covers at least twice as much history
- * as `earlier`. Both are valid only while the log starts with the file number `oldest`. */
+/* Two samples of the log's size, from which retention.c estimates its growth. `len` is the size
+ * that the log would have with all its points merged. The `span` of `later` is at least twice that
+ * of `earlier`. The samples are valid only while `oldest` is the number of the log's first file. */
 struct growth {
     uint64_t oldest;
     struct growth_sample {
@@ -86,15 +88,15 @@ struct growth {
 };
 
 struct fetching {
-    /* The points being fetched belong just before the local point with this number. 0 if no points
-     * are missing. */
+    /* The file number of the first local point after the missing points that are being fetched. 0
+     * if there is nothing to fetch. */
     uint64_t lacking;
-    /* A fetch request must name a point that both nodes have (see `shared` in struct
-     * point_request). The search for such a point starts at this file number. If the other node
-     * rejects the point, the number is raised so that a later point is tried. */
+    /* The lowest file number to try as the base of a fetch. The base is a rewind point that both
+     * nodes have; see `shared` in struct point_request. If the other node rejects a base, this
+     * number is raised to try a later one. */
     uint64_t least_shared;
-    /* If a fetch returns a point that this node already has, the point's name is stored here. The
-     * next request then asks for an older point. Otherwise this field is all zeros. */
+    /* The name of a fetched point that turned out to be on this node already, or all zeros. The
+     * next request asks for an older point than the one named here. */
     struct point_name passed;
     /* How often the other copy has refused a request because no common point was found. */
     unsigned refusals;
@@ -126,7 +128,8 @@ struct point_log {
 
     struct point_list all;
     uint64_t last_number;
-    /* Identifies the oldest point that this process has taken but not confirmed; 0: none. */
+    /* The file number of the oldest unconfirmed point taken by this process, or 0. A point is
+     * confirmed once all writes before it are on disk. */
     uint64_t first_unconfirmed;
     struct record_writer writer;
     uint8_t *record; /* a buffer for one encoded record */
@@ -134,14 +137,14 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* A point can be confirmed only after the image has been synced. These fields hold the file
-     * number of the newest point that is covered by the running image sync, and by the last
-     * completed one. */
+    /* The file number of the newest point at the start of a sync of the volume's disk image. The
+     * first field is for the running sync, and the second for the last completed sync. A point
+     * becomes usable ("confirmed") only after such a sync. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */
-    /* When the newest point was taken. Until this process takes one, the time of the first
-     * point_log_step(). */
+    /* The time at which this process last took a rewind point. The initial value is the time of the
+     * first point_log_step(). */
     mono_ns newest_at;
     bool has_now, has_taken, was_absent;
     uint64_t recorded; /* bytes of records that this process has written */
@@ -174,9 +177,11 @@ static inline struct point_name name_of(const struct point *p)
     return (struct point_name){ p->since, p->epoch };
 }
 
-/* Returns whether `p` is an undo point, which saves the state just before a rewind. An undo point
- * does not count against the space budget. Otherwise one rewind could evict the older points, which
- * the user may need for a second attempt. */
+/* Returns whether `p` is an undo point. A rewind first takes such a point, for use by --undo.
+ * Everything that the rewind overwrites is saved in it, so it can be large.
+ *
+ * Undo points are exempt from the log's space budget. Otherwise one rewind could evict older points
+ * that the user needs for a second attempt. */
 static inline bool is_undo_point(const struct point *p)
 {
     return p->is_marked && p->purpose == POINT_FOR_REWIND;

@@ -102,8 +102,9 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Cancels the job, which has found damage in the file `number`, and drops the affected points.
- * Dropping them is not enough to stop the job, because nothing is dropped during a rewind. */
+/* Handles damage that the background job has found in file `number`: cancels the job, and drops the
+ * affected points. The job must be cancelled explicitly. Dropping its point would normally cancel
+ * it, but log_drop_damaged() drops nothing during a rewind. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

@@ -18,8 +18,9 @@
 /* If disk space runs short within RELAPSE_INTERVALS * `cfg.interval` after a point was fetched, the
  * fetch probably caused the shortage. Such a shortage is called a relapse. */
 #define RELAPSE_INTERVALS 10
-/* The drain of a node normally waits until the missing points are fetched. It stops waiting after
- * more than this many relapses in a row, because the points evidently do not fit. */
+/* How many consecutive relapses a node drain tolerates. A relapse is a shortage of disk space soon
+ * after a rewind point was fetched. A drain normally waits until the missing points are fetched.
+ * Beyond this limit it stops waiting, because the points evidently do not fit. */
 #define AWAITED_RELAPSES 2
 
 static bool has_free_number_before(const struct point_log *l, const struct point *p)
@@ -35,9 +36,10 @@ static bool is_worth_asking(const struct point_log *l, const struct point *p)
                               p->crowded_at <= l->policy.budget / 4 * 3);
 }
 
-/* Returns whether there is room to fetch back points that a merge has removed. The log must use
- * less than 3/8 of its budget. Merging starts at 1/2, so the margin keeps the fetched points from
- * being merged away again at once. */
+/* Returns whether there is room to fetch rewind points that this node earlier removed to save
+ * space. The log must use less than 3/8 of its space budget. At 1/2 of the budget, the log starts
+ * to remove points by merging them. The margin keeps fetched points from being removed again at
+ * once. */
 static bool has_ample_room(const struct point_log *l)
 {
     return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;
@@ -66,8 +68,8 @@ void lacks_review(struct point_log *l)
         l->fetching = (struct fetching){ .lacking = lacking };
 }
 
-/* Returns the point just after the gap that should be fetched now from the other copy. Returns NULL
- * if no fetch is due. */
+/* Returns where to fetch missing rewind points next, or NULL if no fetch is due. The result is a
+ * local point, and the missing points belong directly before it. */
 struct point *lacks_next(struct point_log *l)
 {
     struct point *p = log_find_number(l, l->fetching.lacking);
@@ -100,7 +102,8 @@ void log_set_lacks_past(struct point_log *l, struct point *p, bool lacks_past)
     log_note_change(l);
 }
 
-/* Records that there is nothing more to fetch just before this point. */
+/* Records that no more rewind points need to be fetched between `p` and the previous local
+ * point. */
 void lacks_settle(struct point_log *l, struct point *p)
 {
     p->is_compared = true;

@@ -2,10 +2,10 @@
  * which points to drop, and syncs.c decides when files are synced. point_file.h defines the terms.
  *
  * Invariants:
- *   - A point is removed only by dropping the oldest one, or by a merge. So each remaining point
- *     has all the later files that are needed to read it.
- *   - A crash may bring back the file of a removed point, but only if a later confirmed point is on
- *     disk too. Recovery thus never mistakes that file for the newest point.
+ *   - Only the oldest point may simply be deleted, because each point is stored as differences from
+ *     newer ones. Any other point is removed by a merge; see merge.c.
+ *   - A crash may bring back the file of a removed point, but only if a later point is durably
+ *     confirmed (usable). Recovery thus never mistakes that file for the newest point.
  *   - If the old content of a sector cannot be saved, all points are durably dropped before the
  *     sector is overwritten. Otherwise the points would return wrong data for that sector.
  *   - Changing a header or a record makes the file count as unsynced. */
@@ -146,9 +146,9 @@ void log_sync_removals(struct point_log *l)
     l->has_unsynced_removals = false;
 }
 
-/* Drops the oldest point. A crash can bring a deleted file back, and recovery could then mistake it
- * for the newest point. To prevent that, the deletion is synced, unless a later confirmed point is
- * already on disk. */
+/* Deletes the oldest rewind point. A crash can undo an unsynced deletion. That is harmless if a
+ * later point is safely on disk. Otherwise recovery could mistake the deleted point for the newest
+ * one, so in that case the deletion is synced. */
 void log_drop_oldest(struct point_log *l)
 {
     const bool has_successor =
@@ -443,9 +443,9 @@ void writer_pad(struct point_log *l, struct record_writer *w, const struct point
     w->padded_len = p->len + len;
 }
 
-/* Writes the encoded record into the padding at the end of the file, and marks the space after the
- * record as padding again. The record's head is written last, because another process may be
- * reading the file, and treats the record as complete as soon as it sees the head. */
+/* Writes the encoded record into the padding at the end of the file. The space after the record
+ * remains padding. The record's head is written last, because another process may be reading the
+ * file. A reader treats a record as complete as soon as it sees the head. */
 static int write_into_padding(struct point_log *l, struct record_writer *w, uint64_t offset,
                               size_t len)
 {
@@ -499,9 +499,11 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* Adds to `added` of the newest point how many bytes this write puts into all-zero sectors.
- * Counting the log's records of zeros would give too much, because the log saves some sectors in
- * anticipation of writes that never come. */
+/* Counts the bytes that a write puts into all-zero sectors. The total is kept in the `added` field
+ * of the newest rewind point.
+ *
+ * Simply counting the all-zero sectors saved in the log would overestimate the total. The log saves
+ * some sectors in advance, and they may never be written. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;

@@ -1,13 +1,13 @@
 /* node/worker/mirror/points/log.h - Keeps the points (past states) of one copy of a volume as an
- * undo log. A write may go to the image only once the content that it overwrites is durable in this
- * log. Pure.
+ * undo log. Before a sector of the volume's disk image is overwritten, its old content must be
+ * durable in this log. Pure.
  *
  * point_file.h defines the terms, and docs/decisions/points.md explains the design. The caller
- * (protocol/replica.h) decides when to take a point, and runs the syncs that the log asks for in
- * the background.
+ * (protocol/replica.h) decides when to take a point. The caller also runs background syncs at the
+ * log's request.
  *
- * A function returns an error only if the whole copy must stop. If a point merely cannot be kept,
- * the log drops it and reports success. */
+ * A function returns an error only if this node must stop using its copy of the volume. If a point
+ * merely cannot be kept, the log drops it and reports success. */
 #ifndef NODE_WORKER_MIRROR_POINTS_LOG_H
 #define NODE_WORKER_MIRROR_POINTS_LOG_H
 
@@ -90,20 +90,22 @@ int64_t point_log_interval(const struct point_log *l);
 
 /* Takes a point of the image's present state. Returns false if there is no room for the point. */
 bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now);
-/* point_log_mark() records that the current point was explicitly requested, for example by a
- * deploy. point_log_end_current() records that the image stayed unchanged from that point up to the
- * time `until`. Both do nothing if point_log_current() returns NULL. */
+/* These two functions update the rewind point returned by point_log_current(), if there is one.
+ *   - point_log_mark() records that it was explicitly requested, for example by a deploy.
+ *   - point_log_end_current() records that the volume stayed in that state up to `until`. */
 NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* Adds `step` to the times of a point that was taken while the clock was wrong. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
-/* Prepares a rewind to `time` that cannot be undone (see forgo.c). Discards all points except the
- * target point and the older points that depend on it.
+/* Prepares for a rewind with --no-undo. The target is the rewind point at `time`. Each point is
+ * stored as differences from a newer one. This function keeps the target and the older points that
+ * are based on it. It discards all other points.
  *
- * Until the next point is taken, a write need not save a sector's old content if the remaining
- * points already have it. point_log_step() finds such sectors in the background. Delay writes until
- * that search is over and point_log_is_learning() returns false. */
+ * It also schedules a search for sectors whose old content is already saved; see forgo.c. Until the
+ * next point is taken, writes skip saving those sectors. point_log_step() runs the search, and
+ * point_log_is_learning() returns true until the search ends. The caller must delay writes until
+ * then. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 
@@ -120,9 +122,10 @@ NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask
  * first. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
-/* Call this before writing to the image. The write must wait until the data that it overwrites is
- * durable in the log. Returns 0 if the write may proceed now. Otherwise returns a ticket, and the
- * write may proceed once point_log_has_synced() returns true for that ticket. */
+/* Tells the caller whether a write to the volume must wait for the log to be synced. Call it before
+ * each write, because the overwritten data must first be durable in the log. Returns 0 if the write
+ * may proceed now. Otherwise returns a ticket; wait until point_log_has_synced() returns true for
+ * that ticket. */
 uint64_t point_log_hold(struct point_log *l);
 bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 

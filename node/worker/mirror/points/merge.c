@@ -1,7 +1,9 @@
-/* Removes one point, the victim, while keeping the earlier points readable. The victim's records
- * are appended to its predecessor's file, except for sectors of which that file already has a
- * record. This saves space: after ten points are merged, a sector that changed in each of them has
- * one record instead of ten.
+/* Removes one rewind point, the victim, while keeping the earlier points readable.
+ *
+ * Each point is stored as differences from the next newer one: its file has a record for each
+ * changed sector. The victim's predecessor therefore needs the victim's records, and they are
+ * appended to the predecessor's file. Sectors already recorded there are skipped. This saves space:
+ * merging ten points can reduce ten records of a sector to one.
  *
  * Readers stop at the length in the predecessor's header, so they see the appended records only
  * once that header is updated. The victim's file is deleted last. If a crash prevents the deletion,
@@ -28,9 +30,9 @@ void merge_begin(struct point_log *l, const struct point *victim)
     struct job *j = &l->job;
 
     job_begin(l, JOB_MERGE, victim->number);
-    /* Removing the victim joins the time spans before and after it. If the wall clock may have
-     * jumped in either span, flag the joined span as unreliable, because the ages of points are
-     * computed by adding up these spans. */
+    /* Removing `victim` joins the time spans before and after it. Flag the joined span as
+     * unreliable if the wall clock may have jumped in either part. Otherwise the jump would distort
+     * the ages of older points, which are sums of such spans. */
     if (victim->is_unmeasured || victim->since < before->since || victim[1].since < victim->since)
         log_set_unmeasured(l, before);
     if (first != before && before->is_unmeasured)
@@ -39,9 +41,9 @@ void merge_begin(struct point_log *l, const struct point *victim)
     j->draft.synced_len = j->draft.len;
     j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
-        /* No file links to the victim, so there are no records to copy. The header of an older file
-         * already links past the victim. Sync that header before the victim is deleted, in case an
-         * earlier process wrote it and was killed before syncing it. */
+        /* No file links to `victim`, so no other point needs its records. An older file's header
+         * already links past `victim`. Sync that header before deleting `victim`: an earlier
+         * process may have been killed between writing and syncing the header. */
         j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {

@@ -183,9 +183,10 @@ int points_list(const struct point_store *s, struct point_list *out)
     return rc;
 }
 
-/* Finds the point that covers `time`, searching from the newest point backwards. For example, if
- * the wall clock was set back from 11:00 to 10:00, then 10:30 may have occurred twice. Only the
- * second 10:30 counts, even if no point covers it. */
+/* Finds the rewind point that covers `time`, searching from the newest point backwards.
+ *
+ * A time can occur twice, like 10:30 after the wall clock is set back from 11:00 to 10:00. Only the
+ * second occurrence counts. If no point covers the second occurrence, the result is NULL. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
     wall_ns run_until = INT64_MAX, later_since = INT64_MAX;
@@ -315,10 +316,12 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* Moves the reader to the next file of the chain. Meanwhile, a merge may have deleted that file,
- * and a different point may have reused its number. Such a merge always changes the header of the
- * file that the reader is leaving. So this function reads that header again, and returns -ENOENT if
- * it has changed. */
+/* Moves the reader from its current point file to the next newer one. Returns -ENOENT if a
+ * concurrent merge has made the link between them stale.
+ *
+ * A merge may delete the next file, and a different point may then reuse that file number. Such a
+ * merge always changes the current file's header. Reading that header again therefore detects the
+ * merge. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

@@ -45,35 +45,37 @@ struct point {
     uint64_t next;       /* the number of the next file in the chain; 0: this file is still open */
     uint64_t len;        /* the file's length; stored in the header only once the file is closed */
     uint64_t synced_len; /* how many bytes of the file are known to be on disk */
-    /* How many bytes were written into empty (all-zero) sectors between this point and the next.
-     * Such writes hardly enlarge the point's file, because there is no old data to save. */
+    /* How many bytes were written into empty (all-zero) sectors between this rewind point and the
+     * next. Such writes hardly enlarge the point's file, because there is no old data to save. */
     uint64_t added;
     bool is_marked;    /* the point was requested explicitly, so routine merging keeps it */
     bool is_confirmed; /* all writes before the point are on disk, so users may read it */
-    /* The wall clock may have jumped between this point and the next, so the time between them is
-     * unreliable. */
+    /* Set if the time between this rewind point and the next is unreliable, because the wall clock
+     * may have jumped. */
     bool is_unmeasured;
-    /* `since` and `until` were corrected after a jump of the clock. The time between the previous
-     * point and this one then counts as unreliable too (`is_unmeasured`). */
+    /* Set if `since` and `until` were corrected after a jump of the wall clock. The time elapsed
+     * since the previous rewind point then counts as unreliable; see `is_unmeasured`. */
     bool is_redated;
     bool is_packed; /* records may be packed (zero_runs.h), which Shoal 0.14.0 cannot read */
-    /* This node may have missed some points just before this point. The other node may have them. */
+    /* Set if this node may be missing rewind points between the previous local one and this one.
+     * The node with the volume's other copy may have the missing points. */
     bool lacks_past;
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    /* The point must not be removed by a merge. This applies to a point that was taken for a rewind
-     * or a recent deploy, and to the oldest point (see spare_earliest()). */
+    /* Set if merging must preserve this rewind point. The protected points are those taken just
+     * before a rewind or a recent deploy, and the oldest one (see spare_earliest()). */
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
-    /* Set if a rewind with --no-undo has discarded this point. */
+    /* Set if this rewind point was discarded by a rewind with --no-undo. */
     bool is_given_up;
-    /* The other copy need not be asked again for points just before this one. */
+    /* Set once there is nothing more to fetch from the other node between the previous rewind point
+     * and this one. */
     bool is_compared;
-    /* If the preceding point was removed because the space budget was tight, this is the size of
-     * that budget in bytes. Otherwise it is 0. The removed point is fetched back from the other
-     * node only after the budget has grown. */
+    /* The log's space budget, in bytes, at the time when the preceding rewind point was removed to
+     * meet that budget. 0 if there was no such removal. The removed point is fetched back from the
+     * other node only after the budget has grown. */
     uint64_t crowded_at;
     /* The point's age. Periods in which the wall clock may have jumped are not counted. */
     int64_t age;

@@ -134,8 +134,9 @@ static uint32_t long_delay_s(const struct volume *v)
     return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
 }
 
-/* Judges the loss of the node that holds volume `v`. The simulation may have moved `v` already,
- * because all volumes of a task fail over together. `planned` is the simulated state of `v`. */
+/* Judges the loss of the node that holds volume `v`. `v` is the volume's real state, and `planned`
+ * is its simulated state. The simulation may have moved the volume already, because all volumes of
+ * a task fail over together. */
 static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
 {
     const struct volume *planned = plan_get_volume(&r->p, &v->id);

@@ -75,8 +75,9 @@ struct data_facts claim_facts(const struct store *s, const struct volume *v, wal
 {
     /* Estimate when the data was created, by taking the earlier of two times:
      * - v->created_at is when the managers first recorded the volume.
-     * - v->made_at is when the volume's directory was created on its current node. The special
-     *   value 1 means that the directory exists, but its age is unknown. */
+     * - v->made_at is when the volume's directory was created. That can be too late, because a move
+     *   creates a new directory. The special value 1 means that the directory exists, but its age
+     *   is unknown. */
     const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);

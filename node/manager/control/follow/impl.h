@@ -20,8 +20,8 @@ struct followed_tag {
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;
-    /* The most recent time at which a registry check fell due at a webhook's request. That check
-     * has begun once `refreshed_for` has the same value. */
+    /* A webhook can request an extra registry check. This is the last time that such a check became
+     * due. The check has begun once `refreshed_for` has the same value. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */

@@ -48,8 +48,8 @@ const struct node *manager_lacking(const struct store *s, enum capability c);
 /* What the cluster has and this node's version would lose as a manager; NULL: nothing. */
 const char *node_cannot_store(const struct store *s, const struct node *n);
 
-/* How long a node waits after an outage before taking over the work of other down nodes. Nodes that
- * went down together usually return together, but not in the same instant. */
+/* After a node comes back up, it waits this long before taking over work from nodes that are still
+ * down. Nodes that went down together usually return together, but not in the same instant. */
 #define NODES_RETURN_WAIT_NS (10 * (int64_t)NS_PER_S)
 
 /* A node that has announced that it stops counts as down too. */

@@ -26,9 +26,9 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
  * begins when the manager starts. It ends when the worker reports or is marked down. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
-/* Flags the volume copies on `node` as in doubt: their recorded sync state may be outdated. Acts
- * only on the worker of a two-node cluster, which may have continued alone as a new cluster. Call
- * it when a node is marked down without ever having reported to this manager process. */
+/* Marks the volume copies on `node` as in doubt. Acts only on the worker of a two-node cluster,
+ * because that worker may have continued alone as a new cluster. Call it when a node is marked down
+ * without ever having reported to this manager process. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
 /* Records that `node` was already down at the manager's start. Acts only on a worker that could

@@ -80,7 +80,7 @@ struct question {
 
 enum bond { PREFERS, NEEDS };
 
-/* Ties the task to `node`, because that node has a local copy of the volume q->w. The store has no
+/* Ties the task to `node`, which has or will have a local copy of the volume q->w. The store has no
  * `struct volume` for this copy, so a temporary one without an ID is added to `tying`. */
 static void add_copy(const struct question *q, struct tying_volumes *tying, const struct id *node,
                      enum bond how)

@@ -103,8 +103,9 @@ static int copy_data(struct cloning *k, unsigned kind, const struct object *kept
  * existing object. If the object belonged to the source stack and has been deleted, the clone gets
  * a copy of the deleted object, and `*name` is set to the copy's name.
  *
- * The copy is made even if a newer object has taken the old name. A newer password, for example,
- * might not open the cloned database. */
+ * A newer object may have taken the deleted object's name. The clone uses it only if it already
+ * existed at k->time, the time of the cloned data. A later password, for example, might not open
+ * the cloned database. */
 static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
 {
     const struct object *live = store_find_name(k->a->store, kind, *name),

@@ -81,9 +81,9 @@ static bool is_step_of_import(const struct stack_content *c)
 
 /* Ends a successful deploy, and records its revision as the last good one.
  *
- * The revision saves the stack's current specs from the store, for later rollbacks. The specs in
- * the deploy request would not be enough. They lack the values filled in by the managers, and the
- * services left unchanged by this deploy. */
+ * The revision saves the stack's current specs from the store, for later rollbacks. The deploy
+ * request would not be enough. It lacks the values filled in by the managers, and it may not list
+ * every service of the stack. */
 static int end_done(struct run *r)
 {
     struct stack_revision *last = history_last(&r->st);
@@ -100,9 +100,10 @@ static int end_done(struct run *r)
     /* Set `previous`, the default target of `stack rollback`, to the last successful revision
      * before this deploy. That revision is still in `good`.
      *
-     * Leave `previous` alone if the services already match `good`. That happens in two cases:
+     * Leave `previous` alone if the services already match `good`, because a rollback to `good`
+     * would then do nothing. That happens in two cases:
      *   - This deploy was itself a rollback to `good`.
-     *   - This deploy changed no service, for example because it only set up mirrors or backups. */
+     *   - This deploy changed nothing in the specs, and at most set up mirrors or backups. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =

@@ -96,9 +96,9 @@ struct restore {
     char password[48], credentials[48];
 };
 
-/* Validates and prepares a restore, without changing the cluster's state. Refuses the restore if it
- * is certain to fail. If an earlier request has already begun the same restore, sets
- * r->answer->revision to that restore's stack revision. */
+/* Validates and prepares a restore, without changing the cluster's state. Refuses the restore if
+ * the checks show that it would fail. If an earlier request has already begun the same restore,
+ * sets r->answer->revision to that restore's stack revision. */
 NODISCARD int admit_restore_begin(struct admit *a, struct restore *r);
 /* Appends the changes for the next step of the restore. Call it once per transaction, until the
  * last step sets r->answer->revision. */

@@ -11,7 +11,7 @@
 /* How often the leader checks on a backup or trial restore that is in progress. */
 #define BACKUP_WATCH_NS ((int64_t)NS_PER_S)
 
-/* The working state of one pass, that is, one call of backups_advance() for one stack. */
+/* The working state of one pass, which updates the backup state of one stack. */
 struct backup_pass {
     struct admit *a;
     /* A private copy of the stack's record. The pass edits it to produce the next version. */
@@ -43,8 +43,8 @@ NODISCARD int saving_drop_content(struct admit *a, const struct stack_saving *sa
 
 NODISCARD int stack_trial_advance(struct backup_pass *b);
 NODISCARD int stack_trial_end(struct backup_pass *b, const char *error);
-/* Removes the temporary stack `st`, which was restored only to test a backup. Each call does one
- * step of the removal. */
+/* Removes the temporary stack `st` once its trial restore (a test of a backup) has ended. Each call
+ * does one step of the removal. */
 NODISCARD int stack_trial_clean(struct admit *a, const struct stack *st);
 
 /* --- manifest.c */

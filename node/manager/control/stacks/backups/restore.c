@@ -30,9 +30,9 @@ static int warn(struct restore *r, const struct errmsg *text)
 /* Detects whether this request is a retry of a restore that has already begun. Returns the stack
  * revision of that restore, or NULL.
  *
- * A retry normally selects the same backup as the first request. The exception is a request for the
- * newest backup (`time` is 0), because the restored stack may have been backed up meanwhile. Such a
- * request also counts as a retry. */
+ * A retry normally selects the same backup as the first request. But the restored stack may have
+ * been backed up meanwhile. If a request for the newest backup (`time` is 0) selects that new
+ * backup, it also counts as a retry. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);

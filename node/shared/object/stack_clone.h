@@ -18,9 +18,9 @@ struct clone_name {
 };
 struct clone_name stack_clone_name(const struct stack_clone *c, const char *name);
 
-/* Builds the services and networks of the clone in *out. Secrets and configs are not cloned,
- * because both stacks use the same ones. If a job, mount or privilege is left out, a message is
- * appended to `warnings`.
+/* Builds the specs of the clone's services and networks in *out. Secrets and configs are not
+ * cloned, because both stacks use the same ones. If a job, mount or privilege is left out, a
+ * message is appended to `warnings`.
  *
  * The caller owns *out, even after an error. Returns 0, -ENOMEM, or ERR_INVALID if a service has
  * invalid sidecars. */

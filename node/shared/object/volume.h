@@ -27,9 +27,9 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
-/* Tracks the test of changed backup keys (password and credentials). Shoal switches to new keys
- * only after they have opened the repository. `accepted` is the hash of the keys in use; see
- * backup_keys_hash(). */
+/* Tracks the test of changed backup keys (password and credentials). If the repository stays the
+ * same, Shoal tries the new keys on it before switching to them. `accepted` is the hash of the keys
+ * in use; see backup_keys_hash(). */
 #define KEYS_TEST_FIELDS(X, S)                                                                \
     X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                               \
     /* The hash of the new keys that have to be tested, or 0 if the keys have not changed. */ \

@@ -54,9 +54,9 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
-/* Emits the command that tells `node` to put new files into the volume, for a restore or for `shoal
- * volume adopt`. If that operation was cancelled, emits COPY_UNINSTALL instead, which brings the
- * old files back. */
+/* Emits `command` for `node`, as a step of a backup job or of `shoal volume adopt`. If the
+ * operation puts new files into the volume, `i` tracks that installation. If it was cancelled, the
+ * action becomes COPY_UNINSTALL, which brings the old files back. */
 static void visit_installation(const struct visit *at, const struct id *node,
                                const struct installation *i, struct copy_command command)
 {

@@ -41,7 +41,8 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* If the mirror exists, its node must also confirm which copies are in sync. */
+    /* The mirror's node must also confirm which copies are in sync, but only if it is known to have
+     * created its copy. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
      * stay below a size that the images have reached. */

@@ -188,31 +188,30 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                                   \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                    \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                        \
-    /* The copy is crash-consistent: it is not in the middle of catching up. */                    \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                                \
-    /* This node has yet to confirm which copies are in sync. The managers require that when */    \
-    /* their own record may be outdated, as after a restore of the cluster. */                     \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                           \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                        \
-    /* A counter that rises as the copy's data changes. If the node later reports a lower */       \
-    /* value, its disk may have been reset; see mirror_view_follow_generation(). */                \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                  \
-    /* The node's disk was reset to an older state, for example to a snapshot of the machine. */   \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                            \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                  \
-    /* The size of the volume, as this node has recorded it. */                                    \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                       \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                              \
-    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */         \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                      \
-    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                              \
-    /* A time before which this copy has no rewind points: either `points.aside.since` or 0. It */ \
-    /* shows whether the copy has deleted the rewind points that were kept under earlier */        \
-    /* retention limits; see struct points_aside. */                                               \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                       \
+#define MIRROR_VIEW_FIELDS(X, S)                                                                  \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
+    /* The copy is crash-consistent: it is not in the middle of catching up. */                   \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                               \
+    /* This node has yet to confirm which copies are in sync. The managers require that when */   \
+    /* their own record may be outdated, as after a restore of the cluster. */                    \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                          \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
+    /* A counter that rises as the copy's data changes. If the node later reports a lower */      \
+    /* value, its disk may have been reset; see mirror_view_follow_generation(). */               \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                 \
+    /* The node's disk seems to have been reset to an older state, such as a VM snapshot. */      \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                           \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
+    /* The size of the volume, as this node has recorded it. */                                   \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                      \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
+    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */        \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
+    /* Equals `points.aside.since` once this copy has deleted the rewind points that were kept */ \
+    /* under the previous limits; see struct points_aside. Otherwise 0. */                        \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 

@@ -109,9 +109,9 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* `command.target` protects a single rewind point from deletion. A rewind in progress takes
-     * priority over the points that deploys have reserved (`pins`). Otherwise the rewind would have
-     * to wait for those deploys. */
+    /* `command.target` protects the rewind point at that time, and all later ones, from deletion.
+     * It also tells a rewind where to go. So a rewind overrides it even if a deploy has reserved an
+     * earlier point (`pins`). Otherwise the rewind would have to wait for that deploy. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {

@@ -52,8 +52,8 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */         \
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                    \
     X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                \
-    /* True if the rewind point at `mark_at` precedes a job within a deploy, rather than the */   \
-    /* whole deploy. Such points are deleted first when space runs short. */                      \
+    /* True if the rewind point at `mark_at` precedes a job rather than a whole deploy. When */   \
+    /* space runs short, the points of recent deploys are kept in preference to such a point. */  \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                             \
     /* True if the rewind points may exceed `budget` while the disk has room. */                  \
     X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                              \

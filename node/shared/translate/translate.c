@@ -254,7 +254,7 @@ static int mount_project_file(const struct translate_input *in, const struct pro
 }
 
 /* Arranges for the volume at `f->target` to be filled from `f`, a file or folder of the Compose
- * project. `c` and `out` must list their mounts in the same order. */
+ * project. `out->mounts` must begin with the mounts of `c`, in the same order. */
 static int fill_from_project(const struct task_container *c, const struct project_file *f,
                              struct container_spec *out, struct errmsg *err)
 {

@@ -168,9 +168,9 @@ static bool settle(struct runner *tr, wall_ns wall)
     return true;
 }
 
-/* Marks a slowly starting container as unhealthy once its grace period is over. The period begins
- * when the container fails its health check during startup (`is_late`). It doubles with each
- * restart of the task, because the container may just need more time. */
+/* Marks slowly starting containers as unhealthy once the task's grace period is over. The period
+ * begins when the first of them fails its health check during startup (`is_late`). It doubles with
+ * each restart of the task, up to LATE_MAX_NS, because a slow start cannot be told from a hang. */
 static void limit_late_start(struct runner *tr, mono_ns now)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {

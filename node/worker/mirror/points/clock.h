@@ -12,8 +12,7 @@
 
 #include "base/units.h"
 
-/* The state of the clock that timestamps rewind points. Initialise it with zeros. Each offset is a
- * wall time minus the monotonic time:
+/* Initialise with zeros. Each offset is a wall time minus the monotonic time:
  *   - `offset` is in use now.
  *   - `former_offset` was in use before this clock last followed a jump of the wall clock.
  *   - `other_offset` results from a new jump, which this clock has not followed yet. */

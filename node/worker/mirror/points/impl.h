@@ -138,8 +138,8 @@ struct point_log {
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
     /* The file number of the newest point at the start of a sync of the volume's disk image. The
-     * first field is for the running sync, and the second for the last completed sync. A point
-     * becomes usable ("confirmed") only after such a sync. */
+     * first field is for the running sync, and the second for the last completed sync. A point can
+     * be confirmed only after such a sync. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */

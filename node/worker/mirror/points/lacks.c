@@ -18,9 +18,8 @@
 /* If disk space runs short within RELAPSE_INTERVALS * `cfg.interval` after a point was fetched, the
  * fetch probably caused the shortage. Such a shortage is called a relapse. */
 #define RELAPSE_INTERVALS 10
-/* How many consecutive relapses a node drain tolerates. A relapse is a shortage of disk space soon
- * after a rewind point was fetched. A drain normally waits until the missing points are fetched.
- * Beyond this limit it stops waiting, because the points evidently do not fit. */
+/* A node drain normally waits until the missing points are fetched. It stops waiting after more
+ * than this many relapses in a row, because the points evidently do not fit. */
 #define AWAITED_RELAPSES 2
 
 static bool has_free_number_before(const struct point_log *l, const struct point *p)

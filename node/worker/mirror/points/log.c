@@ -3,7 +3,8 @@
  *
  * Invariants:
  *   - Only the oldest point may simply be deleted, because each point is stored as differences from
- *     newer ones. Any other point is removed by a merge; see merge.c.
+ *     newer ones. Any other point is removed by a merge; see merge.c. So each remaining point has
+ *     all the files that are needed to read it.
  *   - A crash may bring back the file of a removed point, but only if a later point is durably
  *     confirmed (usable). Recovery thus never mistakes that file for the newest point.
  *   - If the old content of a sector cannot be saved, all points are durably dropped before the
@@ -147,8 +148,8 @@ void log_sync_removals(struct point_log *l)
 }
 
 /* Deletes the oldest rewind point. A crash can undo an unsynced deletion. That is harmless if a
- * later point is safely on disk. Otherwise recovery could mistake the deleted point for the newest
- * one, so in that case the deletion is synced. */
+ * later point is recorded on disk as confirmed. Otherwise recovery could mistake the deleted point
+ * for the newest one, so in that case the deletion is synced. */
 void log_drop_oldest(struct point_log *l)
 {
     const bool has_successor =

@@ -122,10 +122,10 @@ NODISCARD int point_log_save(struct point_log *l, uint64_t sector, uint64_t mask
  * first. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data);
 
-/* Tells the caller whether a write to the volume must wait for the log to be synced. Call it before
- * each write, because the overwritten data must first be durable in the log. Returns 0 if the write
- * may proceed now. Otherwise returns a ticket; wait until point_log_has_synced() returns true for
- * that ticket. */
+/* Tells the caller whether a write to the volume must wait for the log to be synced. Call it
+ * between point_log_save() and the write, because the overwritten data must first be durable in the
+ * log. Returns 0 if the write may proceed now. Otherwise returns a ticket; wait until
+ * point_log_has_synced() returns true for that ticket. */
 uint64_t point_log_hold(struct point_log *l);
 bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 

@@ -185,8 +185,9 @@ int points_list(const struct point_store *s, struct point_list *out)
 
 /* Finds the rewind point that covers `time`, searching from the newest point backwards.
  *
- * A time can occur twice, like 10:30 after the wall clock is set back from 11:00 to 10:00. Only the
- * second occurrence counts. If no point covers the second occurrence, the result is NULL. */
+ * A time can occur twice, like 10:30 after the wall clock is set back from 11:00 to 10:00. The list
+ * is therefore split into sections at each clock change. Only the newest section that includes
+ * `time` is searched. */
 const struct point *points_find(const struct point_list *all, wall_ns time)
 {
     wall_ns run_until = INT64_MAX, later_since = INT64_MAX;
@@ -319,9 +320,9 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
 /* Moves the reader from its current point file to the next newer one. Returns -ENOENT if a
  * concurrent merge has made the link between them stale.
  *
- * A merge may delete the next file, and a different point may then reuse that file number. Such a
- * merge always changes the current file's header. Reading that header again therefore detects the
- * merge. */
+ * A merge may delete the next file, and a different point may then reuse that file number. The
+ * merge always changes the current file's header first. Reading that header again after the move
+ * therefore detects the merge. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

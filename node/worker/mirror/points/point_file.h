@@ -63,8 +63,8 @@ struct point {
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    /* Set if merging must preserve this rewind point. The protected points are those taken just
-     * before a rewind or a recent deploy, and the oldest one (see spare_earliest()). */
+    /* Set if merging must preserve this point, because it was taken for a rewind or a recent
+     * deploy. Also set if it may be the oldest point but is not first in the list. */
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */

@@ -40,9 +40,9 @@ static const struct tier {
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* These constants favour the rewind points of the last hour when space is short. If those points
- * fit into half of the budget, merit_of_merging() divides their score by WORTH_OF_LAST_HOUR. They
- * are then the last to be removed. LAST_HOUR is in units of `cfg.interval`, normally minutes. */
+/* These constants keep the points of the last hour longest, if they fit into half of the budget.
+ * merit_of_merging() estimates that for each point, from the space that merging it would free. It
+ * then divides the point's score by WORTH_OF_LAST_HOUR. LAST_HOUR is in intervals. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -108,9 +108,9 @@ static void assess(struct point_log *l)
     }
 }
 
-/* Protects every rewind point that could be the oldest from being merged, by setting `is_precious`.
- * The oldest point is normally first in the list. However, a wrong clock can make a point fetched
- * from the other node look older, and so put it first. */
+/* Keeps the oldest point from being merged. It is normally first in the list, and the first point
+ * is never merged. But a wrong clock can put a newer point from the other node ahead of it. So this
+ * sets `is_precious` on later entries that could be the oldest. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {

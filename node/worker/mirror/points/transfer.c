@@ -13,14 +13,13 @@
 
 #define RETRIES_PER_INTERVAL 60
 /* How many times the retry delay doubles while the other node refuses to send rewind points. That
- * node refuses if the two nodes have no point in common. The delays add up to about twice
- * `cfg.interval`, normally two minutes. That is long enough for both nodes to take a new, common
- * point. */
+ * node refuses if the two nodes have no point in common. The delays add up to about two minutes
+ * (twice `cfg.interval`). That is long enough for both nodes to take a new, common point. */
 #define REFUSALS_MAX 7u
 
 /* Returns whether rewind point `a` may be older than rewind point `b`. Use this when the points'
  * file numbers cannot be compared. Epochs are compared first, then timestamps. A volume's epoch
- * rises each time another copy takes over.
+ * rises each time a holder begins to serve, as after a failover or a restart.
  *
  * If the timestamps are further apart than the retention time, a clock may have been wrong. The
  * order is then unknown, and the result is true. */
@@ -218,8 +217,8 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 /* Prepares to send the newest rewind point between `request->after` and `request->before`. It is
  * sent as its differences from `shared`, a newer point that both nodes have.
  *
- * The two bounds are points on the requesting node. If this node has a bound too, positions in the
- * local list give the order. Otherwise log_may_be_earlier() decides. */
+ * Each bound names a point on the requesting node. If this node has that point too, the local list
+ * shows which points are older. Otherwise log_may_be_earlier() decides. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {

@@ -48,8 +48,8 @@ NODISCARD int shut_down_copy(const char *dir, const char *target, const char *na
  * copies of the volume. `sectors` is a list such as "17,4711,".
  *
  * A sector may seem unused only because its file is new, and the file's metadata is not written
- * yet. In that case the daemon repeats the search later, with `is_final` set. Only this final
- * search leaves unused sectors out of the report.
+ * yet. So if any sector has no file, the daemon searches once more later, with `is_final` set. Only
+ * this final search leaves unused sectors out of the report.
  *
  * The report goes to MIRROR_LOST_FILES in `dir`. Line 1 repeats `sectors`. Line 2 has '?' (search
  * again) or '!' (done), followed by the file names. */

@@ -299,9 +299,8 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* Check the disk space, except when reverting an unfinished rewind, which must work even if
-     * space is short. Every rewind first saves the current state as a new rewind point. So if the
-     * target is the newest rewind point, this run is reverting to that saved state. */
+    /* Check the disk space, unless this run reverts an unfinished rewind by returning to the newest
+     * point. Reverting must work even if space is short. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);

@@ -33,8 +33,8 @@ static void note_change(struct saved_bitmap *b, size_t from, size_t to)
  * touches. Returns whether those bits are already on disk. The same bits are set in `recent`, the
  * caller's bitmap of recently written extents.
  *
- * If the write looks sequential, the bits of the next few extents are set too. That avoids a sync
- * each time the writer enters a new extent. */
+ * A write that continues from a recently written extent is probably sequential, so the bits of the
+ * next few extents are set too. That avoids a sync each time the writer enters a new extent. */
 bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent, uint64_t offset,
                   size_t len)
 {

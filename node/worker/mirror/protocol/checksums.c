@@ -24,9 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A placeholder for an unknown checksum. It is stored for a damaged sector that could not be
- * repaired. Keeping an outdated checksum would be unsafe: old data on the mirror could match it,
- * and a later repair would accept that data. */
+/* Replaces the checksum of a sector that could not be repaired, if its extent is stale. Keeping an
+ * outdated checksum would be unsafe: old data on the mirror could match it, and a later repair
+ * would accept that data. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -115,12 +115,12 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
-/* Records that the sector at `offset` is lost: it is damaged and could not be repaired. Uses
+/* Adds the sector at `offset` to the list of lost sectors, those that could not be repaired. Uses
  * `r->checksums.entries` as scratch space.
  *
- * The sector's checksum is made durable first, because a later repair verifies the mirror's data
- * against it. An outdated checksum could let old data pass, so a doubtful checksum is replaced by
- * CHECKSUM_UNKNOWN. */
+ * The checksum of a listed sector is trusted even after a crash, so it is made durable first. In a
+ * stale extent, CHECKSUM_UNKNOWN is stored instead, because old data could match a stale
+ * checksum. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;

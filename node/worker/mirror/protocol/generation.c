@@ -22,8 +22,8 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define SAVE_EVERY_NS NS_PER_S
-/* The shortest interval between reports of this copy's generation (its change counter) to the
- * managers. Each report costs a Raft log entry. */
+/* The shortest interval between reports of this copy's generation to the managers. Each report
+ * costs a Raft log entry. */
 #define REPORT_EVERY_NS (30 * NS_PER_S)
 #define INQUIRY_NS      (3 * NS_PER_S)
 
@@ -40,7 +40,7 @@ static bool is_current(const struct replica *r)
 }
 
 /* Returns `next`, updated with the values that have changed in memory since the last save. If the
- * volume's data has changed, this also raises the change counter, `generation`. */
+ * volume's data has changed, this also raises the generation. */
 static struct replica_state with_changes(struct replica *r, struct replica_state next)
 {
     struct generations *g = &r->generations;
@@ -162,8 +162,8 @@ bool generation_must_inquire(const struct replica *r)
 /* --- When the replicas meet */
 
 /* Returns false if the holder's own disk was rolled back to an older state. Runs on the holder.
- * `heard_by_peer` is the highest generation (change counter) that the mirror has ever received from
- * the holder. */
+ * `heard_by_peer` is the highest shared generation that the mirror has ever received from the
+ * holder. */
 bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
 {
     struct replica_state next = r->cfg.state;
@@ -183,9 +183,8 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
 }
 
 /* Detects whether the mirror's disk was rolled back, and if so schedules a comparison of all data.
- * Runs on the holder. `shared` is the generation (change counter) that the mirror has just
- * announced. A lower value than before reveals the rollback. Returns false once the holder's disk
- * has failed. */
+ * Runs on the holder. `shared` is the generation that the mirror has just announced. A lower value
+ * than before reveals the rollback. Returns false once the holder's disk has failed. */
 bool generation_check_mirror(struct replica *r, uint64_t shared)
 {
     struct generations *g = &r->generations;
@@ -207,8 +206,8 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
 
 /* Returns whether the mirror accepts a holder with this protocol version. The mirror refuses a
  * holder that has gone back from a later version to version 1. Either Shoal was downgraded on that
- * holder, or its disk was rolled back. Version 1 lacks the change counter (generation) that would
- * tell these cases apart. A rolled-back holder would overwrite the mirror's newer data. */
+ * holder, or its disk was rolled back. Version 1 lacks the generations that would tell these cases
+ * apart. A rolled-back holder would overwrite the mirror's newer data. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
     r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;

@@ -257,7 +257,7 @@ uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
  * points_take_due(). Returns false once the disk has failed.
  *
  * The caller must first set the bits for the written range in BITMAP_MARKS, and save that bitmap.
- * After a crash, only that bitmap shows where the holder and the mirror may differ. */
+ * Otherwise a crash could leave the copies different, with no record of where they differ. */
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
 {
     if (!points_note_write(r, now) || !checksums_write(r, e))

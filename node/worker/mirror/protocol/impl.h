@@ -62,7 +62,7 @@ enum message_kind {
     MESSAGE_BLOCK = 13,
     /* Compares a range of zeros. The holder says that `value` extents, starting at extent `at`, are
      * all zeros. The mirror replies with another MESSAGE_BLANK. There, `value` counts the mirror's
-     * consecutive all-zero extents from the start of that range. */
+     * consecutive all-zero extents from the start of that range, at most to its end. */
     MESSAGE_BLANK = 14,
     /* Since protocol version 3: */
 
@@ -210,7 +210,7 @@ struct checksums {
 
 /* The counters that detect a disk that was rolled back to an older state (generation.c). */
 struct generations {
-    /* The highest generation that the peer has announced. */
+    /* The highest shared generation that the peer has announced. */
     uint64_t heard;
     uint64_t least; /* this copy's next generation must be higher than this value */
     /* The generation shown to the managers while this copy is serving or connected. It is updated

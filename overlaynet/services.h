@@ -100,7 +100,7 @@ struct overlay_backend {
     bool ready;    /* may get new connections */
     bool starting; /* not ready, but found by its own names and by its service's other backends */
     /* True if this backend may be used while it is still starting. Its service's DNS names then
-     * resolve to it, but only until some backend is ready. */
+     * resolve to it whenever the service has no ready backend. */
     bool fallback;
     /* Neither, in a service without roles. The virtual IP and published ports never lead to a replica,
      * nor to any backend while another one is a ready primary. Names of backends ignore both. */

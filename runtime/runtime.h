@@ -613,7 +613,7 @@ void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done do
  * it to expire (see volume/retired.h).
  *
  * `done` receives the new volume. It receives NULL if the old volume was empty, or if there was no
- * room for another volume. */
+ * room for another volume. In the latter case, the files are deleted. */
 void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *heir,
                               const struct str_map *labels, runtime_volume_done done, void *owner);
 /* The bytes of each named volume without options. It looks at every file. */

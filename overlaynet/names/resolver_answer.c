@@ -131,7 +131,8 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
  * this answer for its own service's name while the service has no usable backend. Its health check
  * may use that name, and must pass before the task becomes a usable backend.
  *
- * Standby replicas never get this answer, because their service's name must lead to the primary. */
+ * Some services send all connections to one primary task. Their other tasks (`replica`) never get
+ * this answer, because the name must lead to the primary. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

@@ -24,8 +24,9 @@ struct sent_files {
     /* If true, files from earlier deploys are updated. If false, files are copied only into an
      * empty volume. */
     bool updates;
-    /* The user and group that the container runs as. They become the owners of the copied files if
-     * they lack write permission on `from_name`. Otherwise the files keep their original owners. */
+    /* The user and group that the container runs as. Copied files normally keep their owner. If
+     * this user cannot write to `from_name`, it gets the files that have the same owner as
+     * `from_name`. */
     uid_t uid;
     gid_t gid;
     /* The image's directory at the volume's mount point, or -1. A volume that starts empty takes

@@ -22,9 +22,8 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* The file that this process locks to report its progress to the daemon. The length of the locked
- * range encodes a time: all earlier writes are flushed. The volume's disk image is used, because
- * creating a separate file would fail on a full disk. */
+/* The file that this process locks to report its progress to the daemon. It is the volume's disk
+ * image, because creating a separate file would fail on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* How often the volume's limit on dirty data is set again. The limit drifts, because the kernel

@@ -108,10 +108,10 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     const struct path data = path_of("%s/data", c->dir.text);
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
-    /* All volumes of one backup must be captured at the same instant. There are two methods:
+    /* All volumes of one backup must be captured at the same instant.
      * - A backup of a whole stack freezes the tasks.
-     * - Any other backup saves a rewind point of each volume at an agreed time. Rewind points must
-     *   be enabled on all of these volumes. */
+     * - Any other backup tries to save a rewind point of each volume at an agreed time. That works
+     *   only if all of these volumes keep rewind points. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 

@@ -142,8 +142,8 @@ void copier_report(struct copier *c);
 /* Returns whether a job is replacing the files in `image`, the holder's replica of a mirrored
  * volume. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);
-/* Lets a job retry at once after it has failed to replace the files in `image`. Call this after the
- * volume has been remounted or has grown. */
+/* Cancels the retry delay of a job that has failed to replace the files in `image`. Call this after
+ * the volume has been remounted or has grown. */
 void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* decrements `calls`; may free the copier */
 

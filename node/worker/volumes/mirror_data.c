@@ -437,8 +437,8 @@ static int stage_files(struct copy *c, const char *volume)
 }
 
 /* Returns whether the conversion of a mirrored volume to plain files is cancelled. The managers
- * cancel it by sending a nonzero `room`. That works only until all files have been extracted from
- * the disk image. */
+ * cancel it by asking this node to keep the disk image again, with a size in `command->room`. Once
+ * all files have been extracted from the image, it is too late to cancel. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

@@ -124,9 +124,9 @@ bool mirror_receive(struct replica *r, const struct message *m)
     return record_being_behind(r);
 }
 
-/* Reads an extent (a fixed-size range of the disk image) for comparison with the holder's copy.
- * While catching up, the mirror skips the read if its stored checksums show only zeros there. After
- * catching up, it always reads the extent. */
+/* Reads an extent for comparison with the holder's copy. While catching up, the mirror skips the
+ * read if its stored checksums show only zeros there. After catching up, it always reads the
+ * extent. */
 static enum readiness prepare_compare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at * extent_len(r);
@@ -183,7 +183,7 @@ bool mirror_apply(struct replica *r, struct entry *e)
 
 /* --- Steps */
 
-/* Tells the holder which extents (fixed-size ranges of the disk image) to compare:
+/* Tells the holder which extents to compare:
  *   - BITMAP_MARKS has the extents in which the two copies may differ.
  *   - BITMAP_DIRTY has the extents written in about the last minute.
  *

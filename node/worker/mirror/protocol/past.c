@@ -229,9 +229,8 @@ bool past_end_check(struct replica *r)
 
 /* Returns whether past_receive() should handle the message.
  *
- * On a mirror, the result is false for MESSAGE_CHECK, which goes into the queue of incoming
- * messages instead. The holder sends MESSAGE_POINT and then MESSAGE_CHECK, and the queue preserves
- * that order. */
+ * On a mirror, MESSAGE_CHECK goes into the queue of incoming messages instead. The holder announces
+ * a point just before the check, and the mirror must take that point first. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
     return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||

@@ -195,7 +195,7 @@ static bool load_block(struct replica *r)
 }
 
 /* Overwrites the block's damaged sectors with the intact data from the mirror. Does nothing until
- * the local block has been read and replica_prepare_bits() has succeeded.
+ * the local block has been read, and the bitmaps on disk record that its extent will change.
  *
  * The repair is written before any writes that the application has queued. In the opposite order,
  * the mirror's older data would overwrite those writes. */

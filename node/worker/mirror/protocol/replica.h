@@ -66,8 +66,11 @@ struct replica_io {
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
-    /* Saves a backup of one of the mirror's blocks before the holder's version overwrites it.
-     * Called if the two versions differ and no checksum shows which is correct. */
+    /* Saves a backup of data from the mirror that may be correct, but is about to be overwritten.
+     *   - The mirror calls it for a block that differs from the holder's, if no checksum shows
+     *     which version is correct.
+     *   - The holder calls it for a sector that it fetched for a repair, but cannot use because the
+     *     sector may be outdated. */
     void (*keep)(void *ctx, uint64_t offset, struct slice data);
 
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);

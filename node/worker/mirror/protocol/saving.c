@@ -127,8 +127,8 @@ static bool has_points(const struct replica *r)
  * if that data is saved already or is all zeros.
  *
  * A write must wait until its old data is synced to the undo log. For a sequential write, the
- * following sectors are therefore read and saved too, which spares the next writes that wait.
- * Otherwise a database would wait at every commit to its write-ahead log. */
+ * following sectors are read and saved too, so that the next writes need not wait. Otherwise a
+ * database would wait at every commit to its write-ahead log. */
 enum readiness points_prepare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at, end = offset + e->message.data.len;

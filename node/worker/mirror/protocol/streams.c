@@ -45,8 +45,7 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Resets the length of each stream (run of sequential writes) to 0. Call this after saving a rewind
- * point.
+/* Resets the length of each stream to 0. Call this after saving a rewind point.
  *
  * The longer a stream is, the more sectors ahead of it are copied to the undo log (see saving.c).
  * That copying starts over for each rewind point. Without the reset, it would waste space on many

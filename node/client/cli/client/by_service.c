@@ -91,8 +91,8 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
 /* Determines the API route for the log of container `name`, and stores it in *out. For a container
  * on another node, the route is that of the container's task.
  *
- * A task may have additional containers (sidecars), with IDs of the form TASK.NAME. Their output is
- * in the task's log too. */
+ * A task's log includes the output of its additional containers (sidecars). A sidecar's ID,
+ * TASK.NAME, is therefore shortened to TASK. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

@@ -1,6 +1,8 @@
 /* Sets up a machine as a manager, so that a backup can be restored on it. The settings for
- * connecting to the machine are saved as a client context. An existing context is reused only if it
- * has the ID of the machine's cluster. */
+ * connecting to the machine are saved as a client context.
+ *
+ * The client usually still has a context for the cluster that made the backup, even if that cluster
+ * is gone. A saved context is overwritten only if its cluster ID matches the machine's. */
 #include "node/client/cli/cluster/bare_machine.h"
 
 #include <stdio.h>

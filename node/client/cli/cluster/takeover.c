@@ -26,8 +26,8 @@
 #include "node/client/cli/prompt.h"
 #include "node/shared/object/deletion.h"
 
-/* The time limit for each wait during a takeover, such as the wait for this node's first status
- * report. */
+/* How long to wait for the lost manager's demotion, or for this node to report the state of a
+ * mirror. After this time, the takeover tries its next step anyway. */
 #define REPORT_WAIT_NS (30 * NS_PER_S)
 
 struct takeover {

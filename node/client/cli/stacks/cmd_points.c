@@ -143,7 +143,7 @@ static int free_points(struct invocation *in)
     if (!is_read)
         return EXIT_ERROR;
     /* Send "FreePoints" only if rewind points are left over from an earlier, longer retention
-     * period. This check also keeps the request from older managers, which would misread it: they
+     * period. Older managers would misread the request, but they never receive it, because they
      * never report leftover points. */
     if (!has_any) {
         printable_printf(stdout,

@@ -390,9 +390,9 @@ static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_
 /* Refuses `stack rollback --with-data` if the target revision may keep fewer rewind points than the
  * current one.
  *
- * With managers older than 0.15.0, the command first rolls back the service specs and then rewinds
- * the volumes. Those managers delete the excess points in the first step, although the second step
- * may need one of them. */
+ * This check is needed only if a manager is older than 0.15.0. In that case, the client first rolls
+ * back the service specs and then rewinds the volumes. An old manager deletes the excess points in
+ * the first step, although the second step may need one of them. */
 static bool check_points_stay(struct invocation *in, const struct stack_status *status,
                               uint64_t revision)
 {

@@ -34,8 +34,8 @@ struct cluster_view {
     /* The cluster's volumes. Empty on a single node, or if they could not be listed. */
     struct volume_rows rows;
     bool is_loaded;
-    /* True if listing the cluster's volumes failed, for example because the cluster has no leader
-     * or the daemon is stopping. */
+    /* True if the request for `rows` got a server error (5xx), for example because the cluster has
+     * no leader or the daemon is stopping. */
     bool has_list_failed;
     char why[256]; /* the node's error message, if `has_list_failed` is set */
 };

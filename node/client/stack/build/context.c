@@ -223,9 +223,8 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     note(w, name, strlen(name) + 1);
     note(w, numbers, strlen(numbers) + 1);
     note(w, target, strlen(target) + 1);
-    /* For a bind-mounted path, add the file's owner to the fingerprint (the hash that detects
-     * changes). Skip this for the current user's files, so that two users with identical checkouts
-     * get the same fingerprint. */
+    /* For a bind-mounted path, add the file's owner to the fingerprint. Skip this for the current
+     * user's files, so that two users with identical checkouts get the same fingerprint. */
     if (w->hollow != NULL && st->st_uid != getuid())
         note(w, numbers,
              (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,

@@ -73,9 +73,9 @@ static json_t *relative_to(const char *dir, const char *path)
     return json_sprintf("%s%s", str_or(text_at(up, ""), "."), path + (len > 1 ? len : 0));
 }
 
-/* Converts `path` to a form that can be part of a volume name: "./db/data" becomes "db-data_". A
- * long path or one with punctuation also gets a hash, to keep the names unique. The caller owns the
- * result. */
+/* Converts `path` to a form that can be part of a volume name: "./db/data" becomes "db-data_". To
+ * keep the names unique, a hash is added if the path is long, lies outside the project, or has a
+ * component with characters other than letters and digits. The caller owns the result. */
 static json_t *words_of(const char *path)
 {
     const char *below = paths_below(path, ".");
@@ -233,10 +233,10 @@ static json_t *source_of(const struct planner *p, const char *path)
 /* Finds the bind-mounted paths that go through a symbolic link. Returns a map from each such path
  * to its real path. The caller owns the map.
  *
- * The map omits a link in these cases:
- *   - The link has a volume from an earlier deploy.
- *   - The user has chosen the link's storage under `paths` in x-shoal.
- *   - The link lies above or below a link of those two kinds. */
+ * Some links must stay unresolved, so the map omits them:
+ *   - a link that has a volume from an earlier deploy;
+ *   - a link that is listed under `paths` in x-shoal, or whose target is listed there as "bind";
+ *   - a link that lies above or below one of those links. */
 static json_t *find_links(const struct planner *p)
 {
     json_auto_t *own = json_object();

@@ -69,8 +69,9 @@ const char *paths_followed(const json_t *roots, const char *source);
 /* Decides how each bind-mounted path is stored. Returns the `roots` map; see the top of this file.
  * The caller owns the map. On failure, prints the errors and returns NULL.
  *
- * Some paths remain bind mounts, so their files exist on only one machine. This function warns if
- * the loss of that machine would lose data. */
+ * A host path outside the project normally remains a bind mount. This causes a warning, because the
+ * files would be lost with their machine. There is no warning for a system path, or for a path that
+ * x-shoal declares as "bind". */
 json_t *stack_paths_decide(const struct path_planner *p);
 
 /* Replaces the bind mounts in the stack's specs. `roots` is the result of stack_paths_decide(). A

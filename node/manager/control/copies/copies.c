@@ -214,7 +214,7 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
-/* Records why node `n` cannot set aside its outdated copy of the volume. The volume has room for
+/* Records why node `n` cannot set aside its outdated copy of the volume. The volume's record stores
  * only one such error. An existing error about another copy is kept. */
 static void note_leftover_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                                    const struct copy_report *r)

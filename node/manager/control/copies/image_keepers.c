@@ -5,7 +5,8 @@
  *
  * Invariants:
  * - If a live node has the image for some architecture, the image gets two keepers of that
- *   architecture. It gets fewer only if too few nodes can store it.
+ *   architecture. It gets fewer if too few nodes can store it, or if too many have failed to fetch
+ *   it (FAILED_KEEPERS_MAX).
  * - A keeper that fails to fetch the image tries again, but does not count as one of the two.
  * - Until two keepers have the image, no live node may prune it.
  * - A node is told to fetch an image only if another node can send it.

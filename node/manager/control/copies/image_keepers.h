@@ -23,7 +23,7 @@ bool node_may_keep_images(const struct node *n);
 
 /* Whether the image's tag would be lost if the drained nodes left the cluster. This is true if all
  * of these hold:
- * - Node `n` is drained.
+ * - Node `n` is up and drained, and the drain is not just for a reboot.
  * - Node `n` has the image under that tag.
  * - The tag is missing on every node that passes node_may_keep_images(). */
 bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,

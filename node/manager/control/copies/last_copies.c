@@ -1,13 +1,14 @@
 /* Decides whether a node has the last copy of a volume or image. This matters when the node is
  * drained, is removed, or leaves the cluster.
  *
- * While the node is up, its data can still be rescued, so the rules are strict:
- * - A volume must have an in-sync mirror on another live node.
- * - An image must exist on another live node that is not drained.
+ * While the node is up, its data can still be rescued, so the rules are strict. Its copy counts as
+ * the last one unless:
+ * - for a volume that the node holds, another live node has an in-sync mirror;
+ * - for an image, another live node has the image and is not drained.
  *
  * Once the node is down, less is required:
- * - A volume must have a backup or some other copy, even an outdated one.
- * - An image must exist on some live node. */
+ * - For a volume, a backup or any other copy is enough, even an outdated one.
+ * - For an image, a copy on any live node is enough. */
 #include "node/manager/control/copies/last_copies.h"
 
 #include <stdio.h>

@@ -537,7 +537,8 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     rewind_reconcile(p, v);
     /* step_phase() resizes the volume's disk image, or converts between plain files and a disk
      * image. It must not work on an outdated image. After a restore of the cluster, for example,
-     * the managers do not know which image is current. Wait until the nodes have told them. */
+     * the managers do not know which image is current. Wait until the nodes have told them, unless
+     * the volume has no image yet. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
     /* Clean up after the replacement of a mirror. `former` identifies the old mirror's data.

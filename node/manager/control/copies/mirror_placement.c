@@ -284,7 +284,7 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
 /* Chooses a new mirror node for the volumes in `g`, with `holder` as their holder. The current
  * mirrors still work, so the change is optional. The result has no node if:
  * - dropping the current mirrors is unsafe; or
- * - the best candidate might lack room for the volumes to grow. */
+ * - the best candidate might lack room for the volumes to grow, or could not run their tasks. */
 static struct choice choose_better(struct plan *p, const struct group *g, const struct volume *v,
                                    const struct node *holder)
 {

@@ -10,7 +10,8 @@
  * the store. Until a clone has succeeded, another attempt may replace its volumes.
  *
  * Invariants:
- * - When a deploy ends, even in failure, its pins are removed and the nodes stop copying for it.
+ * - A pin lasts only as long as its deploy needs it, even if the deploy fails. The same is true of
+ *   a command that tells a node to copy files for a clone.
  * - While a volume has a pin, the time and space limits for its points do not change; see
  *   protection.c.
  * - No task mounts a cloned volume before its files are in place.
@@ -79,7 +80,7 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
     return 0;
 }
 
-/* Checks that the volume still has a rewind point reserved for the deploy `owner`. Also checks that
+/* Checks that the volume still has a rewind point pinned for the deploy `owner`. Also checks that
  * the holder can read rewind points. */
 static int check_pinned(const struct plan *p, const struct volume *v, const struct id *owner,
                         struct errmsg *why)

@@ -332,8 +332,8 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
     const struct node *holder = plan_get_node(p, &v->node_id);
 
     /* Apply the size from the volume's label during a restore or `volume adopt`. Either may be
-     * waiting for the user to raise that size. The scheduler normally applies the label when it
-     * places a task, but it places none during those operations. */
+     * waiting for the user to raise that size. The scheduler cannot apply it, because no task is
+     * placed during those operations. */
     if (is_filled(v) && holder != NULL && !w->mirror.is_sized_by_shoal)
         volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&

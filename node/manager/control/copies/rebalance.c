@@ -4,7 +4,7 @@
  *
  * Volumes are swapped in groups called parts. Two volumes are in the same part if:
  * - a task mounts both; or
- * - they have the same stack, the same holder and the same mirror node.
+ * - they belong to one stack, and have the same holder and the same mirror node.
  *
  * Invariants:
  * - All volumes of all chosen parts start to move at the same time, so each stack is interrupted

@@ -29,10 +29,10 @@
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
 /* The time after which a user is assumed to have accepted the result of a rewind.
  *
- * A user may try a series of rewinds to find the right moment. The state before the series is
- * saved, and `present` in struct volume_points lets the user return to it. A rewind starts a new
- * series if its target time is more than KEPT_AFTER_NS after the previous rewind. It then
- * overwrites `present`. */
+ * A user may try a series of rewinds to find the right moment. The field `present` of struct
+ * volume_points identifies the state before the series, so that the user can return to it. A rewind
+ * starts a new series if its target time is more than KEPT_AFTER_NS after the previous rewind. It
+ * then overwrites `present`. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)

@@ -2,7 +2,7 @@
  *
  * Invariants:
  * - A restore overwrites only volumes left by a failed restore or clone of the same stack.
- * - A volume is fetched from the same backup a second time only if its node is lost.
+ * - Once a volume contains the requested backup, it is fetched again only if its node is lost.
  * - Volumes that tasks mount together form a group, and are restored to the same node. */
 #include <errno.h>
 #include <string.h>

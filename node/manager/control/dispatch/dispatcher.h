@@ -65,10 +65,9 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
-/* Returns a sum that lets tests detect assignments in transit. An assignment is a message that
- * tells a node what to run. Each has a rising version number. This function adds up the last
- * version sent to each connected node. Tests compare the result with the sum of the versions
- * received. */
+/* Returns a sum that lets tests detect assignments in transit. Each node's assignment has a rising
+ * version number. This function adds up the last version sent to each connected node. Tests compare
+ * the result with the sum of the versions received. */
 uint64_t dispatcher_versions_sent(const struct dispatcher *d);
 
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */

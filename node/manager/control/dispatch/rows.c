@@ -156,8 +156,9 @@ static bool is_starting(const struct derivation *d, const struct task *t)
 }
 
 /* Whether task `t` may get traffic on `network` before it is healthy. This applies only while its
- * service has no ready task. Compose allows such traffic too. Without it, two services whose health
- * checks call each other could never become healthy.
+ * service has no ready task. It also requires a stack with Compose semantics, because it imitates
+ * Compose. Without such traffic, two services whose health checks call each other could never
+ * become healthy.
  *
  * Traffic from published ports never goes to such a task. Tasks with a readiness check or primary
  * check are excluded too. For them, the user's check command decides when they get traffic. */

@@ -175,7 +175,8 @@ static void add_node_errors(struct explainer *e, struct why_reason *r, const str
 }
 
 /* Appends details about each of the task's volumes to r->message. They list the errors from nodes,
- * and the nodes that still have a copy of the data. The task's status lacks these details. */
+ * and the nodes that still have a copy of the data. The task's status lacks these details, because
+ * a node's report on a volume does not update that status. */
 static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct wanted_volumes all = volumes_of_task(&e->p, t);

@@ -112,7 +112,7 @@ static struct range find(const struct search *s, const char *network, const char
 }
 
 /* Reports a DNS name that two services use. `a` and `b` are the two uses. `requester` is a service
- * that shares a network with each of the two, so its lookups could return either. */
+ * that shares a network with each of the two services. */
 static void report(struct search *s, const struct name *a, const struct name *b,
                    const struct id *requester)
 {

@@ -203,8 +203,8 @@ static int compare_backups(const void *a, const void *b)
 
 /* --- Stacks that do not work now */
 
-/* Whether the service should run but has no working task. Such a service has no task to lose, so
- * the simulation alone would wrongly report that it survives. */
+/* Whether the service should run but has no working task. A simulated node failure cannot make such
+ * a service worse, so the simulation alone would report that it survives. */
 static bool is_idle(const struct plan *p, const struct service *s)
 {
     const struct task *newest = NULL;

@@ -26,7 +26,8 @@
 #include "node/shared/object/volume_mirror.h"
 
 #define RECURS_NS MINUTES(15) /* a recurring problem ends only after it has been gone this long */
-/* How long a node must keep reporting a problem before the history records it. */
+/* How long a node must keep reporting a problem before the history records it. The wait lets
+ * several reports confirm the problem. */
 #define REPORTED_NS ((int64_t)timer_scaled(20 * NS_PER_S))
 #define RESTART_NS  SECONDS(45) /* a service that was stopped on purpose may be away this long */
 #define ISSUING_NS  MINUTES(3)  /* a new HTTPS certificate may take this long */

@@ -6,8 +6,8 @@
  * replaces the container. To match that in a stack with Compose semantics, Shoal gives them names
  * such as "shop_db-data_volume". Each replica gets its own volume.
  *
- * The client chooses the names during a deploy. The managers choose them when a service's image
- * changes outside a deploy.
+ * The client chooses the names when it deploys a stack. The managers choose them when a service's
+ * image changes in any other way, such as by an automatic image update.
  *
  * Invariants:
  *   - If the service already has a named volume at a path, it keeps that volume.

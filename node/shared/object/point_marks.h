@@ -17,8 +17,8 @@
     X(S, 1, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", ALWAYS)
 FIELDS_STRUCT(point_marks, POINT_MARKS_FIELDS);
 
-/* Appends a copy of `mark`, a note about a rewind point, to `p->marks`. An overlong `mark->name` is
- * truncated. Returns 0 or -ENOMEM.
+/* Appends a copy of `mark` to `p->marks`. An overlong `mark->name` is truncated. Returns 0 or
+ * -ENOMEM.
  *
  * Expired marks are removed first. If the list is still full, the oldest mark of the lowest
  * priority is removed too. The priorities are:

@@ -199,8 +199,8 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     /* For a restore: the stack whose backup is restored. */                                       \
     X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                       \
     X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                               \
-    /* The volumes for which this deploy requested a rewind point but got no confirmation from */  \
-    /* the holder. */                                                                              \
+    /* The volumes whose holder could not save a rewind point for this deploy, or did not */       \
+    /* answer in time. */                                                                          \
     X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)         \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);

@@ -49,21 +49,21 @@ FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                                \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                        \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                      \
-    /* True if a user started this backup. Such a backup runs even if a volume has lost its */   \
-    /* data. A scheduled backup fails in that case; otherwise, empty backups would accumulate */ \
-    /* and make the good ones expire. */                                                         \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                 \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                          \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                  \
-    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */   \
-    /* deploy has begun and the list may be outdated. */                                         \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                  \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */              \
-    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */           \
+#define STACK_SAVING_FIELDS(X, S)                                                              \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                       \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                      \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                    \
+    /* True if a user started this backup. Such a backup runs even if a volume's data was */   \
+    /* lost or replaced after its earlier backups. A scheduled backup fails in that case, */   \
+    /* because backups of the wrong data would make the good ones expire. */                   \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                               \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                        \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                \
+    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */ \
+    /* deploy has begun and the list may be outdated. */                                       \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */            \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */         \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
@@ -101,7 +101,7 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                    \
     /* When the data of the last successful backup was captured. */                             \
     X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                            \
-    /* The restic snapshot ID of the last successful backup. */                                 \
+    /* The ID of the catalog's restic snapshot for the last successful backup. */               \
     X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                      \
     X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);

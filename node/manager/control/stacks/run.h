@@ -48,10 +48,10 @@ NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text)
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
 /* Fails the deploy after an error in copying or rewinding volumes.
  *
- * A rollback with a rewind first restores the old services, and then the old data. If no volume has
- * been rewound yet (`data.can_undo`), this function undoes the rollback, so that services and data
- * match again. It also clears the revision's `point_at`, which clients would otherwise offer as a
- * time to rewind to. */
+ * A rollback with a rewind first restores the old services, and then the old data. A failure can
+ * thus leave old services with new data. So this function undoes the rollback, unless the stack was
+ * only partly deployed before it (see `data.can_undo`). Undoing also clears the revision's
+ * `point_at`, which clients would otherwise offer as a time to rewind to. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */

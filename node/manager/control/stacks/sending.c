@@ -116,8 +116,8 @@ static int put_service(struct run *r, const struct service *live, const struct s
     bool is_image = live != NULL && follows_tag(r);
     int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
 
-    /* Let a rollback use removed objects, which its old spec may still refer to. The store keeps
-     * such objects, but hides them from other deploys. */
+    /* A rollback's old spec may refer to networks, secrets or configs that have since been removed.
+     * The store keeps those for rollbacks, but hides them from other deploys. */
     r->a->sees_removed = restores(r);
     if (rc == 0 && is_image)
         rc = take_image(wanted, &spec);

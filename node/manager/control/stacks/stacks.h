@@ -96,7 +96,7 @@ const struct stack *stack_named(const struct store *s, const char *name);
 /* Returns whether a new deploy should wait for the stack's current deploy. An unfinished deploy
  * does not make the stack busy in two cases:
  *   - It is waiting for the user to approve its canary tasks.
- *   - It was started with --detach, and has applied all its changes. */
+ *   - It was started with --detach, and has submitted all its changes. */
 bool stack_is_busy(const struct stack *st);
 /* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);

@@ -133,8 +133,9 @@ static bool has_compose_service(const struct store *s, const char *stack)
 }
 
 /* Copies the restart policy `on-failure` from the current spec to `next`, if `next` has no policy.
- * A current client adds that policy as a default, but an older client does not. Any other policy
- * came from the Compose file, so its absence means that the user has removed it. */
+ * A current client adds that policy as a default when it follows Compose's rules; an older client
+ * does not. Any other policy came from the Compose file, so its absence means that the user has
+ * removed it. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||

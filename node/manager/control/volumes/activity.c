@@ -162,7 +162,7 @@ static const struct node *installing_node(const struct store *s, const struct vo
 /* Returns whether it is too late to interrupt the activity `present`:
  *   - A move or restore must finish once a node starts to put the new files in place. The old files
  *     may already be gone.
- *   - Work on a mirror, such as adding one, must finish once the volume's tasks are being stopped.
+ *   - Work on a mirror, such as removing it, must finish once the volume's tasks are being stopped.
  *     After an interruption, the managers would not know whether the volume is mounted. */
 static bool has_gone_too_far(const struct store *s, const struct volume *v, enum activity present)
 {

@@ -17,8 +17,8 @@
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
-/* The usage, in percent, above which a new volume grows for the first time. The threshold is low,
- * to leave room for writes during the resize. */
+/* Above this usage, a volume is no longer treated as empty, and gets the size that USED_SHARE
+ * gives. The threshold is low, to leave room for writes during the resize. */
 #define USED_AT_PERCENT 15
 /* Up to this size, a volume grows by doubling. A larger volume grows by this many bytes or by a
  * quarter of its size, whichever is more. */

@@ -12,8 +12,8 @@
 struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wanted_volume *w,
                                           const struct node *holder);
 
-/* Returns the minimum size of volume `w`. The actual size depends on the node, and may be larger if
- * the node has plenty of free space. */
+/* Returns the minimum size of volume `w` on any node. If Shoal chooses the size, the volume may be
+ * created larger on a node with plenty of free space. */
 uint64_t mirror_size_at_least(const struct wanted_volume *w);
 
 /* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */

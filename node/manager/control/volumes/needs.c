@@ -34,9 +34,9 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
     const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
     const char *id;
 
-    /* The old copy `kept` is still needed unless the current data is safe. For that, the holder
-     * must be healthy and must report the volume. Also, no operation may be moving or replacing the
-     * data. */
+    /* The old copy `kept` may turn out to be the last one, so it stays until the current data is
+     * safe. For that, the holder must be healthy and must report the volume. Also, no operation may
+     * be moving or replacing the data. */
     if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
         node_copy(holder, v->name) == NULL || !volume_may_begin(s, v, ACTIVITY_AT_REST))

@@ -15,8 +15,8 @@ struct obstacle {
  * even if there is no error. */
 struct obstacle activity_obstacle(const struct store *s, const struct volume *v, enum activity a);
 
-/* Returns the error that keeps a node from setting aside a removed volume's data, with advice for
- * the user. */
+/* Returns the error that keeps a node from setting aside or deleting its old copy of the volume,
+ * for example after a move. The result includes advice for the user. */
 struct obstacle removal_obstacle(const struct volume *v);
 
 /* Returns the old copy of the volume that a node has failed to clear away, or NULL. The node's

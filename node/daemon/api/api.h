@@ -121,8 +121,8 @@ struct api_backend {
     /* Returns the manager's log of notable cluster events, or NULL; see
      * node/manager/history/history.h. This callback may itself be NULL. */
     const struct history *(*history)(void *ctx);
-    /* Returns this node's measurements of memory and CPU use, or NULL. This callback may itself be
-     * NULL. */
+    /* Returns measurements of resource use, such as memory and CPU, or NULL. On a manager, they
+     * also cover the cluster. This callback may itself be NULL. */
     const struct readings *(*readings)(void *ctx);
     void (*backlog)(void *ctx, struct backlog *out);                              /* may be NULL */
     int (*draft_backup)(void *ctx, struct backup_draft *out, struct errmsg *why); /* manager */

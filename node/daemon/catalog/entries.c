@@ -162,13 +162,13 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
     }
 }
 
-/* Marks the unneeded restic snapshots of one volume as expired. Each snapshot belongs to a stack
- * backup, and expires with that backup.
+/* Marks the unneeded restic snapshots of one volume as expired. Only snapshots that `cluster` made
+ * for a stack backup are affected. Each has a tag that names its backup, and expires with that
+ * backup.
  *
- * The catalog is the repository that lists stack backups. A snapshot whose backup is missing from
- * the catalog is an orphan. There are two cases:
- *   - An older snapshot belongs to a listed backup. The catalog then already existed, so the orphan
- *     comes from a failed backup. The orphan expires.
+ * A snapshot whose backup is missing from the catalog is an orphan:
+ *   - The orphan expires if the catalog lists the backup of an older snapshot. The catalog then
+ *     already existed, so the orphan is normally left over from a failed backup.
  *   - Otherwise the orphan is kept. It may be the last remnant of a good backup whose catalog was
  *     lost. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,

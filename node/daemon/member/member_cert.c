@@ -70,10 +70,8 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     saver_request(m, SAVE_WITH_IDENTITY);
 }
 
-/* Starts to use this node's certificate and the root CA keys, now that they are on disk.
- *
- * If the root CA keys have changed, the peers of all open connections are verified again. From now
- * on, this node also hands out the new keys when other nodes join or renew their certificates. */
+/* Starts to use this node's certificate and the root CA keys, now that they are on disk. A
+ * connection is closed if the root key that signed the peer's certificate is no longer trusted. */
 void cert_on_saved(struct member *m, int err)
 {
     const struct cert *cert = &m->identity.cert;

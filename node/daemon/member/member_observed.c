@@ -16,15 +16,15 @@
 #include "node/worker/host/source_check.h"
 
 #define DIAL_EVERY_NS timer_scaled(300 * NS_PER_S)
-/* How long to wait before reporting that a manager is reachable only through a relay (a third
- * node). The direct connection may have failed merely because the manager was still starting. */
+/* How long to wait before reporting that a manager is reachable only through a relay. The direct
+ * connection may have failed merely because the manager was still starting. */
 #define RELAY_SETTLES_NS   (4 * NS_PER_S)
 #define DISTANCE_PERIOD_NS (3600 * NS_PER_S)
 /* How long to ignore the round trips of a new link, which is busy at first. */
 #define DISTANCE_SETTLES_NS (10 * NS_PER_S)
 #define PRESENT_EVERY_NS    timer_scaled(300 * NS_PER_S)
-/* How often to recheck a missing or empty host resource, such as the path of a bind mount. The
- * interval is short, because the user may be about to create the resource. */
+/* How often to recheck a missing or empty source. The interval is short, because the user may be
+ * about to create the source. */
 #define ABSENT_EVERY_NS timer_scaled(10 * NS_PER_S)
 #define CHECK_HANGS_NS  (30 * NS_PER_S)
 #define CHECKS_PER_TICK 64

@@ -413,10 +413,10 @@ static const char *writable_since(const struct planner *p, const char *path)
     return oldest;
 }
 
-/* Keeps later deploys from overwriting files that the application has created, such as its keys.
- * Each deploy updates a "settings" path from the user's local files, but leaves a "data" path
- * alone. So if the application seems to have written to `source`, this changes "settings" to
- * "data". */
+/* Keeps later deploys from overwriting or removing files that the application has created, such as
+ * its keys. Each deploy updates a "settings" path from the user's local files, but leaves a "data"
+ * path alone (see paths.h). So `source` becomes a "data" path if the application seems to have
+ * written to it. */
 static void protect_written_settings(const struct planner *p, const char *source, json_t *root)
 {
     const char *since = writable_since(p, source), *path = text_at(root, "Path");

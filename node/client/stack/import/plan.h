@@ -32,9 +32,11 @@ struct import_facts {
 /* Returns owned. NULL: the project cannot move as it is, and `why` says what to do. */
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
-/* Adds to `stack` the host name of each Docker container, and the VOLUME paths of each image
- * ("ImageVolumes"). Both may be absent from the Compose files. Only the import has to ask Docker
- * for these values; later deploys take them from the deployed service. */
+/* Copies two things from Docker's containers to `stack`, because the Compose files may lack them:
+ *   - the host name, unless the service is global or has several replicas;
+ *   - the VOLUME paths of the image ("ImageVolumes").
+ *
+ * Only the import has to ask Docker. Later deploys keep a service's host name and volumes. */
 void import_add_identity(json_t *stack, const json_t *project);
 
 /* Appends the plan's "Override" as YAML.  ERR_TOO_LARGE, -ENOMEM */

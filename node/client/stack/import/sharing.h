@@ -9,8 +9,9 @@
 /* Checks whether containers outside the project use any path that the import will copy. `others`
  * lists those containers (see docker.h), and `plan` lists the paths (see plan.h).
  *
- * Returns ERR_CONFLICT if a running container mounts such a path. Two cases only add a warning to
- * `notes`: a stopped container, and a mount of a folder above the path. */
+ * Returns ERR_CONFLICT if a running container mounts such a path. If the container is stopped, or
+ * mounts a parent folder, adds a warning to `notes` instead. Files that both the container and the
+ * stack only read are ignored. */
 NODISCARD int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,
                                    struct errmsg *why);
 

@@ -60,8 +60,8 @@ const char *stack_api_login(const struct stack_api *api, const char *image); /* 
 json_t *stack_api_describe(struct stack_api *api, const char *image);
 /* Returns the current digest of the image's tag, as a string. Fails like stack_api_describe(). */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
-/* Returns the digest of the image's tag, like stack_api_digest(). Returns NULL if another API
- * client may have built the image ("BuiltByOther" in the daemon's answer). */
+/* Returns the digest of the image's tag, like stack_api_digest(). Also returns NULL if a client
+ * with other API credentials may have built the image ("BuiltByOther" in the daemon's answer). */
 json_t *stack_api_own_digest(struct stack_api *api, const char *image);
 
 enum stack_image_state {

@@ -40,9 +40,9 @@ static json_t *containers_of(const json_t *spec)
 
 /* --- Names */
 
-/* Adds the network alias STACK-SERVICE-1 to a service with exactly one replica. Compose gives that
- * name to a service's first container, and other services may connect to it. The alias is omitted
- * if it equals the task's host name. */
+/* Adds the network alias STACK-SERVICE-1 to a service with one replica and no autoscaling. Compose
+ * gives that name to a service's first container, and other services may connect to it. The alias
+ * is omitted if the host name template already expands to that name. */
 static void add_numbered_alias(const struct stack_plan *plan, json_t *spec)
 {
     const char *stack = stack_label(spec, STACK_LABEL), *name = text_at(spec, "Name");

@@ -6,8 +6,8 @@
 
 #include "node/client/stack/plan/plan.h"
 
-/* In the functions below, `spec` is a service of plan->wanted. The functions apply only to stacks
- * that follow Docker Compose's semantics instead of Swarm's (see reading.h). */
+/* In the functions below, `spec` is a service of plan->wanted. Host names and anonymous volumes are
+ * kept only if the stack follows Docker Compose's semantics instead of Swarm's (see reading.h). */
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 

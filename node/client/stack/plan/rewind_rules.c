@@ -23,9 +23,9 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
      * older rewind would discard everything written to them since then. */
     for (size_t i = 0; i < count; i++)
         volumes[i].is_earlier = volumes[i].ended_at < last_good;
-    /* Refuse the undo if the latest rewind failed. A volume records only its most recent rewind,
-     * even a failed one. It is then unknown which volumes took part in the last successful rewind.
-     * That matters only if there are several volumes. */
+    /* A volume records only its latest rewind, so a failed rewind can overwrite the record of a
+     * successful one. It is then unknown which volumes took part in the last successful rewind.
+     * Refuse the undo in that case, unless there is only one volume. */
     return count <= 1 || last_failed <= last_good;
 }
 

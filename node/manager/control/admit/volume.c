@@ -50,8 +50,8 @@ int admit_volume_unbind(struct admit *a, const char *name)
 }
 
 /* Refuses a size written like "20 GB" or "20Gi" if the nodes run different versions. A node older
- * than 0.15 cannot parse such a size, and would ignore the label `key`. If all versions are equal,
- * every node runs this code and can parse the size. */
+ * than 0.15 cannot parse such a size, and would ignore the setting `key`. If all versions are
+ * equal, every node runs this code and can parse the size. */
 static int check_spelling(struct admit *a, const struct str_map *map, const char *key)
 {
     const char *size = str_or_empty(str_map_get(map, key)), *version = NULL;

@@ -23,8 +23,9 @@ static void add(struct judgement *j, struct verdict v)
 }
 
 /* Returns `v`, with `may_repeat` set if `v` is an outage. The flag means that the scheduler may
- * keep retrying the task on the same node. Do not use this function for a missing image or
- * bind-mount path: after those failures, the scheduler avoids the node. */
+ * keep retrying the task on the node where it fails, even if another node would work. That can
+ * happen if the node lacks a device or cannot reach a file server. It does not happen for a missing
+ * image or bind-mount path, because the scheduler then avoids the node. */
 static struct verdict repeating(struct verdict v)
 {
     v.may_repeat = v.cost == COST_OUTAGE;
@@ -46,9 +47,9 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* Picks a reference node that shows what `source` (such as a host path) should look like. The
- * reference is normally the task's current node, but a job has none between runs. Prefers a node
- * where the path has content. Returns NULL if no node has reported on `source`. */
+/* To judge a task's new node, the caller compares `source` (such as a host path) on the old and the
+ * new node. A job has no old node between its runs, so this function picks a stand-in. It prefers a
+ * node where the path has content. Returns NULL if no node has reported on `source`. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;

@@ -112,7 +112,8 @@ static bool may_get_address(const struct cluster *c, const struct node *n)
 }
 
 /* Whether the service is global and has a ready task on every node that may get a floating address.
- * The tasks must be counted, because even a global service gets no new task on a paused node. */
+ * Being global is not enough: a paused node, for example, may get the address but gets no new
+ * task. */
 static bool runs_everywhere(const struct describer *d, const struct service *s)
 {
     size_t nodes = 0, tasks = 0;
@@ -163,10 +164,10 @@ static bool is_of_a_node(const struct store *s, const char *address)
     return false;
 }
 
-/* Reports a port that is bound to an unrecognized IP address. Nodes do not report their IPv6
- * addresses, so the address may still belong to a node. The port would then fail with that node.
- * The result is therefore "not known", even if the user has declared a load balancer, tunnel or
- * DNS. */
+/* Reports a port that is bound to an IP address that no node has reported as its own. The address
+ * may belong to a node all the same, because nodes do not report their IPv6 addresses. Shoal thus
+ * cannot tell whether the loss of a node would make the port unreachable. The result is "not
+ * known", even if the user has declared a load balancer, tunnel or DNS. */
 static void add_unowned_entrance(const struct describer *d, const char *name, const char *address)
 {
     struct errmsg obstacle;

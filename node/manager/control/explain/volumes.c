@@ -73,11 +73,11 @@ bool claim_is_in_use(const struct store *s, const struct volume *v)
 
 struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now)
 {
-    /* Estimate when the data was created, by taking the earlier of two times:
-     * - v->created_at is when the managers first recorded the volume.
-     * - v->made_at is when the volume's directory was created. That can be too late, because a move
-     *   creates a new directory. The special value 1 means that the directory exists, but its age
-     *   is unknown. */
+    /* Estimate when the data was created. The data may be older than either of two known times, so
+     * take the earlier one:
+     *   - v->created_at is when the managers first recorded the volume.
+     *   - v->made_at is when the volume's present directory was created; a move creates a new one.
+     *     The values 0 and 1 mean that this time is unknown. */
     const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);

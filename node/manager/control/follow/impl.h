@@ -20,15 +20,15 @@ struct followed_tag {
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;
-    /* A webhook can request an extra registry check. This is the last time that such a check became
-     * due. The check has begun once `refreshed_for` has the same value. */
+    /* When the latest extra registry check that a webhook requested became due. Each check copies
+     * this time to `refreshed_for` as it begins, so a request is pending while the two differ. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */
     bool is_being_checked;
     bool is_news; /* the result has not been applied to the services yet */
-    /* Set if the service update to the new image was rejected. The update is then retried only at
-     * the regular check interval. */
+    /* Set if the service update to the new image was rejected. An update normally triggers an early
+     * registry check if the last answer is too old. This flag suppresses that early check. */
     bool is_refused;
     uint64_t index;        /* the store's index when the check began */
     wall_ns refreshed_for; /* `refresh_at` when the check began */

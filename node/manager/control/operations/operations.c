@@ -299,9 +299,9 @@ static int derive_removal(struct walk *w, const struct object *o, struct operati
                : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
 }
 
-/* If a node has reported an error for this operation, adds the latest such error to `op`. The error
- * goes into both op->message (shown by `operation ls`) and op->details (shown by `operation
- * wait`). */
+/* If `op` is in progress and a node has reported an error for it, adds the latest such error to
+ * op->message (shown by `operation ls`). The error also goes into op->details (shown by `operation
+ * wait`) if that list is empty. */
 static int add_node_error(const struct walk *w, const struct volume *v, struct operation *op)
 {
     const enum activity a = operation_activity(op, v);

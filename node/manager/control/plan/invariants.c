@@ -44,14 +44,15 @@ static void check_mirror_set(struct plan *p, const struct volume *before,
 {
     const struct mirror_set *old = &before->mirror->set, *set = &after->mirror->set;
 
-    /* Check only changes to `set`, the managers' record of which volume copies are in sync. Skip
-     * the checks if the old record may be outdated ("in doubt"), as after a restore of the cluster.
-     * A node's report is allowed to overwrite such a record. */
+    /* The rules below restrict changes to `set`, the managers' record of which copies of the volume
+     * are in sync. They do not apply if the old record may be outdated ("in doubt"), as after a
+     * restore of the cluster. A node may then know better, and its report may replace the
+     * record. */
     if (mirror_is_in_doubt(before->mirror) || fields_equal(&mirror_set_type, old, set))
         return;
-    /* Every change of `set` must change its version, or the nodes would ignore the change. After an
-     * ignored failover, the old holder would still act as the holder. It could then declare the new
-     * holder's copy out of sync. */
+    /* Every change of `set` must change its version, or the nodes would ignore the change. Suppose
+     * that node A ignored a failover from A to B. A would still act as the holder, and could
+     * declare B's copy out of sync. */
     PLAN_REQUIRE(p, after->name, set->version != old->version);
     /* Only a new epoch fences the former holder. */
     PLAN_REQUIRE(p, after->name,

@@ -35,7 +35,9 @@ struct reach {
 
 struct reach reach_without(const struct store *s, const struct node *lost, enum reach_view view);
 
-/* Whether the node would have a link to the leader, whichever manager is elected. */
+/* Whether the node would have a link to the next leader. Several managers may be able to win the
+ * election. With REACH_AT_BEST, a link to one of them is enough. With REACH_AT_WORST, the node
+ * needs links to all of them. */
 bool reach_has(const struct reach *r, const struct node *n);
 
 /* Returns whether the remaining managers could elect a leader if node `lost` failed. Uncertain

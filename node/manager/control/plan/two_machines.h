@@ -22,8 +22,9 @@
  * and is new enough to take over. Otherwise returns NULL. */
 const struct node *two_machines_worker(const struct store *s, const struct volume *v);
 
-/* Returns whether volume `v` must wait because the state of the worker is still unknown. The wait
- * begins when the manager starts. It ends when the worker reports or is marked down. */
+/* Returns whether changes to the mirroring of `v`, such as a failover, must wait for the worker. A
+ * manager that has just started does not know whether the worker has taken over meanwhile. The wait
+ * ends when the worker reports or is marked down. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
 
 /* Marks the volume copies on `node` as in doubt. Acts only on the worker of a two-node cluster,
@@ -31,15 +32,16 @@ bool two_machines_await_worker(const struct plan *p, const struct volume *v);
  * without ever having reported to this manager process. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Records that `node` was already down at the manager's start. Acts only on a worker that could
- * have continued alone as a new cluster:
- *   - Sets the worker's `is_absent` flag, which stays set until the worker returns.
- *   - Sets `of_holder.is_in_doubt` on each mirrored volume that the worker holds. */
+/* Records that `node` was already down at the manager's start, and so may have continued alone as a
+ * new cluster. Acts only if two_machines_worker() returns `node` for some volume:
+ *   - Sets the worker's `is_absent` flag, which stays set until the node's state changes.
+ *   - Marks the worker's copy as in doubt for each mirrored volume that the worker holds. */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
-/* Marks the mirror of `v` as in doubt if the mirror is on an absent worker (`is_absent`). That
- * worker may have taken over and written newer data. Call this whenever the volume's holder asks
- * the manager to change the mirror's state. */
+/* Marks the mirror of `v` as in doubt if it is on a worker that has been down since the manager's
+ * start. That worker may have taken over and written newer data. Call this whenever the volume's
+ * holder asks for a change, such as continuing without the mirror. The manager ignores such
+ * requests while a copy is in doubt. */
 void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
 /* Pauses the manager's node and kills its tasks, if the worker is known to have continued alone as

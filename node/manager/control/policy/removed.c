@@ -75,12 +75,12 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
     return false;
 }
 
-/* Returns whether `stack` has been removed, but its specs still have to be saved. stacks/past.c
- * saves them so that the removed stack can be cloned. This applies only to a stack whose volumes
- * have rewind points.
+/* Returns whether all services of `stack` have been removed, but the stack's specs still have to be
+ * saved. stacks/past.c saves them so that a user can later clone the removed stack. This applies
+ * only if a volume of the stack keeps rewind points.
  *
- * The specs cannot be saved during `docker stack rm`. That command removes objects one by one, and
- * never tells the managers that the whole stack is gone. */
+ * The specs are saved after the removal, from the stack's object in the store, because the managers
+ * get no notice of `docker stack rm`. They only see the services disappear one by one. */
 static bool awaits_record(const struct store *store, const char *stack)
 {
     struct store_iter it;

@@ -40,9 +40,10 @@
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 256   /* objects that reports change in one pass */
-/* Scales the work limit of a reconcile pass with the size of the service. A large service gets one
- * planning step per TASKS_PER_STEP tasks; see steps_for(). Each pass must scan all tasks of the
- * service anyway. With this ratio, the steps take about as long as that scan. */
+/* A reconcile pass may take one planning step for every TASKS_PER_STEP tasks of a service, within
+ * the bounds in steps_for(). Each pass first scans all tasks of the service. With a fixed number of
+ * steps, a large service would need many passes, and spend most of its time on those scans. With
+ * this ratio, the steps take about as long as the scan. */
 #define TASKS_PER_STEP 32
 
 struct queued_report {
@@ -188,9 +189,9 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
-    /* Run one reconcile pass before handling any reports from nodes. That pass sets `is_absent` on
-     * a worker that is down. The code that handles reports relies on this flag; see
-     * two_machines.h. */
+    /* Make the first reconcile pass skip the nodes' reports. In a two-node cluster, that pass
+     * records whether the worker is down, and so may have continued alone as a new cluster. The
+     * code that handles reports needs to know that; see two_machines.h. */
     c->reports_went_last = true;
 }
 

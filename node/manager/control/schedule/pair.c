@@ -16,7 +16,8 @@
 #include "node/shared/object/stack.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* A node with this much disk space or memory is not small, however large the others are. */
+/* is_small() accepts a disk with AMPLE_ROOM free, and memory of AMPLE_MEMORY, however much more the
+ * other nodes have. It judges disk and memory separately. */
 #define AMPLE_ROOM   (64 * (uint64_t)GIB)
 #define AMPLE_MEMORY (7 * (uint64_t)GIB) /* the usable memory of a machine with 8 GiB */
 #define FAR_FROM_MS  40
@@ -199,9 +200,10 @@ static bool has_under_half(const struct pairs *all, const struct site *s, enum m
     return s->measures[what] != 0 && s->measures[what] < all->typical[what] / 2;
 }
 
-/* Returns whether the node has less than half of the typical disk capacity or memory. There are two
- * exceptions. A disk is large enough if its free space is at least the typical amount, or at least
- * AMPLE_ROOM. Memory is large enough if it is at least AMPLE_MEMORY. */
+/* Returns whether the node's disk or memory is small compared with the other nodes':
+ *   - The disk is small if it has less than half of the typical capacity, and its free space is
+ *     below both the typical free space and AMPLE_ROOM.
+ *   - The memory is small if it is below both half of the typical memory and AMPLE_MEMORY. */
 static bool is_small(const struct pairs *all, const struct site *s)
 {
     return (s->measures[MEASURE_ROOM] < MIN(all->typical[MEASURE_ROOM], AMPLE_ROOM) &&
@@ -258,9 +260,10 @@ static uint32_t round_trip_ms(const struct node *from, const struct id *manager)
     return 0;
 }
 
-/* Returns a lower bound for the round-trip time between `a` and `b`. Nodes measure only their times
- * to managers. If a manager is 50 ms from `a` and 10 ms from `b`, the two nodes must be at least 40
- * ms apart. The result is the largest such difference. Either node may itself be a manager. */
+/* Returns how much farther `a` is than `b` from a manager, for the manager where that difference is
+ * largest. Nodes measure round-trip times only to managers, so this serves to estimate the time
+ * between `a` and `b`. If a manager is 50 ms from `a` and 10 ms from `b`, the two nodes are taken
+ * to be at least 40 ms apart. Times below DISTANT_FROM_MS are not reported, and count as 0. */
 static uint32_t farther_by_ms(const struct node *a, const struct node *b)
 {
     const struct distance_list *distant = &a->description.observed.distant;

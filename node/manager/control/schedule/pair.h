@@ -20,8 +20,9 @@ struct pair_needs {
     /* The name of a stack. The rating prefers nodes that already store volumes of that stack. NULL
      * or "" means no preference. */
     const char *stack;
-    /* Set if the service's placement deliberately spreads the volumes over nodes. The rating then
-     * ignores zones and distances. */
+    /* Set if the service's volumes are meant to be spread over the nodes: the service has placement
+     * preferences, or each replica has its own volume. The rating then ignores zones and
+     * distances. */
     bool is_spread;
 };
 
@@ -36,8 +37,8 @@ struct pair_rating {
     enum disk_room holder_room, mirror_room;
     bool is_hindered; /* the tasks could not start on the mirror's node after a failover */
     bool is_relayed;  /* neither node can dial the other */
-    /* Set if losing the mirror's node would cost the managers their quorum. Writes would then have
-     * to wait. */
+    /* Set if losing the mirror's node would cost the managers their quorum. They could then not
+     * allow the holder to continue alone, so synced writes would have to wait. */
     bool mirror_holds_quorum;
     /* Whether the node has much less disk or memory than the cluster's other nodes. */
     bool is_holder_small, is_mirror_small;

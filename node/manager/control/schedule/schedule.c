@@ -409,8 +409,9 @@ static bool keeps_failing(const struct candidate *c)
     return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->is_avoided;
 }
 
-/* Rates candidate node `index` as a volume's holder, paired with the best available node for the
- * mirror. If no node can take the mirror, the candidate is paired with itself. */
+/* Rates candidate node `index` as a volume's holder. Tries up to MIRRORS_TRIED_MAX other nodes as
+ * the mirror, and returns the best rating. If no node can take the mirror, the candidate stands in
+ * for the mirror too, so that it still gets a rating. */
 static struct pair_rating rate_holder(const struct schedule *s, const struct pairs *all,
                                       size_t index)
 {
@@ -434,8 +435,9 @@ static struct pair_rating rate_holder(const struct schedule *s, const struct pai
 /* Rates each node as a possible holder of the task's mirrored volumes.
  *
  * With `survive: true`, the rating favours keeping a stack's volumes on one node, and different
- * stacks on different nodes. The loss of one machine then interrupts few stacks. But if each
- * replica of a service has its own volume, those volumes are always spread over the nodes. */
+ * stacks on different nodes. The loss of one machine then interrupts few stacks. The rating does
+ * not try to keep the volumes together if the service has placement preferences, or if each of
+ * several replicas has its own volume. */
 static void rate_holders(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct wanted_volumes wanted = volumes_of_task(p, t);

@@ -425,14 +425,14 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
     return read_claimed_image(s->sc, c, image) ? str_map_set(&s->own_images, image, "") : 0;
 }
 
-/* Bars the client from using the image and volumes of another owner's service, `spec`. Their names
- * are added to sc->taken.
+/* A client may normally use images and volumes that are named after its own stacks. But `spec`, a
+ * service of another owner, may already use such a name for private data. This function bars the
+ * client from those names, by adding them to sc->taken.
  *
- * The image stays usable if `spec` refers to it by digest and one of these is true:
- *   - One of the client's own services runs the image too.
- *   - `spec` is a clone of one of the client's services.
- *
- * Any other image may be private, so it is barred even with a digest. */
+ * An image is not barred if `spec` pins it by digest, so that the client's builds cannot change
+ * what `spec` runs, and if one of these shows that the image is the client's own:
+ *   - One of the client's services uses the same image repository.
+ *   - `spec` is a clone of one of the client's services. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

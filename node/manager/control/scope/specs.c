@@ -140,8 +140,8 @@ static bool has_label(const struct service_spec *s, const char *key, const char 
  * unchanged. Only an admin may choose them. Otherwise a restricted client could send backups to its
  * own repository, and read secrets such as certificates' private keys.
  *
- * The client needs no permission for the secrets that hold the repository's password and
- * credentials. */
+ * The spec names the secrets that hold the password and credentials. The client needs no permission
+ * for those secrets, because it only repeats the admin's choice. */
 static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
 {
     const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));

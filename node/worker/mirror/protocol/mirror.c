@@ -124,9 +124,9 @@ bool mirror_receive(struct replica *r, const struct message *m)
     return record_being_behind(r);
 }
 
-/* Reads an extent for comparison with the holder's copy. While catching up, the mirror skips the
- * read if its stored checksums show only zeros there. After catching up, it always reads the
- * extent. */
+/* Reads an extent for comparison with the holder's copy. While catching up, the mirror trusts its
+ * stored checksums, and skips the read if they show only zeros there. Any later comparison looks
+ * for damage on the disk, so it always reads the extent. */
 static enum readiness prepare_compare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at * extent_len(r);
@@ -236,8 +236,9 @@ static void answer_flush(struct replica *r)
 }
 
 /* Tells the holder to continue alone, because this mirror is shutting down. The mirror will miss
- * writes, and must therefore not take over as the holder later. It first records that fact on disk.
- * This works without the managers, because they may be shutting down too. */
+ * writes, so it first records on disk that it is behind. That keeps it from taking over as the
+ * holder until it has caught up. The managers are not asked, because they may be shutting down
+ * too. */
 static void leave(struct replica *r)
 {
     if (!record_being_behind(r))

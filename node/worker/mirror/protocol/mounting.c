@@ -1,15 +1,14 @@
 /* Decides what the daemon does next with the file system of a mirrored copy. */
 #include "node/worker/mirror/protocol/mounting.h"
 
-/* The number of failures after which the status reports that the volume cannot be mounted. One
- * failure is not enough: the process serving the image may simply have died at that moment. */
+/* The number of failures after which the status reports that the volume cannot be mounted. A single
+ * failure may be transient: the process that serves the volume's disk image may just have died. */
 #define FAILURES_MAX 2
 /* How long the status keeps reporting a peak in the write lag. The write lag is the time for which
  * writes stay unflushed. Reporting every change would cost too many Raft log entries. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
-/* How long fast flushing continues after the time of a requested rewind point. A rewind point
- * contains only flushed writes. A request for one therefore makes the mount flush each write within
- * a second. */
+/* A rewind point contains only flushed writes. So when the managers request a point for time T, the
+ * mount starts to flush each write within a second. It keeps doing so until this long after T. */
 #define AFTER_POINT_NS (5 * (int64_t)NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
@@ -51,8 +50,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
     /* Wait until this node and the managers have the same version of `set`, the record naming the
-     * holder and the mirror. This node's version may be newer, for example after the cluster was
-     * restored from a backup. The managers then learn that version from the node's report. */
+     * holder and the mirror. The wait also ends if it is the managers who are behind, as after a
+     * restore of the cluster: they learn the newer version from this node's report. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)

@@ -189,8 +189,8 @@ static void send_portion(struct replica *r)
 
 /* Starts to check the local files of the rewind points for damage. The holder does two more things
  * first:
- *   - It saves a new rewind point, and has the mirror save it too. Both nodes then have one in
- *     common, even if the previous one proves to be damaged.
+ *   - It makes sure that both nodes have a rewind point of the volume's present state. They then
+ *     have a point in common, even if an older one proves to be damaged.
  *   - It tells the mirror to run the same check. */
 void past_begin_check(struct replica *r)
 {
@@ -209,8 +209,8 @@ static bool has_checked_and_repaired(const struct replica *r)
     return !point_log_is_checking(r->cfg.points) && !past_is_lacking(r);
 }
 
-/* Returns whether both copies have finished verifying their point files. If they have, also ends
- * the verification. */
+/* Returns whether both copies have verified their point files, and have no more points to fetch
+ * from each other. If so, also records how much damage was found, and ends the verification. */
 bool past_end_check(struct replica *r)
 {
     struct past_exchange *x = &r->session.past;
@@ -227,10 +227,11 @@ bool past_end_check(struct replica *r)
 
 /* --- Events */
 
-/* Returns whether past_receive() should handle the message.
+/* Returns whether past_receive() should handle the message, bypassing the queue of incoming
+ * messages.
  *
- * On a mirror, MESSAGE_CHECK goes into the queue of incoming messages instead. The holder announces
- * a point just before the check, and the mirror must take that point first. */
+ * On a mirror, MESSAGE_CHECK must go through that queue. The holder announces a rewind point just
+ * before it requests the check, and the request must not overtake the announcement. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
     return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||

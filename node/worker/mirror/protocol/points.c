@@ -29,8 +29,9 @@
  * seconds ahead, and the holder waits for its own clock to get there. The limit matters if that
  * clock is far behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* How long a jump of the wall clock must persist before it affects the timestamps of rewind points.
- * The unit is the interval between rewind points, normally one minute. */
+/* The longest that a jump of the wall clock must persist before the timestamps of rewind points
+ * follow it; see point_clock_has_lasting_step(). The unit is the interval between rewind points,
+ * normally one minute. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -184,8 +185,8 @@ static void set_policy(struct replica *r)
 }
 
 /* Checks once whether a rewind was left unfinished. Such a rewind leaves a marker in the first
- * sector of the disk image. The marker names the rewind point needed to undo the rewind. To protect
- * it, deletion of old rewind points starts only after this check. */
+ * sector of the disk image. The marker names the rewind point needed to undo the rewind. That point
+ * must not be deleted, so the deletion of old points starts only after this check. */
 static void read_marker(struct replica *r)
 {
     struct points *p = &r->points;
@@ -292,8 +293,9 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
     return (time / interval + 1) * interval;
 }
 
-/* Saves the volume's present state as a rewind point. Its timestamp is `time`, or just after the
- * last write if that is later.
+/* Saves the volume's present state as a rewind point, and announces it to the mirror. If nothing
+ * was written since the newest point, that point is reused. A new point gets the timestamp `time`,
+ * or the time just after the last write if that is later.
  *
  * Timestamps must be unique, but setting the clock back can repeat a time. To keep them distinct,
  * one nanosecond is subtracted from `time` for each backward jump so far (`steps_back`). */
@@ -353,8 +355,8 @@ static void take_due_points(struct replica *r)
     if (!may_take_points(r))
         return;
     /* A rewind begins by saving the present state as the "undo point", which is restored on
-     * failure. rewind_copy() requires that to be the newest rewind point. So save it only once,
-     * even if the repair of a bad sector changes the data afterwards. */
+     * failure. Save it only once. If the repair of a bad sector changed the data, a second take()
+     * would add a newer point, but rewind_copy() requires the undo point to be the newest. */
     if (p->command.step == REWIND_MARKING) {
         if (!p->has_taken_undo_point)
             take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
@@ -370,7 +372,8 @@ static void take_due_points(struct replica *r)
         take(r, p->due_at, NULL);
 }
 
-/* Takes a point now and announces it to the mirror, unless a rewind is under way. */
+/* Takes a point now and announces it to the mirror; see take(). Does nothing if the volume keeps no
+ * points, or if a rewind is or may be unfinished. */
 void points_take_now(struct replica *r)
 {
     if (may_take_points(r) && r->points.command.step != REWIND_MARKING)
@@ -396,9 +399,10 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* Shifts the timestamps of recent rewind points after the wall clock has jumped by `step`.
- * "Recent" means saved since the previous jump, and during this node's present term (epoch) as
- * the holder. */
+/* Corrects the timestamps of the rewind points that were saved while the wall clock was wrong.
+ * Called when the clock has jumped twice, and the second jump, `step`, reverts the first. Shifts
+ * the points saved between the two jumps, but only those of this node's present term (epoch) as the
+ * holder. */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -445,8 +449,8 @@ static void read_clock(struct replica *r)
     const mono_ns patience = CLOCK_PATIENCE * (mono_ns)point_log_interval(r->cfg.points);
 
     point_clock_advance(&p->clock, r->cfg.io->wall_time(r->cfg.ctx), r->now);
-    /* A new holder does not know when its image was last written, so it assumes that the last write
-     * has just happened. */
+    /* A rewind point's timestamp must be later than the last write. A new holder does not know when
+     * the volume was last written, so it assumes the latest possible time: just now. */
     if (p->is_beginning) {
         p->written_at = p->clock.now - 1;
         p->due_at = 0;

@@ -242,8 +242,9 @@ static void end_read(struct replica *r, struct buffer *b, int err)
 
 /* --- Writes and syncs */
 
-/* Merges the write `b` into the last queued write if `b` starts where that write ends. The mirror
- * receives a long write in pieces, and merging turns the pieces back into one disk request. */
+/* Tries to merge the write `b` into the last queued write, and returns whether it did. Among other
+ * conditions, that write must end where `b` starts, and must not have been submitted yet. The
+ * mirror receives a long write in pieces, and merging saves disk requests. */
 static bool join_last_write(struct replica *r, const struct buffer *b)
 {
     struct list *link = list_last(&r->queue.unfinished);
@@ -374,9 +375,9 @@ bool queue_hangs(const struct replica *r, mono_ns patience)
     return false;
 }
 
-/* Returns whether completing `o` counts as progress towards a flush. The application's reads do not
- * count, because reads can succeed while all writes hang. For example, a frozen host file system
- * still serves reads. */
+/* Returns whether completing `o` counts as progress towards a flush. A read counts only if a queued
+ * write or message waits for it (POOL_BACKLOG). Other reads prove nothing, because they can succeed
+ * while all writes hang, for example on a frozen host file system. */
 static bool brings_flush_nearer(struct operation *o)
 {
     if (o->request.verb == VERB_READ)

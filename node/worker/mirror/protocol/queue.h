@@ -103,7 +103,7 @@ void buffers_step(struct replica *r);
 bool pool_has_room(const struct replica *r, enum pool_name pool, size_t len);
 struct buffer *buffer_new(struct replica *r, enum pool_name pool, size_t len); /* NULL: no room */
 /* Returns the buffer to its pool. The buffer's members and data stay readable until the next
- * buffer_new(). */
+ * buffer_new() or buffers_step(). */
 void buffer_free(struct replica *r, struct buffer *b);
 /* Merges `next` into `b` if the memory of `next` starts where the memory of `b` ends. Returns
  * whether the buffers were merged. */
@@ -129,8 +129,8 @@ bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load
 void load_release(struct replica *r,
                   struct buffer **load); /* `*load` may be NULL, and becomes NULL */
 
-/* Queues a write of the first `len` bytes of `b` at `offset`, and takes ownership of `b`. The write
- * runs after all earlier reads and writes of that range. */
+/* Queues a write of `b` at `offset`, and takes ownership of `b`. `len` must be the size of the
+ * whole buffer. The write runs after all earlier reads and writes of that range. */
 void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len);
 /* Makes all earlier writes durable, and then calls replica_synced(). Only one sync may be
  * pending. */

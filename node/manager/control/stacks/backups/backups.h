@@ -63,8 +63,8 @@ NODISCARD int catalog_request_take_keys(const struct store *s,
                                         const struct backup_settings *settings,
                                         struct catalog_request *r, struct errmsg *why);
 
-/* Checks a client's request to read backups. If the request names no repository, fills in the
- * repository, password and credentials from the stack's backup settings. */
+/* Checks a client's request to read backups. If the request has no repository, password,
+ * credentials or host key at all, fills them in from the stack's backup settings. */
 NODISCARD int catalog_request_complete(const struct store *s, struct catalog_request *r,
                                        struct errmsg *why);
 
@@ -76,8 +76,8 @@ NODISCARD int manifest_capture(const struct store *s, const struct stack *st,
 /* Appends the host names of the manifest's services. -ENOMEM */
 NODISCARD int manifest_hosts(const struct stack_manifest *m, struct str_list *out);
 
-/* Calls `each` for every volume left over from a trial restore, with the node that must delete
- * it. */
+/* Calls `each` for every volume left over from a trial restore, with the node that must delete it.
+ * Skips nodes that are not ready. */
 void trial_each_leftover(const struct store *s,
                          void (*each)(void *ctx, const struct node *n, const char *volume),
                          void *ctx);

@@ -1,8 +1,9 @@
 /* Starts and cancels the jobs that read and write catalogs. A catalog is a restic repository that
  * lists stack backups; see catalog.h.
  *
- * The cluster's stored state says which jobs are due. An interrupted job is still due, so the
- * leader starts it again. */
+ * Listings and restores run when a client requests them. The leader starts the other jobs when the
+ * cluster's stored state says that they are due. If such a job is interrupted, it is still due, so
+ * the leader starts it again. */
 #include "node/daemon/catalog/catalog.h"
 
 #include <errno.h>
@@ -118,9 +119,10 @@ static struct catalog_order order_of(const struct store *s, const struct catalog
     return id_equal(&order.id, &j->id) ? order : (struct catalog_order){ 0 };
 }
 
-/* Returns whether the leader may now start the job that `order` describes. The leader runs only one
- * of its own jobs per repository, because removing old backups needs exclusive access. That rule
- * ignores jobs requested by clients. */
+/* Returns whether the leader may now start the job that `order` describes. Both of these must hold:
+ *   - No other job started by the leader uses the same repository, because removing old backups
+ *     needs exclusive access.
+ *   - Fewer than LEADER_JOBS_MAX jobs are running, including listings and restores for clients. */
 static bool may_start(const struct catalog *c, const struct store *s, struct catalog_order order)
 {
     LIST_EACH (link, &c->jobs) {

@@ -166,10 +166,10 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
  * for a stack backup are affected. Each has a tag that names its backup, and expires with that
  * backup.
  *
- * A snapshot whose backup is missing from the catalog is an orphan:
- *   - The orphan expires if the catalog lists the backup of an older snapshot. The catalog then
- *     already existed, so the orphan is normally left over from a failed backup.
- *   - Otherwise the orphan is kept. It may be the last remnant of a good backup whose catalog was
+ * If the catalog does not list a snapshot's backup, the snapshot's age decides:
+ *   - If it is newer than a snapshot of a listed backup, it expires. The catalog already existed
+ *     when it was made, and would normally list its backup if that had succeeded.
+ *   - Otherwise it is kept. It may belong to a good backup from an earlier catalog that was
  *     lost. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)

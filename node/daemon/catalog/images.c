@@ -288,11 +288,11 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
                   : 0;
 }
 
-/* Loads images from the backup, unless this node has them already.
+/* Loads container images from the backup, unless this node has them already.
  *
- * A trial restore (a test of the backup) only downloads the image archive, because the cluster
- * still has the images. Besides, loading the archive means trusting the backup repository. Shoal
- * extends that trust only when an admin requests a real restore. */
+ * A trial restore (a test of the backup) downloads the image archive to check that it can be read,
+ * but does not load it. The cluster still has the images. Besides, loading them means trusting the
+ * backup repository, which Shoal does only when an admin requests a real restore. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;

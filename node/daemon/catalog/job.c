@@ -132,9 +132,9 @@ struct outcome {
     struct errmsg error;
 };
 
-/* Stores the job's result in the stack's record. An error message gets the prefix "node NAME:",
- * which flags it as possibly sensitive. For clients other than admins, backup_error_outline()
- * replaces the text after that prefix with a summary. */
+/* Stores the job's result in the stack's record. A job's error message may contain details that
+ * only admins should see. It gets the prefix "node NAME:", by which backup_error_outline()
+ * recognizes such messages. That function gives other clients only a summary. */
 static int store_outcome(struct admit *a, void *outcome)
 {
     const struct outcome *o = outcome;

@@ -28,8 +28,9 @@ struct runner_container {
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
     bool unhealthy;
-    /* True if the container is slow to start: its health check has only failed so far. The
-     * container may keep running until the deadline `late_until` in struct runner. */
+    /* True if the container has failed its health check while starting, but is given until
+     * `late_until` (in struct runner) to pass it. Only restarted tasks of a stack with Compose
+     * semantics get this extra time. */
     bool is_late;
     bool has_volumes; /* the container has anonymous volumes, including those of its image */
     bool exited, oom_killed, is_lost;

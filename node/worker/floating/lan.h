@@ -17,8 +17,8 @@ struct lan {
 
 struct lan lan_find(const struct ifaddrs *all, const struct ip_addr *address);
 
-/* Returns the first public IPv4 address in `all`, or an unset address. Skips floating addresses,
- * which move between nodes. */
+/* Returns the first public IPv4 address in `all`, or an unset address. Skips interfaces that lead
+ * to containers. Also skips floating addresses, which move between nodes. */
 struct ip_addr lan_public_address(const struct ifaddrs *all,
                                   bool (*is_floating)(void *ctx, const struct ip_addr *a),
                                   void *ctx);

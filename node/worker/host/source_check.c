@@ -1,6 +1,6 @@
-/* Checks on a separate thread whether a host path exists or a file server answers. The thread and
- * the caller each hold a reference to the check. The check is freed when both references are
- * released. */
+/* Checks on a separate thread whether a host path or a CDI device exists, or whether a file server
+ * answers. The thread and the caller each hold a reference to the check. The check is freed when
+ * both references are released. */
 #include "node/worker/host/source_check.h"
 
 #include <dirent.h>

@@ -13,9 +13,9 @@ struct mirror_image;
 /* Exit codes of `shoal-mirror fsck`, besides 0 (the file system is clean) and 1 (the check could
  * not run).
  *
- * `shoal-mirror rewind` also exits with MIRROR_EXIT_DAMAGED, in two cases:
- * - The requested rewind point cannot be read.
- * - The disk is too full. A rewind first saves the current data, so that it can be undone. */
+ * `shoal-mirror rewind` reuses MIRROR_EXIT_DAMAGED to say that the rewind is impossible:
+ *   - The requested rewind point is missing or damaged.
+ *   - The disk has no room for the data that the rewind must save before overwriting it. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 
 /* The descriptors that `shoal-mirror serve` is started with. */
@@ -29,7 +29,7 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_CHANGED, 2, "changed")                                                          \
     /* Carries the socket of an incoming connection from the volume's holder. */             \
     E(MIRROR_CONNECTION, 3, "connection")                                                    \
-    /* Carries the /dev/fuse descriptor on which to serve the image. */                      \
+    /* Carries the /dev/fuse descriptor on which to serve the volume's disk image. */        \
     E(MIRROR_ATTACH, 4, "attach")                                                            \
     E(MIRROR_DETACH, 5, "detach") /* all I/O of the device fails from now on */              \
     E(MIRROR_EXIT, 6, "exit")                                                                \

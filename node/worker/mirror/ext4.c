@@ -29,8 +29,8 @@
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
 #define OPTIONS    "errors=remount-ro,noinit_itable"
-/* The limit on a volume's dirty bytes in the page cache. Programs keep writing during a syncfs(),
- * so one such call may still send twice this amount to the mirror. */
+/* The most dirty bytes that a volume may have in the page cache at any moment. One syncfs() may
+ * send twice this amount to the mirror, because programs refill the cache while it runs. */
 #define DIRTY_BYTES "16777216"
 /* The seconds added to a volume's write delay to get the journal's commit interval. The write delay
  * is how long unsynced writes may stay in memory. A delay of one second gives commit=5, the default
@@ -62,8 +62,8 @@ static int run(const char *const argv[], int worst_exit, struct errmsg *why)
     return rc;
 }
 
-/* Runs mkfs.ext4 with a fixed list of features. This machine's defaults might include features that
- * Linux 5.12 cannot mount. */
+/* Runs mkfs.ext4 with a fixed list of features, so that any node can mount the volume. This
+ * machine's defaults might be too new for Linux 5.12, the oldest supported kernel. */
 int ext4_format(const char *file, const char *contents, struct errmsg *why)
 {
     static const char features[] =
@@ -234,9 +234,10 @@ bool ext4_limit_dirty_data(const char *target)
 
 /* Remounts with or without the option `sync`, and undoes ext4_throttle().
  *
- * ext4_throttle() sets both `sync` and `nodiratime`. Passing MS_RELATIME clears `nodiratime`. That
- * must happen last, because `sync` alone would look like the user's choice. Within one mount()
- * call, the kernel makes the two changes in the right order. */
+ * A throttled mount has `sync`, plus `nodiratime` as a marker that the user did not choose `sync`.
+ * The marker must therefore stay until `sync` is gone. One mount() call makes both changes in that
+ * order: it updates `sync`, and then MS_RELATIME replaces all atime options, including the
+ * marker. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),

@@ -54,7 +54,8 @@ void ext4_throttle(const char *target);
 bool ext4_end_throttle(const char *target);
 
 /* Sets the journal's commit interval to a little more than `delay_s`, the time for which unsynced
- * writes may stay in memory. ext4_examine() derives the delay from that mount option. */
+ * writes may stay in memory. The mount option also serves to store the delay: ext4_examine() reads
+ * it back from there. */
 NODISCARD int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *why);
 
 /* Sets whether each write returns only after a flush. That also holds for files that are open. */

@@ -1,9 +1,9 @@
 /* Detects and breaks the deadlock that freeze_watch.h describes.
  *
- * The cure is to thaw the host file system that stores the volume's image. Shoal may do that only
- * while some thread is stuck freezing or thawing the volume. A freeze that has completed must be
- * left alone. The only way to find a stuck thread is to read each thread's current system call from
- * /proc. */
+ * The cure is to thaw the host file system that stores the volume's disk image. But another program
+ * has frozen that file system on purpose, for example for a snapshot. So Shoal thaws it only if
+ * some thread is stuck freezing or thawing the volume. Such a thread is found by reading each
+ * thread's current system call from /proc. */
 #include "node/worker/mirror/freeze_watch.h"
 
 #include <linux/fs.h>

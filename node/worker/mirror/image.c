@@ -27,7 +27,7 @@
 /* The offset of the first checksum in the file `checksums`. The file begins with a bitmap of the
  * extents whose checksums may be outdated. */
 #define CHECKSUMS_AT MIRROR_MARKS_LEN
-#define KEPT_LEN_MAX (64 * MIB) /* the most disk space that the file `replaced` may use */
+#define KEPT_LEN_MAX (64 * MIB) /* mirror_image_keep() stops saving data at this size */
 
 FIELDS_DEFINE(mirror_header, MIRROR_HEADER_FIELDS);
 

@@ -22,12 +22,12 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                               \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                         \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                        \
-    /* True if the rewind points can be trusted. They rely on each write saving the old data. */ \
-    /* Old releases of Shoal do not save that data. They also drop this field before their */    \
-    /* first write to the image, so the field is false after a downgrade. */                     \
+#define MIRROR_HEADER_FIELDS(X, S)                                                          \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                    \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                   \
+    /* True if each write has first saved the old data, so the rewind points are valid. */  \
+    /* An old release saves no such data. Before its first write, it rewrites the header */ \
+    /* without this field, which it does not know. A newer release then reads false. */     \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -82,8 +82,8 @@ NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t o
 /* Switches the image to O_DIRECT and sets `is_direct`, if the file system supports that. I/O
  * buffers must then be aligned to a sector. */
 void mirror_image_bypass_cache(struct mirror_image *m);
-/* Drops a range of the image from the page cache; a length of 0 drops all. Does nothing if the
- * image already bypasses the cache (`is_direct`). */
+/* Drops a range of the disk image from the page cache; a length of 0 means up to the end. Does
+ * nothing if the image already bypasses the cache (`is_direct`). */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
 /* The first function tests whether checksums are in the page cache, and the second loads them. Both

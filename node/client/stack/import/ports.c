@@ -1,7 +1,10 @@
-/* Finds listening ports by reading the containers' socket tables. A test connection from outside
- * would not work, for two reasons:
- *   - Docker's proxy accepts connections even if no program listens.
- *   - The stack's published ports stay closed as long as the import can be rolled back. */
+/* Checks that an imported stack listens on the same ports as the Compose project did.
+ *
+ * Listening ports are found by reading the containers' socket tables, for two reasons:
+ *   - Docker's proxy accepts a test connection even if no program listens.
+ *   - The stack's published ports stay closed as long as the import can be rolled back.
+ *
+ * Only the final check, after the ports have been opened, makes test connections. */
 #include "node/client/stack/import/ports.h"
 
 #include <arpa/inet.h>
@@ -208,8 +211,11 @@ static bool accepts(const char *address, json_int_t port)
     return has_accepted;
 }
 
-/* Returns the address at which a published port should answer, or NULL if none is known. The
- * caller must not free the string. */
+/* Returns the address (borrowed) at which to test a published port. Returns NULL if the port cannot
+ * be tested:
+ *   - It has no published port number.
+ *   - It is published in host mode, and the tasks may run on other nodes.
+ *   - The address is IPv6, but the container listens only on IPv4. */
 static const char *address_of(const struct import_ports *p, const json_t *published,
                               const json_t *port)
 {

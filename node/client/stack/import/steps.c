@@ -17,11 +17,14 @@ bool import_is_interruptible(const struct import_steps *s)
     return s->step < IMPORT_STOP_PROJECT;
 }
 
-/* Chooses the step that follows a round of copying. There are at least ROUNDS_MIN rounds, and at
- * most ROUNDS_MAX. Within those limits, the copying ends in two cases:
- *   - The round took less than QUICK_ROUND_NS.
- *   - The round took more than half as long as the previous one. Further rounds would then gain
- *     little. For example, a large file that keeps changing is copied again in every round. */
+/* Chooses the step that follows a round of copying. Each round copies what has changed since the
+ * previous one, so that little is left to copy while the application is stopped.
+ *
+ * There are at least ROUNDS_MIN rounds, and at most ROUNDS_MAX. Within those limits, the rounds end
+ * in two cases:
+ *   - The round took less than QUICK_ROUND_NS, which is short enough.
+ *   - The round took more than half as long as the previous one, so the rounds are no longer
+ *     getting much shorter. A large file that keeps changing has that effect. */
 static enum import_step after_round(struct import_steps *s, mono_ns took)
 {
     const bool is_worth_another = took >= QUICK_ROUND_NS && took <= s->last_round / 2;

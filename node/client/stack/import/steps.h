@@ -26,7 +26,8 @@ enum import_step {
     IMPORT_COPY, /* run one round of copying while the project runs */
     /* The managers validate the stack. By now they can see its images and data. */
     IMPORT_CHECK,
-    /* Sync the copied files to disk, and write the Compose override file. */
+    /* Sync the copied files to disk, and write a Compose override file with the settings that later
+     * deploys will need. */
     IMPORT_SAVE,
     IMPORT_OBSERVE, /* record which ports of the project answer */
     IMPORT_STOP_PROJECT,

@@ -60,8 +60,9 @@ const char *stack_api_login(const struct stack_api *api, const char *image); /* 
 json_t *stack_api_describe(struct stack_api *api, const char *image);
 /* Returns the current digest of the image's tag, as a string. Fails like stack_api_describe(). */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
-/* Returns the digest of the image's tag, like stack_api_digest(). Also returns NULL if a client
- * with other API credentials may have built the image ("BuiltByOther" in the daemon's answer). */
+/* Like stack_api_digest(), but for deciding whether an existing image can save a build. Returns
+ * NULL if a client with other API credentials may have built the image, because its tag then proves
+ * nothing about its content. */
 json_t *stack_api_own_digest(struct stack_api *api, const char *image);
 
 enum stack_image_state {

@@ -99,9 +99,9 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
     return true;
 }
 
-/* Sets the service's number of replicas. Does nothing if a deploy has already converted the
- * service's bind mounts to volumes. Such a service has a new spec, with the label
- * LABEL_STACK_READING (see reading.h). */
+/* Sets the service's number of replicas. Does nothing if the deploy has already converted the
+ * service, because the replica count in the new spec must stay. A converted service is recognized
+ * by the label LABEL_STACK_READING. */
 static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
 {
     int status = HTTP_OUT_OF_SEQUENCE;

@@ -324,8 +324,8 @@ struct display {
     /* Maps each service name to a SAID_* value: how much of its progress has been printed. */
     json_t *seen;
     json_t *unplaced; /* names of new volumes whose node is not known yet; may be NULL */
-    /* A hash of the deploy's progress, as show_placed() last saw it. While the hash stays the same,
-     * that function fetches the list of volumes less often. */
+    /* A hash of the deploy's last seen progress. When the hash changes, a new volume may have been
+     * assigned to a node, so show_placed() fetches the list of volumes again. */
     uint64_t deploy_hash;
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;

@@ -37,9 +37,9 @@ struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
     bool is_check, is_quiet; /* set only by stack_check() and stack_check_quietly() */
-    /* The revision to roll back to. Only deploys run by the managers have revisions. To undo a
-     * deploy run by a client, use 0. That restores the specs which the client saved beforehand (see
-     * record.h). */
+    /* The revision to roll back to, or 0 to undo a deploy that has no revision. A deploy has none
+     * if a client ran it instead of the managers. The rollback then restores the specs which that
+     * client saved beforehand; see record.h. */
     uint64_t rollback_to;
     const struct rewind_request *rewind; /* for a rollback that also rewinds volumes, or NULL */
     /* Array of the networks, secrets and configs created by the attempts so far. The caller frees

@@ -153,9 +153,11 @@ static json_t *look_up(const struct stack_cluster *cluster, const char *image)
     return pinned == NULL ? NULL : look_up(cluster, text_at(pinned, ""));
 }
 
-/* Finds out which volumes are declared by the image of each container in `spec`. Looks under
- * "ImageVolumes" in `plan->wanted` first, and otherwise asks the cluster. Returns an array that
- * the caller owns. It has one item per container: a list of paths, or null if they are unknown. */
+/* Returns the VOLUME paths of the images in `spec`, as an array that the caller owns. It has one
+ * item per container: a list of paths, or null if they are unknown. The array is empty if the
+ * service has Swarm semantics.
+ *
+ * The paths come from "ImageVolumes" in `plan->wanted`, or else from the cluster. */
 static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct stack_plan *plan,
                                const json_t *spec)
 {
@@ -167,8 +169,8 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
 
         if (paths == NULL && cluster != NULL)
             paths = look_up(cluster, text_at(c.value, "Image"));
-        /* Do not warn about an image that has yet to be built. `stack diff` has already told the
-         * user that it does not build images. */
+        /* Do not warn about an image that the stack builds itself. Such an image may be missing
+         * during `stack diff`, which builds nothing and has already told the user so. */
         if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
             (void)stack_report(
                 "warning: service %s: cannot find out which volumes the image %s declares. Shoal "

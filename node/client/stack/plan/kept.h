@@ -11,8 +11,8 @@
 
 void stack_keep_names(const struct stack_plan *plan, json_t *spec);
 
-/* Implements `volumes_from`: adds the mounts of the service `source` to `spec`, except at targets
- * that `spec` already mounts. */
+/* Implements `volumes_from`: adds the mounts of the service `source` to `spec`. Skips tmpfs mounts,
+ * and targets that `spec` already mounts. */
 void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
 
 /* Gives names to the service's anonymous volumes and to those that its images declare, so that

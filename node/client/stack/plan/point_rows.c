@@ -61,11 +61,12 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
 }
 
 /* Adds a row for each rewind point of one volume. Also adds a row for each recorded request to save
- * a rewind point (p->marks), such as before a deploy.
+ * a point (p->marks), unless the request is older than all points.
  *
- * A rewind point stays valid until the next write, and its row shows the minute of that write. For
- * example, a volume is saved at 02:00 and then idle until 08:15. The row says 08:15, because the
- * changes counted in the row began then. A request at 08:15 would share that row. */
+ * A point represents the volume from the time it is saved until the next write. Its row shows the
+ * last minute of that period, because the row counts the changes that follow. For example, if a
+ * volume is saved at 02:00 and then idle until 08:15, the row says 08:15. If a deploy requested a
+ * point in that last minute, the request and the point share one row. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

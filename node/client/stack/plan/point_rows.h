@@ -7,9 +7,9 @@
 
 struct point_row {
     wall_ns time;
-    /* The time shown to the user, who may pass it to a rewind. It is normally `time`, rounded up to
-     * a whole second. If the rounded value would select a later rewind point or row, it is exactly
-     * `time`. */
+    /* The time shown to the user, who may pass it to a rewind. It is `time` rounded up to a whole
+     * second; rounding down could select an earlier rewind point. If rounding up would reach a
+     * later point or row, the time is not rounded. */
     wall_ns name;
     /* How many bytes changed after `time`, summed over the volumes of this row. For each volume,
      * the count ends at its next saved state. */
@@ -33,13 +33,12 @@ struct point_rows {
 NODISCARD int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, struct point_rows *out);
 
-/* Converts `name`, a time from the list of rewind points, to the time for a rewind request. Usually
- * the result is `name` itself.
+/* Converts `name`, a rounded time from the list of rewind points, to the time for a rewind request.
+ * Usually the result is `name` itself.
  *
- * The exception is a rewind point that the managers requested. The holder's clock may have given it
- * a timestamp other than the requested time. The managers look up that timestamp by the exact
- * requested time, but the list shows a rounded time. In that case, this function undoes the
- * rounding. */
+ * The exception is a point with two timestamps: the managers requested it at time A, but the
+ * volume's holder dated it B by its own clock. The list shows A, rounded. The managers translate A
+ * to B only if the request gives A exactly, so this function returns the exact A. */
 wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
                               size_t count, wall_ns name);
 

@@ -95,9 +95,11 @@ static json_t *choose(struct stack_api *api, const json_t *outline, bool convert
     return is_read ? json_incref(services) : NULL;
 }
 
-/* Chooses Swarm or Compose semantics like choose(), but also reads the Compose override file. That
- * file may add `survive` or rename the stack. For a stack already deployed with Swarm semantics,
- * the file is read only with --as-compose (`converts`). */
+/* Chooses Swarm or Compose semantics like choose(), but also considers the Compose override file,
+ * which may add `survive` or rename the stack.
+ *
+ * Swarm does not read an override file automatically. So the file is ignored for a stack that is
+ * already deployed with Swarm semantics, unless the user has passed --as-compose (`converts`). */
 static json_t *choose_with_override(struct stack_api *api, const struct compose_host *host,
                                     struct compose_request *request, bool converts)
 {

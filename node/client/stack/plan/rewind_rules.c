@@ -32,16 +32,16 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
 /* --- Rollbacks with data */
 
 /* Chooses the revision that a rollback returns to (the target), and the time for rewinding the
- * volumes. Each deploy first saves a rewind point. The time comes from the deploy that replaced the
- * target.
+ * volumes. Each deploy first saves a rewind point. The rollback uses the point of the deploy that
+ * replaced the target, because that point has the last data that the target wrote.
  *
- * The search for that deploy skips two kinds of revision:
- *   - A failed deploy that was rolled back automatically. The target kept running afterwards, and
- *     the data from that period must be kept.
- *   - A failed rollback that was reverted. It left the data unchanged.
+ * A deploy or rollback that failed and was reverted does not count as replacing the target. The
+ * target kept running afterwards, and the data from that period must be kept.
  *
- * The latest deploy is an exception. Even after an automatic rollback, it is chosen in two cases:
- * the user named no revision, or the search finds no other deploy. */
+ * However, reverting a failed deploy leaves its writes in the volumes, and the user may want to
+ * undo them. So if the latest deploy was reverted, its point is used in two cases:
+ *   - The user named no revision.
+ *   - No other deploy has replaced the target. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {

@@ -345,8 +345,9 @@ static bool has_image(const struct service *s, const char *image)
     return is_found;
 }
 
-/* Writes to `out` the next image in `task` that the service does not use yet. Returns false if
- * there is none. */
+/* Writes to `out` the next image in `task` that the deployed service, `now`, does not use yet.
+ * Returns false if there is none. For a new service (`now` is NULL), images without a digest are
+ * skipped. */
 static bool next_new_image(struct pin *p, const struct service *now, const struct task_spec *task,
                            char out[OBJECT_TEXT_LEN_MAX + 1])
 {
@@ -387,13 +388,13 @@ static int name_volumes(struct request *r, const struct pin *p, const struct ser
     return rc;
 }
 
-/* Mounts a named volume at each VOLUME path of the service's images. The data there then
- * outlasts the container, as under Docker Compose. Does nothing unless
- * service_is_read_as_compose() is true.
+/* Mounts a named volume at each VOLUME path of the service's images. The data there then outlasts
+ * the container, as under Docker Compose. Does nothing if the service was deployed with Swarm's
+ * semantics instead of Compose's.
  *
  * Returns false if the caller must stop, which happens in two cases:
- * - An error reply has been sent.
- * - An image is being looked up. The request's handler is called again afterwards. */
+ *   - An error reply has been sent.
+ *   - An image is being looked up. The request's handler is called again afterwards. */
 static bool keep_volumes(struct request *r, struct pin *p, const struct service *now,
                          struct service_spec *spec)
 {

@@ -29,9 +29,9 @@ void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now)
         c->differs = true;
     }
     time = (int64_t)now + c->offset;
-    /* Never go backwards: if `time` is before c->now, advance by 2 ns. That leaves room for a
-     * rewind point between two writes. After a write at T, the rewind point gets T + 1 ns and the
-     * next write gets T + 2 ns. */
+    /* Never go backwards: if `time` is before c->now, advance slightly instead. The step is 2 ns,
+     * so that a timestamp fits between two readings. If two writes get T and T + 2 ns, a rewind
+     * point between them can get T + 1 ns. */
     c->now = time >= c->now ? time : c->now + 2;
 }
 

@@ -1,14 +1,15 @@
 /* Saves disk space during a rewind that cannot be undone (--no-undo).
  *
  * Normally, a rewind saves the old content of each sector that it overwrites. The content goes into
- * the file of a point (a saved state of the volume). Each such file links to a newer one, and a
- * point is read by following that chain.
+ * the file of the newest point (a saved state of the volume). Each point's file links to a newer
+ * one. A point is read by following that chain, and taking the first version found of each sector.
  *
  * The "target" is the point to which the volume is rewound. A rewind with --no-undo keeps only the
  * target, and the older points whose chain leads through the target. All other points are
- * discarded. A reader uses the first version of a sector that it finds in the chain. So a sector
- * need not be saved again if the target's file or a later file already has it. A background job
- * finds those sectors.
+ * discarded: they can no longer be restored, but their files remain in the chain.
+ *
+ * If the chain from the target onwards already has a sector, no remaining point would read a
+ * further version of it. So that sector need not be saved. A background job finds those sectors.
  *
  * Invariants:
  *   - When a point is discarded, `is_confirmed` is cleared in its header. Writes to the volume wait
@@ -72,12 +73,12 @@ bool forgo_may_return(const struct point_log *l, const struct point *p)
                               (l->syncs.first_file != 0 && l->syncs.first_file <= p->number));
 }
 
-/* Deletes the oldest rewind point if a rewind with --no-undo has discarded it. Returns whether it
- * was deleted.
+/* Deletes the oldest point's file if a rewind with --no-undo has discarded that point. Returns
+ * whether the file was deleted.
  *
- * Each point's file links to a newer file. Such a rewind keeps an older point only if these links
- * lead to the rewind's target. If the target was fetched from the other node, the older local files
- * link past it and are discarded. They can be fetched again later. */
+ * Such a rewind can discard even a point that is older than its target. Suppose that the file of
+ * point A links to C, and point B between them was later fetched from the other node. A rewind to B
+ * discards A, because A's chain bypasses B. A can be fetched again later. */
 bool forgo_drop_oldest(struct point_log *l)
 {
     const uint64_t number = l->all.items[0].number;

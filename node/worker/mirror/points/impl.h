@@ -17,8 +17,8 @@ struct record_writer {
     } * saved; /* the cache; may be NULL */
 };
 
-/* Tracks the syncs of the point files. Syncs are numbered consecutively, and only one runs at a
- * time. */
+/* Tracks the syncs of the point files. These syncs are numbered consecutively, and only one runs at
+ * a time. A background job syncs its output separately; see struct job. */
 struct files_syncs {
     uint64_t begun, ended, awaited;
     uint64_t first_file; /* the lowest file number in the running sync; 0: no sync is running */
@@ -76,9 +76,10 @@ struct survey {
     uint64_t len; /* the length that the files read so far would have if merged */
 };
 
-/* Two samples of the log's size, from which retention.c estimates its growth. `len` is the size
- * that the log would have with all its points merged. The `span` of `later` is at least twice that
- * of `earlier`. The samples are valid only while `oldest` is the number of the log's first file. */
+/* Two samples from which retention.c estimates how fast the point files grow. `len` is the size
+ * that the files would have if fully merged. `later` covers at least twice as much history as
+ * `earlier`. Both samples measure from the point numbered `oldest`, so they are valid only while
+ * that point is the first in the list. */
 struct growth {
     uint64_t oldest;
     struct growth_sample {
@@ -91,9 +92,9 @@ struct fetching {
     /* The file number of the first local point after the missing points that are being fetched. 0
      * if there is nothing to fetch. */
     uint64_t lacking;
-    /* The lowest file number to try as the base of a fetch. The base is a rewind point that both
-     * nodes have; see `shared` in struct point_request. If the other node rejects a base, this
-     * number is raised to try a later one. */
+    /* A point is fetched as differences from a newer point that both nodes have, the base. This is
+     * the lowest file number to propose as the base. If the other node rejects a base, the number
+     * is raised to try a later one. */
     uint64_t least_shared;
     /* The name of a fetched point that turned out to be on this node already, or all zeros. The
      * next request asks for an older point than the one named here. */
@@ -122,7 +123,8 @@ struct point_log {
     struct point_log_config cfg;
     struct point_policy policy;
     bool has_policy;
-    /* While disk space is low, the size in bytes to which the log must shrink. Otherwise 0. */
+    /* The size in bytes to which the log must shrink because disk space is low, or 0. It returns to
+     * 0 once retention.c finds nothing more to drop or merge. */
     uint64_t shrinks_to;
     int error;
 
@@ -137,9 +139,9 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* The file number of the newest point at the start of a sync of the volume's disk image. The
-     * first field is for the running sync, and the second for the last completed sync. A point can
-     * be confirmed only after such a sync. */
+    /* Each field records which point was the newest when a sync of the volume's disk image began:
+     * the running sync, and the last completed one. All writes before the point numbered
+     * `newest_on_image` are thus on disk, which is required to confirm that point. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */

@@ -102,9 +102,9 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Handles damage that the background job has found in file `number`: cancels the job, and drops the
- * affected points. The job must be cancelled explicitly. Dropping its point would normally cancel
- * it, but log_drop_damaged() drops nothing during a rewind. */
+/* Handles damage that the background job has found in file `number`. Cancels the job, and drops the
+ * affected points unless a rewind is running. Dropping the points would cancel the job too, but the
+ * job must also stop when nothing is dropped. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

@@ -54,9 +54,9 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
-/* Emits `command` for `node`, as a step of a backup job or of `shoal volume adopt`. If the
- * operation puts new files into the volume, `i` tracks that installation. If it was cancelled, the
- * action becomes COPY_UNINSTALL, which brings the old files back. */
+/* Emits `command` for `node`, as a step of a backup job or of `shoal volume adopt`. A restore or an
+ * adoption replaces the volume's files, and `i` tracks that replacement. If the replacement was
+ * cancelled, the action becomes COPY_UNINSTALL, which brings the old files back. */
 static void visit_installation(const struct visit *at, const struct id *node,
                                const struct installation *i, struct copy_command command)
 {
@@ -102,9 +102,10 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* Pass on the configured write delay (how long unsynced writes may stay in memory), except
-     * during a restore. A restore first saves a rewind point, which lacks the writes that are still
-     * in memory. The short default delay keeps those writes few. */
+    /* The write delay is how long unsynced writes may stay in memory. During a restore, leave it at
+     * 0, which selects the short default. A restore saves the volume's state as a rewind point
+     * before it replaces the files. That point misses the writes that are still in memory, and a
+     * long delay would make it miss more. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

@@ -22,27 +22,28 @@
     E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
 FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
 
-#define COPY_ACTION_LIST(E)                                                                      \
-    E(COPY_KEEP, 0, "keep")       /* keep the copy and its state unchanged */                    \
-    E(COPY_RECEIVE, 1, "receive") /* admit the peer */                                           \
-    /* Copy the volume while its tasks run. Each round sends what changed during the previous */ \
-    /* round. Stop when the rounds no longer get shorter. */                                     \
-    E(COPY_SEND_LIVE, 2, "send live")                                                            \
-    /* Send the final round, while nothing uses the volume. */                                   \
-    E(COPY_SEND_LAST, 3, "send last")                                                            \
-    /* Send changes in rounds, and freeze the tasks for the last round. */                       \
-    E(COPY_SEND_FROZEN, 4, "send frozen")                                                        \
-    E(COPY_INSTALL, 5, "install")                                                                \
-    E(COPY_UNINSTALL, 6, "uninstall")                                                            \
-    E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */                   \
-    E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */                \
-    /* These three actions work on a backup repository. */                                       \
-    E(COPY_SAVE, 16, "save")                                                                     \
-    E(COPY_LIST, 17, "list")                                                                     \
-    E(COPY_FETCH, 18, "fetch")                                                                   \
-    /* Act as the holder or as the mirror of a mirrored volume. */                               \
-    E(COPY_MIRROR, 24, "mirror")                                                                 \
-    /* Copy the files that a volume had at a rewind point. Requires CAPABILITY_PINS. */          \
+#define COPY_ACTION_LIST(E)                                                                       \
+    E(COPY_KEEP, 0, "keep")       /* keep the copy and its state unchanged */                     \
+    E(COPY_RECEIVE, 1, "receive") /* admit the peer */                                            \
+    /* Copy the volume in a few rounds while its tasks run. Each round sends what changed */      \
+    /* during the previous one. Stop early once a round is short, or not much shorter than the */ \
+    /* last. */                                                                                   \
+    E(COPY_SEND_LIVE, 2, "send live")                                                             \
+    /* Send the final round, while nothing uses the volume. */                                    \
+    E(COPY_SEND_LAST, 3, "send last")                                                             \
+    /* Send changes in rounds, and freeze the tasks for the last round. */                        \
+    E(COPY_SEND_FROZEN, 4, "send frozen")                                                         \
+    E(COPY_INSTALL, 5, "install")                                                                 \
+    E(COPY_UNINSTALL, 6, "uninstall")                                                             \
+    E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */                    \
+    E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */                 \
+    /* These three actions work on a backup repository. */                                        \
+    E(COPY_SAVE, 16, "save")                                                                      \
+    E(COPY_LIST, 17, "list")                                                                      \
+    E(COPY_FETCH, 18, "fetch")                                                                    \
+    /* Act as the holder or as the mirror of a mirrored volume. */                                \
+    E(COPY_MIRROR, 24, "mirror")                                                                  \
+    /* Copy the files that a volume had at a rewind point. Requires CAPABILITY_PINS. */           \
     E(COPY_POINT, 60, "point")
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
@@ -135,22 +136,25 @@ FIELDS_STRUCT(leftover_obstacle, LEFTOVER_OBSTACLE_FIELDS);
 FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 
 /* Tracks how a volume of a cloned or restored stack gets its data. A clone takes the data from a
- * rewind point, and a restore takes it from a backup. The record is cleared only on success. */
-#define VOLUME_CLONE_FIELDS(X, S)                                                                 \
-    /* The `copy_id` of the commands that fill the volume. Set only until the clone or restore */ \
-    /* is complete. */                                                                            \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
-    /* Identifies the stack's clone or restore operation; equals `id` in struct stack_data. */    \
-    X(S, 2, ID, ANY, owner, NULL, OPTIONAL)                                                       \
-    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                                       \
-    /* The current step: COPY_POINT copies the files, COPY_INSTALL puts them into the volume, */  \
-    /* and COPY_KEEP means that no step is running. */                                            \
-    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)                                            \
-    /* The node has finished `action`. */                                                         \
-    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)                                                   \
-    /* The total size of the volume's files, in bytes. */                                         \
-    X(S, 7, U64, ANY, files, NULL, OPTIONAL)                                                      \
-    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                                       \
+ * rewind point, and a restore takes it from a backup. The record is cleared only once the stack has
+ * been deployed successfully. After a failure it stays, so that another attempt may reuse the
+ * volume. */
+#define VOLUME_CLONE_FIELDS(X, S)                                                                \
+    /* Identifies this attempt to fill the volume; unset if the record is not in use. For a */   \
+    /* clone, the managers put this ID into their commands, and the node repeats it in its */    \
+    /* reports. */                                                                               \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
+    /* Identifies the stack's clone or restore operation; equals `id` in struct stack_data. */   \
+    X(S, 2, ID, ANY, owner, NULL, OPTIONAL)                                                      \
+    X(S, 3, STRUCT, point_source, point, "Point", OPTIONAL)                                      \
+    /* The current step: COPY_POINT copies the files, COPY_INSTALL puts them into the volume, */ \
+    /* and COPY_KEEP means that no step is running. */                                           \
+    X(S, 4, ENUM, copy_action, action, NULL, OPTIONAL)                                           \
+    /* The node has finished `action`. */                                                        \
+    X(S, 5, BOOL, ANY, is_done, NULL, OPTIONAL)                                                  \
+    /* The total size of the volume's files, in bytes. */                                        \
+    X(S, 7, U64, ANY, files, NULL, OPTIONAL)                                                     \
+    X(S, 8, U64, ANY, size, NULL, OPTIONAL)                                                      \
     X(S, 6, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)
 FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 

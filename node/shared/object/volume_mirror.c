@@ -5,7 +5,7 @@
  * Terms:
  *   - The in-sync list names the copies that have every acknowledged write: always the holder's
  *     copy, and the mirror if `is_in_sync` is set.
- *   - The version counts the changes of the in-sync list.
+ *   - The version rises with each change of the in-sync list, the epoch or the size.
  *   - An epoch is a period in which one holder serves the volume. A mirror accepts writes only from
  *     a holder of its own epoch, which fences a former holder.
  *   - A wish is a holder's request to change the in-sync list.
@@ -14,8 +14,8 @@
  *   - Every change raises the version, and a wish is granted only for the version that the holder
  *     has seen. So of two competing changes, such as a drop and a promotion, only one takes effect.
  *   - Only a mirror in the in-sync list is promoted.
- *   - Every epoch begins with the holder alone in the in-sync list. The copies may differ in writes that
- *     were never acknowledged, so the mirror has to catch up before it is added again. */
+ *   - Every epoch begins with the holder alone in the in-sync list. The copies may differ in writes
+ *     that were never acknowledged, so the mirror has to catch up before it is added again. */
 #include "node/shared/object/volume_mirror.h"
 
 #include <string.h>

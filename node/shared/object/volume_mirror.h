@@ -209,8 +209,9 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */        \
     X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
     X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
-    /* Equals `points.aside.since` once this copy has deleted the rewind points that were kept */ \
-    /* under the previous limits; see struct points_aside. Otherwise 0. */                        \
+    /* After a user lowers the limits for rewind points, the existing points are kept for a */    \
+    /* while; see struct points_aside. Once this copy has only newer points, this field is the */ \
+    /* time at which the limits were lowered. Until then it is 0. */                              \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
@@ -330,9 +331,10 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
     "lost for good, remove it with `shoal node rm`. If the holder is lost for good, run "          \
     "`shoal volume failover`"
 
-/* Makes the managers wait until the volume's nodes confirm which copies are in sync. Call it
- * when the managers may have lost state, as after a restore of the cluster. A resize in progress
- * begins again; a conversion to plain files is cancelled. */
+/* Makes the managers wait until the volume's nodes confirm which copies are in sync. Call it when
+ * the managers may have lost state, as after a restore of the cluster. A resize in progress begins
+ * again. A conversion to plain files and a file system repair are cancelled. So is a rewind that
+ * has not begun to write. */
 void mirror_doubt(struct volume_mirror *m);
 
 static inline bool mirror_is_in_doubt(const struct volume_mirror *m)

@@ -109,9 +109,10 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* `command.target` protects the rewind point at that time, and all later ones, from deletion.
-     * It also tells a rewind where to go. So a rewind overrides it even if a deploy has reserved an
-     * earlier point (`pins`). Otherwise the rewind would have to wait for that deploy. */
+    /* `command.target` has two purposes. It protects the point at that time, and all later ones,
+     * from deletion. It also tells a rewind where to go. The field holds only one time, so a
+     * rewind's target replaces the time that a deploy has reserved (`pins`). An earlier reserved
+     * point then loses this protection, but the rewind need not wait for the deploy. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {

@@ -55,7 +55,8 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* True if the rewind point at `mark_at` precedes a job rather than a whole deploy. When */   \
     /* space runs short, the points of recent deploys are kept in preference to such a point. */  \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                             \
-    /* True if the rewind points may exceed `budget` while the disk has room. */                  \
+    /* True if the user has set no space limit. The points may then use the volume's share of */  \
+    /* the disk, even if that is more than `budget`. */                                           \
     X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                              \
     X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                               \
     X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
@@ -120,14 +121,15 @@ FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
 /* The previous limits for a volume's rewind points. They are stored when a user lowers the time or
- * space limit, or turns rewind points off. They still apply to points older than `since`, so those
- * points are not deleted at once. Messages call such points "set aside". */
-#define POINTS_ASIDE_FIELDS(X, S)                                    \
-    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                     \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                     \
-    /* The previous retention period; 0: no points are set aside. */ \
-    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)   \
-    /* The previous space limit in bytes; 0: the volume's size. */   \
+ * space limit, or turns rewind points off. While they are stored, the nodes apply the higher of the
+ * old and new limits. So the points from before the change (`since`) are not deleted at once.
+ * Messages call such points "set aside". */
+#define POINTS_ASIDE_FIELDS(X, S)                                           \
+    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                            \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                            \
+    /* The previous retention period; 0: no points are set aside. */        \
+    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)          \
+    /* The previous space limit in bytes, or 0 if the user had set none. */ \
     X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
@@ -175,7 +177,8 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
 
 #define VOLUME_POINTS_FIELDS(X, S)                                                                 \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                                 \
-    /* The space limit for points, in bytes; 0: the volume's size. */                              \
+    /* The space limit for points, in bytes. With 0, the limit is the volume's size or its */      \
+    /* share of the disk, whichever is larger. */                                                  \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                  \
     /* The earliest time that rewind points can be expected to cover after `keep` was raised. */   \
     /* For example, if `keep` goes from 1 h to 24 h at 12:00, this is 11:00. Older points had */   \
@@ -188,7 +191,7 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                     \
     /* The time to which --undo returns. The last successful rewind saved the volume's state at */ \
-    /* that time, before overwriting it. */                                                        \
+    /* that time, before overwriting it. It is 0 after a rewind with --no-undo. */                 \
     X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                                \
     X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                    \
     X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                          \
@@ -203,13 +206,15 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     /* The time to return to in order to undo a whole series of rewinds, or 0. Each rewind */      \
     /* saves the state that it overwrites. This is the state saved by the first of the series. */  \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                              \
-    /* When the last successful rewind ended. */                                                   \
+    /* When the last successful rewind ended. Rewinds with --no-undo do not count. */              \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
     /* New points are compressed. Set only once all nodes can read that format. */                 \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
-    /* The time since which all live nodes are known to support compressed rewind points. To */    \
-    /* keep a downgrade safe, compression waits until all earlier points have expired. If the */   \
-    /* volume has no points, this stays 0 and compression starts at once. */                       \
+    /* When all live nodes were first seen to support compressed rewind points. Compression */     \
+    /* starts one `keep` period later, when the points from before the upgrade have expired. */    \
+    /* Those points depend on newer ones, so compressing sooner would make them unreadable */      \
+    /* after a downgrade. If the volume has no points, this stays 0 and compression starts at */   \
+    /* once. */                                                                                    \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
     /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
     /* since a rewind began to write. */                                                           \

@@ -194,7 +194,7 @@ bool link_is_up(const struct links *l, const struct id *node);
 bool link_is_refused(const struct links *l, const struct id *node);
 
 /* Records the last handshake with a peer that either side refused. The record is kept until a link
- * to that peer is established.
+ * to that peer is established, or until the table is full and a newer record replaces it.
  *
  * An impostor at the peer's address can cause a refusal too. Before acting on the record, check
  * that `static_key` is the known key of `node`. */

@@ -130,8 +130,9 @@ NODISCARD int agent_assign(struct agent *a, const struct assign *rows);
  * the last run left. */
 bool agent_awaits_answer(const struct agent *a);
 
-/* Returns true if the agent has applied the managers' list of tasks and has no unacknowledged
- * status reports. A task that is waiting for its health check does not make the agent busy. */
+/* Returns true if the agent is connected, has applied the managers' list of tasks, and has no
+ * pending operations or unacknowledged status reports. A task that is waiting for its health check
+ * does not make the agent busy. */
 bool agent_is_idle(const struct agent *a);
 
 /* The version to send in HELLO, and all rows, for the driver to save. */

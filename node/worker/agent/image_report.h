@@ -28,12 +28,13 @@ void image_report_deinit(struct image_report *r);
 
 /* Whether the image has a name of the kind that a deploy gives to the images it builds. */
 bool image_has_built_name(const struct image_info *image);
-/* Returns whether a build could have used this image as a local base (FROM) image. That requires a
- * tag or digest. Images pulled from a registry or built by a deploy are excluded. For example, an
- * image qualifies if a user tagged it, or a build fetched it from another node. */
+/* Returns whether this may be a base (FROM) image that a later build could not pull from a
+ * registry. Such an image has a tag or digest, but was neither pulled from a registry nor built by
+ * a deploy. For example, a user built it by hand, or it was fetched from another node. */
 bool image_may_be_base(const struct image_info *image);
-/* Returns whether an image was built FROM the image `base_id`, in any build stage. `built` and
- * `base_config` are the configs of the two images. */
+/* Returns whether image A seems to be built from image B. `built` is A's config; `base_id` and
+ * `base_config` describe B. The result is true if A's config lists B as an input of the build, or
+ * if A's layers begin with all of B's layers. */
 bool image_is_built_from(const json_t *built, const char *base_id, const json_t *base_config);
 
 #endif /* NODE_WORKER_AGENT_IMAGE_REPORT_H */

@@ -169,8 +169,9 @@ static bool settle(struct runner *tr, wall_ns wall)
 }
 
 /* Marks slowly starting containers as unhealthy once the task's grace period is over. The period
- * begins when the first of them fails its health check during startup (`is_late`). It doubles with
- * each restart of the task, up to LATE_MAX_NS, because a slow start cannot be told from a hang. */
+ * begins when the first of them fails its health check during startup (`is_late`). A slow start
+ * cannot be told from a hang. So the period is limited, but doubles with each restart of the task,
+ * up to LATE_MAX_NS. */
 static void limit_late_start(struct runner *tr, mono_ns now)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX && tr->task != NULL; i++) {
@@ -260,8 +261,8 @@ static void replace_container_status(struct runner *tr, const struct container_s
     tr->status.container = copy;
 }
 
-/* Records the status of one of the task's containers. Only the main container's status becomes part
- * of the task's status. For a sidecar, only `has_volumes` is recorded. */
+/* Records the status of one of the task's containers. The task's status gets the main container's
+ * status in full. About sidecars, it only says whether any of them has volumes. */
 static void take_container(struct runner *tr, unsigned number, const struct container_status *c)
 {
     if (c == NULL)
@@ -375,9 +376,9 @@ void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now,
 }
 
 /* Returns whether a starting container gets extra time after it fails its health check. Docker
- * Compose leaves unhealthy containers running, and applications that start slowly rely on that.
- * Only a restarted task gets the extra time, so that a bad update still fails quickly on its first
- * attempt. */
+ * Compose leaves unhealthy containers running, and applications that start slowly rely on that. So
+ * the extra time is for stacks that were deployed with Compose semantics. Only a restarted task
+ * gets the extra time, so that a bad update still fails quickly on its first attempt. */
 static bool may_start_slowly(const struct runner *tr, const struct runner_container *c)
 {
     return c->awaits_health && tr->status.state <= TASK_STARTING && tr->task != NULL &&

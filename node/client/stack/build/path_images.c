@@ -32,8 +32,10 @@ static bool is_picture_or_font(const char *name)
     return false;
 }
 
-/* Returns whether the file is binary, judging by a NUL byte in its first block. Pictures, fonts and
- * UTF-16 text never count as binary. UTF-16 is recognized by its byte order mark. */
+/* Returns whether the file is binary, judging by a NUL byte in its first block. The planner takes a
+ * binary file as a sign of application data, such as a database. Pictures, fonts and UTF-16 text
+ * are no such sign, so the result is false for them. UTF-16 is recognized by its byte order
+ * mark. */
 static bool is_binary(int dir_fd, const char *name)
 {
     const int fd =

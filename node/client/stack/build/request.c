@@ -96,8 +96,9 @@ bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image)
 
 bool build_share(struct stack_api *api, const char *image, const json_t *digest)
 {
-    /* Send the request without the usual retries. Here a 503 answer only means that no other
-     * manager has fetched the image. */
+    /* A 503 answer normally means that the cluster is briefly unavailable, and `api` would retry.
+     * Here it means that no other manager has fetched the image, which only deserves a warning. So
+     * use a fresh struct stack_api, which does not retry. */
     struct stack_api once = { .client = api->client };
     json_auto_t *pinned = json_sprintf("%s@%s", image, text_at(digest, ""));
     int status = stack_api_try(&once, "POST", "images", text_at(pinned, ""), "/share", NULL, NULL);

@@ -89,9 +89,9 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     check_name(r, v, spec);
 }
 
-/* Returns whether the volume has any label other than Shoal's own, which begin with LABEL_PREFIX. A
- * mirrored volume is created without such labels, so the caller prints a warning. Shoal's own
- * labels need no warning, because the managers read them from the service specs. */
+/* Returns whether the volume has a foreign label: one that does not begin with LABEL_PREFIX. A
+ * mirrored volume does not get its foreign labels, so the caller prints a warning. Shoal's own
+ * labels still take effect, because the managers read them from the service specs. */
 static bool has_foreign_label(const struct compose_value *volume)
 {
     COMPOSE_EACH (label, compose_get(volume, "labels")) {

@@ -8,9 +8,10 @@
  *
  * Invariants:
  *   - Once a root has a volume, later deploys keep that volume and the root's use. Only the user
- *     can choose another use, under `paths` in x-shoal.
- *   - Within a stack, a volume's name depends only on the path. A deploy can thus find the volume
- *     again after `stack rm`, which keeps the volumes but forgets the roots.
+ *     can choose another use, under `paths` in x-shoal. For the exception, see
+ *     has_appeared_as_file().
+ *   - A volume's name is derived from the stack's name and the path. A deploy can thus find the
+ *     volume again after `stack rm`, which keeps the volumes but forgets the roots.
  *   - If a settings root is missing on the client, the cluster keeps the files sent earlier.
  *   - In case of doubt, a folder counts as data. The folder might hold a database, and overwriting
  *     some of its files with a developer's versions would damage that database. */
@@ -233,7 +234,8 @@ static json_t *source_of(const struct planner *p, const char *path)
 /* Finds the bind-mounted paths that go through a symbolic link. Returns a map from each such path
  * to its real path. The caller owns the map.
  *
- * Some links must stay unresolved, so the map omits them:
+ * Volumes and the entries of `paths` in x-shoal are looked up by path, so resolving a link could
+ * change how its files are stored. To prevent that, the map omits:
  *   - a link that has a volume from an earlier deploy;
  *   - a link that is listed under `paths` in x-shoal, or whose target is listed there as "bind";
  *   - a link that lies above or below one of those links. */
@@ -501,8 +503,9 @@ static struct path_facts examine_root(const struct planner *p, const char *sourc
     return p->in->examine(source, inner);
 }
 
-/* Returns whether `source` was missing at the first deploy and is now a file. A deploy assumes that
- * a missing path is an empty data folder, which was wrong in this case. */
+/* Returns whether `source` was missing at the first deploy and is now a file. That deploy wrongly
+ * took the missing path for an empty data folder, so the caller must decide again how to store it.
+ * If `source` has appeared as a folder of settings instead, this only prints a warning. */
 static bool has_appeared_as_file(const struct planner *p, const char *source, const json_t *bind)
 {
     const json_t *volume = recorded_volume(p, bind);
@@ -528,7 +531,8 @@ static bool has_appeared_as_file(const struct planner *p, const char *source, co
  * whether this deploy sends its files.
  *
  * Pass "read-only" as `use` if the path needs no volume. Otherwise pass NULL, and this function
- * chooses between "data" and "settings". */
+ * chooses between "data" and "settings". During `stack import`, a path larger than
+ * PATH_BYTES_TO_COPY gets a volume even if `use` is "read-only". */
 static void add_root(struct planner *p, const char *source, const json_t *bind, const char *use)
 {
     const bool begins_anew = has_appeared_as_file(p, source, bind);
@@ -624,9 +628,9 @@ static bool begins_volume(const struct planner *p, const char *source, const jso
     return true;
 }
 
-/* Warns about a likely configuration file that deploys will not update. This applies to a text file
- * that lies in a data folder and has its own read-only mount. The file counts as application data,
- * because another container may change it through a mount of the whole folder. */
+/* Warns about a likely configuration file that deploys will not update. For example, one container
+ * mounts the data folder ./data, and another mounts the text file ./data/app.conf read-only. The
+ * file is stored in the folder's volume, and deploys do not update a data folder. */
 static void warn_of_settings_in_data(const struct planner *p, const char *source,
                                      const json_t *bind)
 {

@@ -1,9 +1,9 @@
 /* node/client/stack/file/paths.h - Decides how the cluster stores each path that a Compose project
  * bind-mounts, and rewrites the stack's specs accordingly. It makes no request and touches no file.
  *
- * A root is a file or folder of the project that is stored as one unit. A bind mount of a path
- * inside a root uses that root's files. `roots` maps the absolute path of each root to an object
- * with these members:
+ * A root is a file or folder of the project that is stored as one unit. If a root has a volume,
+ * bind mounts of paths inside that root normally use the same volume. `roots` maps the absolute
+ * path of each root to an object with these members:
  *
  *   - "Path": the path as shown in labels and messages, such as "./data".
  *   - "Use": "read-only"; "data", which is sent once and then belongs to the application; or
@@ -37,7 +37,8 @@ struct path_facts {
     } kind;              /* PATH_SPECIAL is a socket or a device, for example */
     uint64_t bytes;      /* the space on disk; counting may stop above PATH_BYTES_MAX */
     uint64_t file_count; /* the number of files, not counting dot files such as .gitkeep */
-    /* True if at least one file is binary. Pictures and fonts do not count. */
+    /* True if a binary file suggests application data, such as a database. Pictures, fonts, UTF-16
+     * text, and hidden entries such as .git do not count. */
     bool has_binary;
 };
 
@@ -48,8 +49,9 @@ struct path_planner {
     /* Returns the facts about a local path. The keys of `skipped`, which may be NULL, are absolute
      * paths to leave out. */
     struct path_facts (*examine)(const char *path, const json_t *skipped);
-    /* The size limit of one bind-mounted file or folder. A deploy passes PATH_BYTES_MAX.
-     * `stack import` sets no limit, because it copies large paths directly into volumes. */
+    /* The size limit of one "data" root; other roots are always limited to PATH_BYTES_MAX. A deploy
+     * passes PATH_BYTES_MAX here too. `stack import` sets no limit, because it copies data directly
+     * into volumes. */
     uint64_t bytes_max;
     /* Resolves the symbolic links in `path`, and returns the result (owned). Returns NULL if there
      * are no links or the result is outside `dir`. This callback is optional. */
@@ -69,9 +71,10 @@ const char *paths_followed(const json_t *roots, const char *source);
 /* Decides how each bind-mounted path is stored. Returns the `roots` map; see the top of this file.
  * The caller owns the map. On failure, prints the errors and returns NULL.
  *
- * A host path outside the project normally remains a bind mount. This causes a warning, because the
- * files would be lost with their machine. There is no warning for a system path, or for a path that
- * x-shoal declares as "bind". */
+ * A path belongs to the project if it is inside the project directory or is written as a relative
+ * path, such as ../data. Any other path normally remains a bind mount. This causes a warning,
+ * because the files would be lost with their machine. There is no warning for a system path, or for
+ * a path that x-shoal declares as "bind". */
 json_t *stack_paths_decide(const struct path_planner *p);
 
 /* Replaces the bind mounts in the stack's specs. `roots` is the result of stack_paths_decide(). A

@@ -30,7 +30,8 @@ static void mount_root(const struct rewrite *w, const json_t *root, const char *
     (void)json_array_append_new(w->entries, entry);
     if (at(root, "Volume") == NULL)
         return;
-    /* Set NoCopy: like a bind mount, the volume must not be filled with the image's files. */
+    /* An empty volume is normally filled with the files that the container's image has at the mount
+     * point. A bind mount is not, so NoCopy turns that off. */
     mount = json_pack("{s:s, s:s, s:s, s:b, s:{s:b, s:s, s:{s:s}}}", "Type", "volume", "Source",
                       text_at(root, "Volume"), "Target", target, "ReadOnly", is_read_only,
                       "VolumeOptions", "NoCopy", true, "Subpath", subpath, "Labels", STACK_LABEL,

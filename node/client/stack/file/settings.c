@@ -241,9 +241,9 @@ static bool mentions_survival(const struct compose_value *v)
 
 /* Returns whether the key looks like a misspelling of `x-shoal` or `survive`.
  *
- * Users may choose similar names on purpose, such as x-shell or x-shoal-defaults for YAML anchors.
- * A difference of two or three letters from `x-shoal` is therefore weak evidence. In that case, the
- * key's value must also contain a word like "survive". */
+ * Users may choose a similar name on purpose, such as x-shell for a YAML anchor. So a key that
+ * differs from `x-shoal` by two or three letters counts only if its value contains a word like
+ * "survive". */
 static bool is_near_miss(const struct compose_value *v)
 {
     const size_t own_len = strlen(OWN_KEY);

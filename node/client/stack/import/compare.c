@@ -117,9 +117,9 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         { "working_dir", "WorkingDir", "Dir" },
     };
     const json_t *image = at(p->container, "ImageConfig"), *config = at(p->container, "Config");
-    /* Handle a service with an empty `entrypoint`. Its spec stores Docker's "Cmd" in "Command"
-     * instead of "Args". If "Cmd" and "Command" match, the loop below skips the rows for
-     * `entrypoint` and `command`. */
+    /* Docker's "Cmd" normally corresponds to the spec's "Args". But if the service has an empty
+     * `entrypoint`, the spec has that value in "Command". The first two rows would then report a
+     * false difference, so the loop below skips them. */
     const bool runs_command = !is_set(at(config, "Entrypoint")) && !is_set(at(p->spec, "Args")) &&
                               json_equal(at(config, "Cmd"), at(p->spec, "Command"));
 

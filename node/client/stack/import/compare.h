@@ -26,8 +26,9 @@ struct import_pair {
  * command, user, working directory, host name or ports. */
 NODISCARD int import_compare_essentials(const struct import_pair *pair, struct errmsg *why);
 
-/* Lists the container's non-essential settings that the service would not have. Returns an array of
- * descriptions, which the caller owns. */
+/* Lists non-essential settings that the container has and the service would lack. It checks labels,
+ * networks and some common options, such as `cap_add`. Returns an array of descriptions, which the
+ * caller owns. */
 json_t *import_compare_others(const struct import_pair *pair);
 
 #endif /* NODE_CLIENT_STACK_IMPORT_COMPARE_H */

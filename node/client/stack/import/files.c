@@ -36,8 +36,8 @@
  * application's writes. The arguments are:
  *   - $1, $2: the source and the destination.
  *   - $3, $4: the values for rsync's --usermap and --groupmap, or "".
- *   - $5: the time of the previous run, or "". Files changed since then are copied by force, even
- *     if rsync considers them up to date.
+ *   - $5: the time of the previous run, or "". Files changed since then are copied by force,
+ *     because rsync compares only sizes and times, and so can miss a write.
  *   - $6: a `find` condition that restricts this forced copying, or "".
  *
  * rsync's status 24 (a file vanished) is not an error. If $1 is a symbolic link to a file, the
@@ -83,9 +83,10 @@ static bool run(const char *const *argv, struct errmsg *output)
 
 /* --- Looking */
 
-/* Looks for a file in `path` that was modified after `since` or has a different owner than
- * `compose_file`. Returns true if there is one, or if the search fails. Empty files do not count,
- * because Docker may have created them as mount points. */
+/* Looks in `path` for a file that a container may have written. The signs are a modification after
+ * `since`, or an owner other than the user who owns `compose_file`. Returns true if there is such a
+ * file, or if the search fails. Empty files do not count, because Docker may have created them as
+ * mount points. */
 bool import_files_seem_written(const char *path, const char *since, const char *compose_file)
 {
     struct errmsg output;
@@ -323,9 +324,10 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
     const bool is_patched = is_stopped && *since != '\0' && patch_large_files(from, to.text, since);
     struct errmsg output;
 
-    /* Flush the source before copying. The next round of copying finds changed files by their
-     * timestamps, but a write through mmap() updates the timestamp only on a clean page. The last
-     * round (`is_stopped`) skips the flush, which would only lengthen the downtime. */
+    /* The next round of copying finds changed files by their timestamps. But a write through mmap()
+     * does not update the timestamp if the page is already dirty. So flush the source first, which
+     * makes its pages clean. The last round (`is_stopped`) skips the flush, which would only
+     * lengthen the downtime. */
     if ((!is_stopped && !run((const char *const[]){ "sync", "-f", from, NULL }, &output)) ||
         !run((const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users, groups,
                                     since, is_patched ? "! -size " LARGE : "", NULL },

@@ -2,8 +2,9 @@
  * files.
  *
  * Invariants:
- *   - Every mount that a container can write to is either copied or left in place. If it is left in
- *     place, its service is constrained to this node.
+ *   - Every writable volume or bind mount of the stack is either copied or left in place. If it is
+ *     left in place, its service is constrained to this node. System paths and volumes on a file
+ *     server need no such constraint.
  *   - The Compose files must match the running containers. Otherwise the stack would start with
  *     different data or passwords. */
 #include "node/client/stack/import/plan.h"
@@ -200,8 +201,8 @@ static bool has_alias(const json_t *service, const char *name)
 }
 
 /* Keeps the container's name as a network alias, because other containers may connect to that name.
- * A generated name, such as app-db-1, is kept only for a single replica, and only if the project
- * seems to use it. */
+ * A generated name, such as app-db-1, is kept only for a single replica, and only if it occurs in
+ * the environment, command or entrypoint of one of the project's containers. */
 static void keep_name(const struct planner *p, const json_t *c, const json_t *service)
 {
     const char *name = text_at(c, "Name") + 1, *key = text_at(c, "Service");
@@ -416,7 +417,7 @@ static const char *writable_since(const struct planner *p, const char *path)
 /* Keeps later deploys from overwriting or removing files that the application has created, such as
  * its keys. Each deploy updates a "settings" path from the user's local files, but leaves a "data"
  * path alone (see paths.h). So `source` becomes a "data" path if the application seems to have
- * written to it. */
+ * written to it, unless the user has listed the path under `paths` in x-shoal. */
 static void protect_written_settings(const struct planner *p, const char *source, json_t *root)
 {
     const char *since = writable_since(p, source), *path = text_at(root, "Path");

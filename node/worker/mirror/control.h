@@ -15,7 +15,7 @@ struct mirror_image;
  *
  * `shoal-mirror rewind` reuses MIRROR_EXIT_DAMAGED to say that the rewind is impossible:
  *   - The requested rewind point is missing or damaged.
- *   - The disk has no room for the data that the rewind must save before overwriting it. */
+ *   - Saving the current data, for a later --undo, needs more space than the rewind may use. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
 
 /* The descriptors that `shoal-mirror serve` is started with. */

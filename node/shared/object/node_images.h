@@ -21,8 +21,8 @@
 /* Returns the hash that identifies an image. For "NAME@DIGEST", only the digest is hashed. For a
  * name without a digest, the full name is hashed. For an image ID, the ID is hashed. */
 uint64_t image_key(const char *image);
-/* Returns the hash of the image's repository and tag, ignoring any digest. Returns 0 if `image` has
- * only a digest. */
+/* Returns the hash of the image's repository and tag, ignoring any digest. Returns 0 if `image` is
+ * an ID, is invalid, or has a digest but no tag. */
 uint64_t image_tag_key(const char *image);
 /* Returns the hash of "REGISTRY/REPOSITORY@DIGEST". If `image` has no digest, returns the hash of
  * "REGISTRY/REPOSITORY:TAG". */
@@ -81,8 +81,9 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 #define KEPT_IMAGE_FIELDS(X, S)                                                                    \
     X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                            \
-    /* If true, the node also gives the image the tag in `reference`. A tag that already exists */ \
-    /* on the node is left alone. This is how tags move off a drained node. */                     \
+    /* If true, the node also gives the image the tag in `reference`, unless one of its images */  \
+    /* already has that tag. The leader sets this when the tag would otherwise be lost with the */ \
+    /* removal of a drained node. */                                                               \
     X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                  \
     /* For a base (FROM) image, this is the image_key() of the image built on top of it. */        \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)

@@ -85,9 +85,10 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* Returns whether the managers still wait for the rewind point that `mark` describes.
  *
- * One rewind point can satisfy several requests. Suppose that two deploys make requests less than
- * MARK_WAIT_NS apart. The volume's holder receives only the later request, `mark_at`. The first
- * deploy leaves the data unchanged while it waits, so the later rewind point suits both. */
+ * `p->mark_at` holds only the newest request, but one point can satisfy several. Suppose that
+ * deploy A requests a point, and deploy B overwrites that request less than MARK_WAIT_NS later. A
+ * is still waiting and has changed no data, so B's point suits A too. Both marks then count as
+ * awaited. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -120,9 +121,10 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* Cancel an overdue request for a rewind point if the holder has just been upgraded. The
-     * holder's old version did not confirm such requests, so the requesting deploy or restore went
-     * ahead without waiting. A rewind point saved now could include its changes. */
+    /* The holder may just have been upgraded from a version that did not confirm requests for
+     * rewind points. With that version, a deploy or restore went ahead without a confirmation. So
+     * cancel a request whose time has passed: a point saved now could include the changes that it
+     * was meant to precede. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

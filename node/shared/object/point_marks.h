@@ -1,9 +1,9 @@
 /* node/shared/object/point_marks.h - Maintains a volume's list of marks. A mark is a note that says
  * why a rewind point was saved, for example for a deploy. Pure.
  *
- * A mark stores the time of its rewind point twice: by the managers' clock and by the holder's
- * clock. The two clocks may differ. When a user specifies exactly the managers' time, Shoal looks
- * up the rewind point under the holder's time. */
+ * The managers request a point for time A, by their clock. The volume's holder saves it at time B,
+ * by its own clock. If the two differ, the mark stores both. A user who asks for exactly A then
+ * gets the point saved at B. */
 #ifndef NODE_SHARED_OBJECT_POINT_MARKS_H
 #define NODE_SHARED_OBJECT_POINT_MARKS_H
 

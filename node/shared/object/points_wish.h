@@ -12,8 +12,8 @@
 struct points_wish {
     bool is_to_survive, has_rewind_label;
     int64_t rewind; /* the value of that label, in nanoseconds */
-    /* The disk space allowed for rewind points, in bytes. 0 selects the default: the volume's size,
-     * and more while the disk has room. */
+    /* The limit that a label sets on the disk space for rewind points, in bytes. 0 if there is no
+     * such label; see points_wish_space() for the default. */
     uint64_t space;
 };
 
@@ -25,9 +25,10 @@ struct points_wish points_wish_merge(struct points_wish a, struct points_wish b)
 /* Returns for how many nanoseconds points are kept; 0: the volume keeps none. */
 int64_t points_wish_keep(struct points_wish w);
 
-/* Returns how many bytes the rewind points may use on each of the volume's nodes. A limit from a
- * service label is strict. Without such a label, the result is the volume's size, and may be
- * exceeded while the disk has room. */
+/* Returns the disk space for rewind points on each of the volume's nodes, in bytes:
+ * - 0 if the volume keeps no points.
+ * - Otherwise `w.space`, if a label has set it. This is a hard limit.
+ * - Otherwise `volume_size`. This is a soft limit: points may use more while the disk has room. */
 uint64_t points_wish_space(struct points_wish w, uint64_t volume_size);
 
 /* Returns whether the volume is expected to delete rewind points early for lack of space. "Early"

@@ -1,7 +1,7 @@
 /* node/shared/object/project_files.h - Describes mounts whose source lies in the folder of a
  * Compose project, such as "./data". Pure.
  *
- * The client packs each mounted file or folder into an image. Like any built image, it is
+ * The client packs the mounted file or folder into a container image. Like any built image, it is
  * distributed to the nodes and kept for rollbacks.
  *
  * A label on the container lists these mounts as JSON. It tells the next deploy which paths were
@@ -30,17 +30,19 @@
     E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 
-#define PROJECT_FILE_FIELDS(X, S)                                                       \
-    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)               \
-    /* The path within the project, such as "./data". */                                \
-    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path", REQUIRED)                   \
-    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                 \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                    \
-    /* If `path` is a single file: its name in the volume. "" if `path` is a folder. */ \
-    X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                      \
-    /* The size of the volume's initial contents. */                                    \
-    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                         \
-    /* The image has at least one file whose name does not begin with a dot. */         \
+#define PROJECT_FILE_FIELDS(X, S)                                                                 \
+    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)                         \
+    /* The path within the project, such as "./data". */                                          \
+    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path", REQUIRED)                             \
+    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                           \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                              \
+    /* If `path` is a single file: its name in the volume. "" if `path` is a folder. */           \
+    X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                                \
+    /* The size of the volume's initial contents, rounded down to a multiple of 1 MiB. */         \
+    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                                   \
+    /* True if `path` contained files when it was uploaded. If a later deploy finds the folder */ \
+    /* empty, as in a fresh Git checkout, it keeps the uploaded files. Hidden files such as */    \
+    /* .gitkeep, and files in hidden folders, do not count. */                                    \
     X(S, 7, BOOL, ANY, has_files, "HasFiles", OPTIONAL)
 FIELDS_STRUCT(project_file, PROJECT_FILE_FIELDS);
 

@@ -44,8 +44,8 @@ NODISCARD int sources_each(const struct task_spec *spec,
  * (SOURCE_IS_OTHER). Returns 0 or -ENOMEM. */
 NODISCARD int sources_add_names(const struct task_spec *spec, struct str_list *names);
 bool sources_have(const struct str_list *names, const char *name);
-/* Returns whether two specs need different host paths, devices or file servers. Either spec may be
- * NULL. Also returns true if allocation fails. */
+/* Returns whether sources_add_names() gives different lists for the two specs. A different order
+ * counts as a difference. Either spec may be NULL. Also returns true if allocation fails. */
 bool sources_differ(const struct task_spec *a, const struct task_spec *b);
 
 /* Returns the node's report on the source, or NULL if there is none. `n` may be NULL. */

@@ -130,20 +130,22 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
  * - A rollback rewinds each volume to the time given in `points`.
  * - A clone copies the files that each volume had at the time given in `points`.
  * - A restore downloads the volumes listed in `fetch` from a backup. */
-#define STACK_DATA_FIELDS(X, S)                                                                 \
-    /* The ID of this rollback, clone or restore. The affected volumes store this ID in */      \
-    /* point_pin.owner and volume_rewind.id. */                                                 \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                        \
-    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                         \
-    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)           \
-    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                      \
-    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                            \
-    /* If true, a failed rewind makes the services return to their specs from before the */     \
-    /* rollback. It is false if the rollback began on a partly deployed stack. */               \
-    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                \
-    /* The volumes were rewound before every service had been rolled back to its older spec. */ \
-    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                               \
-    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                      \
+#define STACK_DATA_FIELDS(X, S)                                                                   \
+    /* The ID of this rollback, clone or restore. The affected volumes store this ID in */        \
+    /* point_pin.owner and volume_rewind.id. */                                                   \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                           \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)             \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                        \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                              \
+    /* A rollback first reverts the services and then rewinds the volumes. If the rewind fails */ \
+    /* and this is true, the services get their newer specs back, to match the data. It is */     \
+    /* false if the stack was only partly deployed when the rollback began. */                    \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                  \
+    /* A service still had its newer spec when the volumes were rewound. The user is warned */    \
+    /* that this service may have changed the rewound data. */                                    \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                 \
+    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                        \
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* if set, a clone may reach outside hosts */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 
@@ -187,7 +189,7 @@ FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
     X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                           \
     X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                            \
     /* The ID of this revision's stack_content. That object holds the desired specs during the */  \
-    /* deploy, and the resulting specs afterwards. */                                              \
+    /* deploy, and the resulting specs afterwards. Cleared if the deploy does not succeed. */      \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                      \
     X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                  \
     /* The time of the rewind point that was saved before this deploy updated any service. */      \

@@ -37,72 +37,74 @@ FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
     X(S, 5, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 
-#define SAVING_PHASE_LIST(E)                                                         \
-    E(SAVING_NONE, 0, "none")                                                        \
-    /* Waiting for a deploy, or other work on a volume, to finish. */                \
-    E(SAVING_WAITING, 1, "waiting")                                                  \
-    E(SAVING_PREPARING, 2, "preparing")                                              \
-    E(SAVING_FREEZING, 3, "freezing")                                                \
-    E(SAVING_UPLOADING, 4, "uploading")                                              \
-    /* The leader is adding the backup to the repository's list of stack backups. */ \
+#define SAVING_PHASE_LIST(E)                                                             \
+    E(SAVING_NONE, 0, "none")                                                            \
+    /* Waiting for a deploy, or other work on a volume, to finish. */                    \
+    E(SAVING_WAITING, 1, "waiting")                                                      \
+    E(SAVING_PREPARING, 2, "preparing")                                                  \
+    E(SAVING_FREEZING, 3, "freezing")                                                    \
+    E(SAVING_UPLOADING, 4, "uploading")                                                  \
+    /* The leader is adding the backup to the catalog, which lists the stack backups. */ \
     E(SAVING_RECORDING, 5, "recording")
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                              \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                       \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                      \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                    \
-    /* True if a user started this backup. Such a backup runs even if a volume's data was */   \
-    /* lost or replaced after its earlier backups. A scheduled backup fails in that case, */   \
-    /* because backups of the wrong data would make the good ones expire. */                   \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                               \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                        \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                \
-    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */ \
-    /* deploy has begun and the list may be outdated. */                                       \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */            \
-    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */         \
+#define STACK_SAVING_FIELDS(X, S)                                                                 \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                         \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                       \
+    /* True if a user, not the schedule, started this backup. This matters after a volume has */  \
+    /* lost its data and is probably empty. Scheduled backups then fail, so that empty backups */ \
+    /* do not displace the good ones. A user's request overrides that check. */                   \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                  \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                           \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                   \
+    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */    \
+    /* deploy has begun and the list may be outdated. */                                          \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                   \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */               \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */            \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
 /* The state of trial restores. A trial tests the last backup by restoring it as a temporary
  * stack. */
-#define STACK_TRIAL_FIELDS(X, S)                                                              \
-    /* The sequence number of the running trial, or else of the last one. */                  \
-    X(S, 1, U64, ANY, number, "Number", OPTIONAL)                                             \
-    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new trial */       \
-    /* The name of the temporary stack. Empty if no trial is in progress. */                  \
-    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                          \
-    /* The leader's job that restores the backup. Cleared once the temporary stack exists. */ \
-    X(S, 4, ID, ANY, job, NULL, OPTIONAL)                                                     \
-    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                           \
-    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                         \
-    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                  \
-    /* The last snapshot that passed a trial. */                                              \
-    X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                                   \
-    /* When the next trial is due. If 0, it is due as soon as a backup exists. */             \
+#define STACK_TRIAL_FIELDS(X, S)                                                                   \
+    /* The sequence number of the running trial, or else of the last one. */                       \
+    X(S, 1, U64, ANY, number, "Number", OPTIONAL)                                                  \
+    X(S, 2, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new trial */            \
+    /* The name of the temporary stack. Empty if no trial is in progress. */                       \
+    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                               \
+    /* The leader's job that restores the backup. Cleared once the temporary stack exists. */      \
+    X(S, 4, ID, ANY, job, NULL, OPTIONAL)                                                          \
+    X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                                \
+    X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                              \
+    X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                       \
+    /* The last snapshot that passed a trial. */                                                   \
+    X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                                        \
+    /* When the next scheduled trial is due; 0 means as soon as a backup exists. Ignored if the */ \
+    /* settings have no schedule for trials. */                                                    \
     X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL)
 FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
 
-#define STACK_BACKUPS_FIELDS(X, S)                                                              \
-    /* The settings in use. Their password and credentials are known to open the repository. */ \
-    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                               \
-    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                                \
-    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                                  \
-    /* The sequence number of the running backup, or else of the last one. */                   \
-    X(S, 4, U64, ANY, number, "Number", OPTIONAL)                                               \
-    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new backup */        \
-    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                                   \
-    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                              \
-    /* When the last backup ended; `error` is set if it failed. */                              \
-    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                           \
-    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                    \
-    /* When the data of the last successful backup was captured. */                             \
-    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                            \
-    /* The ID of the catalog's restic snapshot for the last successful backup. */               \
-    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                      \
+#define STACK_BACKUPS_FIELDS(X, S)                                                                \
+    /* The settings in use. Their password and credentials are known to open the repository. */   \
+    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                                 \
+    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                                  \
+    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                                    \
+    /* The sequence number of the running backup, or else of the last one. */                     \
+    X(S, 4, U64, ANY, number, "Number", OPTIONAL)                                                 \
+    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new backup */          \
+    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                                     \
+    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                                \
+    /* When the last backup ended; `error` is set if it failed. */                                \
+    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                             \
+    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                      \
+    /* When the data of the last successful backup was captured. */                               \
+    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                              \
+    /* Identifies the last successful backup. It is the ID of the restic snapshot in which the */ \
+    /* leader saved the stack's specs. */                                                         \
+    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                        \
     X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 

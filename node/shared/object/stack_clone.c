@@ -1,7 +1,8 @@
 /* Derives the specs for a clone of a stack. The cloned data contains the original stack's passwords
  * and addresses. With those, the clone could send mail or call other servers in the original's
- * name. To prevent that, the clone gets its own internal networks. Of Shoal's labels, it keeps only
- * those that control how a container runs. */
+ * name. To prevent that, the clone gets its own networks, which have no route to the outside unless
+ * the user gives --egress. Of Shoal's labels, it keeps those that control how a container runs, and
+ * with --schedules also the schedules of jobs. */
 #include "node/shared/object/stack_clone.h"
 
 #include <errno.h>
@@ -157,9 +158,9 @@ static void confine(struct cloning *k, struct task_container *c)
 }
 
 /* Replaces each {{.Service.Name}} in the volume name `source` with `name`, the original service's
- * name. For example, "{{.Service.Name}}-data" becomes "shop_db-data". The caller derives the cloned
- * volume's name from the result. An unexpanded template would later pick up the cloned service's
- * name instead. */
+ * name. Suppose that stack "shop" is cloned as "test". "{{.Service.Name}}-data" becomes
+ * "shop_db-data" here, and the caller renames that to "test_db-data". Without this step, the caller
+ * would add its prefix to the template, and the task would mount "test_test_db-data". */
 static struct clone_name with_service_name(const char *source, const char *name)
 {
     static const char field[] = ".Service.Name";

@@ -11,8 +11,8 @@ struct stack_clone {
 };
 
 /* The name that a service, network or volume gets in the clone. If the stack "shop" is cloned as
- * "test", then "shop_db" becomes "test_db". The buffer is longer than any valid name, so a
- * truncated name is still refused as too long. */
+ * "test", then "shop_db" becomes "test_db". The buffer is longer than any valid name, so that
+ * cutting an overlong name to fit cannot turn it into a valid one. */
 struct clone_name {
     char text[OBJECT_TEXT_LEN_MAX + 2];
 };

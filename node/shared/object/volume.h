@@ -48,9 +48,9 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */      \
     X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                  \
     X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                             \
-    /* The repository that is known to hold backups of this volume's data. Valid only while */     \
-    /* `own_epoch` equals the volume's `epoch`. That counter rises whenever the volume switches */ \
-    /* to another copy of its data. */                                                             \
+    /* The repository that is known to hold backups of this volume's data. `own_epoch` is the */   \
+    /* volume's `epoch` at the time when this was recorded. If the two differ, the volume has */   \
+    /* since switched to another copy of its data, as in a failover, and this field is ignored. */ \
     X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                             \
     X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                              \
     X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                           \
@@ -95,9 +95,10 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
       OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-/* Describes a volume copy that is on a node's disk but unknown to the managers. "Unknown" means
- * that no command has named the copy since the node joined or started. The node tries to turn such
- * a copy into an ordinary local volume, and reports this record until it succeeds. */
+/* Describes leftover volume data on a node's disk, such as a mirror from a former cluster. Data
+ * counts as leftover if the managers have sent no command for it since the node joined or started.
+ * The node tries to turn it into an ordinary local volume, and reports this record until it
+ * succeeds. */
 #define PENDING_COPY_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
     /* Why the last attempt to turn the copy into a volume failed. */                    \

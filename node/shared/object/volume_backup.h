@@ -67,8 +67,8 @@ FIELDS_ENUM(barrier, BARRIER_LIST);
 #define BACKUP_PART_FIELDS(X, S)                                                                  \
     /* The ID of the stack's backup or restore. Unset if the job is not part of one. */           \
     X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                          \
-    /* The last barrier that all nodes have reached. The job may continue past it. A change of */ \
-    /* this field does not restart the job. */                                                    \
+    /* The last barrier that all nodes have reached. The leader updates this field while the */   \
+    /* job runs. The node then lets the job continue past that barrier, without restarting it. */ \
     X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                                \
     /* In a restore: the volume's name in the repository. */                                      \
     X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                                \

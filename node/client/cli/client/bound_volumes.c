@@ -139,9 +139,10 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* Polls until a removed volume's data has been set aside, or until the deadline. The data is kept
- * as another volume, named a->aside. The wait ends when the manager lists that volume and no longer
- * lists the removed one. From then on, the user can get the data back with `shoal volume adopt`. */
+/* When the volume a->volume is removed, its data is kept for a while as another volume, a->aside.
+ * This function polls until the manager lists a->aside and no longer lists a->volume as
+ * "abandoned". From then on, the user can get the data back with `shoal volume adopt`. The wait
+ * also ends at the deadline. */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

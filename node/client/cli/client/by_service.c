@@ -88,11 +88,11 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
     return status < 0 ? status : out[0] != '\0';
 }
 
-/* Determines the API route for the log of container `name`, and stores it in *out. For a container
- * on another node, the route is that of the container's task.
+/* Determines the API route for the log of container `name`, and stores it in *out.
  *
- * A task's log includes the output of its additional containers (sidecars). A sidecar's ID,
- * TASK.NAME, is therefore shortened to TASK. */
+ * The log of a container on another node is read through /tasks, which needs a task ID. A sidecar
+ * (an additional container of a task) has the ID TASK.NAME, so ".NAME" is cut off. The task's log
+ * includes the sidecar's output. */
 static int locate_container(struct invocation *in, const char *name, struct log_source *out)
 {
     json_auto_t *container = NULL;

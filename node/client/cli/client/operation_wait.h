@@ -21,7 +21,9 @@ enum operation_shown {
 int operation_wait(struct invocation *in, enum operation_shown shown, bool detaches,
                    const char *format, ...) PRINTF_LIKE(4, 5);
 
-/* Waits for a cancelled operation to finish. Succeeds if its final state is `end`. */
+/* Waits until a cancelled operation has undone its work, and returns the exit status. `end` is the
+ * final state that the manager announced when it accepted the cancellation. That state counts as
+ * success, even if it is OUTCOME_FAILED. */
 int operation_await_return(struct invocation *in, const char *id, enum outcome_state end,
                            bool detaches);
 

@@ -1,8 +1,9 @@
 /* Sets up a machine as a manager, so that a backup can be restored on it. The settings for
  * connecting to the machine are saved as a client context.
  *
- * The client usually still has a context for the cluster that made the backup, even if that cluster
- * is gone. A saved context is overwritten only if its cluster ID matches the machine's. */
+ * If a saved context has the same cluster ID as the machine, that context is updated. Otherwise the
+ * new context gets an unused name, such as "restored", so that the user keeps the contexts of other
+ * clusters. */
 #include "node/client/cli/cluster/bare_machine.h"
 
 #include <stdio.h>
@@ -64,9 +65,11 @@ static void select_free(const char *wanted)
     }
 }
 
-/* Saves the new client context, `made`, and makes it current. If the same cluster already has a
- * saved context, the managers' addresses are carried over from there. The exception is a cluster
- * restored from a backup, whose former managers are gone. */
+/* Saves `made`, the client context for the machine, and makes it current.
+ *
+ * The machine may belong to a cluster that already has a saved context. `made` then replaces that
+ * context and inherits its list of managers. The list is not inherited if the whole cluster was
+ * restored from a backup (cluster->id is set), because those managers are gone. */
 static int remember(struct cli_context *made, const struct bare_cluster *cluster)
 {
     struct cli_context known = { 0 };

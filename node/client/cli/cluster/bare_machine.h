@@ -7,9 +7,9 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Rejects the options that only apply to setting up a machine. Call it when the command line names
- * no machine. It checks all of `bare_machine_options` except --advertise-addr. If the user gave one
- * of them, prints an error and returns false. */
+/* Call this when the command line names no machine to set up. If the user still gave an
+ * installation option such as --package, it prints an error and returns false. It allows
+ * --advertise-addr, which `shoal restore` also uses without a new machine. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* Says how to create the cluster on the machine, for example from a backup. If the struct is

@@ -71,7 +71,7 @@ static bool take_number(const char **at, uint64_t max, size_t len_min, wall_ns *
 }
 
 /* Parses a time zone into its UTC offset: "+01", "+0530", "-03:30", Go's "+0100 CET", or a name.
- * Users may paste times from the log of a server in another zone. CST and IST are not accepted,
+ * Users may paste times from the log of a server in another zone. The table omits CST and IST,
  * because each names three zones. */
 static bool read_offset(const char *text, wall_ns *out)
 {
@@ -320,8 +320,9 @@ struct moment_text moment_for_api(const char *text, wall_ns now)
     wall_ns time;
     int64_t age;
 
-    /* Send an age such as "2h ago" as a duration rather than a timestamp, because the node's clock
-     * may differ from ours. */
+    /* A plain number, or text that cannot be parsed, is sent unchanged. An age such as "2h ago" is
+     * sent as a duration, so that the node counts back from its own clock, which may differ from
+     * ours. Any other time is sent as a timestamp. */
     if (parse_real(text, 0, 9e9, &seconds) || !moment_read(text, now, &time))
         (void)snprintf(result.text, sizeof(result.text), "%s", text);
     else if (read_age(trimmed(text).text, &age))

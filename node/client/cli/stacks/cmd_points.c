@@ -142,9 +142,9 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* Send "FreePoints" only if rewind points are left over from an earlier, longer retention
-     * period. Older managers would misread the request, but they never receive it, because they
-     * never report leftover points. */
+    /* Send no request if there is nothing to delete. This check also keeps "FreePoints" away from
+     * older managers, which would misread it: they do not report leftover points, so `has_any` is
+     * always false with them. */
     if (!has_any) {
         printable_printf(stdout,
                          "nothing to delete: volume %s has no points left over from an earlier, "

@@ -88,9 +88,9 @@ static int run_trial(struct invocation *in)
 
 /* --- Building the request. A function that returns false has printed the error. */
 
-/* Reads the backup repository's password from --password-file or a prompt. White space is kept, so
- * that the password matches the stack's password secret byte for byte. The backup program, restic,
- * ignores white space around a password. */
+/* Reads the backup repository's password from --password-file or a prompt. The file is used byte
+ * for byte, like the secret from which the backups took their password. A trailing newline does no
+ * harm, because restic, the backup program, trims the password itself. */
 static bool read_password(const struct args *a, struct bytes *out)
 {
     const char *path = args_text(a, "password-file", NULL);

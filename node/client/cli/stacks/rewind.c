@@ -63,8 +63,9 @@ static bool fetch_past(struct invocation *in, const char *volume, struct point_s
     if (is_good && v.mirror != NULL) {
         *points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
-        /* Ignore `holder_lacks_past` while the mirror is disconnected. Otherwise the client would
-         * wrongly report that the holder is fetching its missing rewind points from the mirror. */
+        /* `holder_lacks_past` says that the volume's node is missing older rewind points. This file
+         * takes it to mean that the node is fetching them from the mirror. That is impossible while
+         * the mirror is disconnected, so clear the flag in that case. */
         points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
@@ -269,12 +270,12 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return true;
 }
 
-/* Checks that every volume still has the rewind point requested by the managers at `time`. The
- * managers request such points before a deploy, for example.
+/* Checks that every volume still has the rewind point that the managers requested at `time`, for
+ * example before a deploy.
  *
- * A missing point is an error, because the closest earlier point cannot be determined. `time` comes
- * from the managers' clock, but the other points are timestamped by the holder's clock. The two
- * clocks differ. */
+ * If that point is gone, this function fails instead of choosing an earlier one. `time` is by the
+ * managers' clock, while a volume's node stamps its points by its own clock. A point that looks
+ * earlier than `time` could thus have been saved after the deploy. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -291,12 +292,13 @@ static bool check_mark(const struct rewind_target_list *targets, const struct pa
     return true;
 }
 
-/* Returns the time to rewind to, or 0 after printing an error. The search goes backwards from
- * `asked`, the user's choice, until every volume has a rewind point.
+/* Returns the time to rewind to, or 0 after printing an error. Normally this is the latest time at
+ * or before `asked` for which every volume has a rewind point.
  *
- * The user may also choose a point that the managers requested, for example before a deploy. Such a
- * point has two timestamps: one from the managers and one from the volume's holder. If they differ,
- * the managers' timestamp is returned without a search. See point_rows_exact_time(). */
+ * There is one exception. Suppose that the managers requested a point for time A, and a volume's
+ * node saved it at time B by its own clock. The list of points shows A. If the user asks for that
+ * entry, a search back from A could find the wrong point. So this function returns A, after
+ * checking that the point at B still exists. */
 static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
                            wall_ns asked)
 {
@@ -428,9 +430,10 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
 
 /* Warns if a rewind with --no-undo may lose rewind points older than its target.
  *
- * The risk arises when the holder originally got the target point from the mirror. The rewind then
- * deletes the holder's older points (see node/worker/mirror/points/forgo.c). Getting them back
- * requires a mirror that is connected, in sync and has all its points. */
+ * Each point is stored as differences from a newer one. Such a rewind discards the points after the
+ * target, and with them any older point that is based on one of those (see
+ * node/worker/mirror/points/forgo.c). The volume's node can fetch the older points again, but only
+ * from a mirror that is connected, in sync and has all its points. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {
     struct volume v = { 0 };

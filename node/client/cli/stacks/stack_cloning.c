@@ -66,9 +66,11 @@ static bool has_volume(const struct volume_rows *rows, const char *name)
     return false;
 }
 
-/* Checks that the clone's volume names are all unused. This matters for a source volume without
- * rewind points. Such a volume is not copied, so the clone would simply mount any existing volume
- * of the new name. That volume could hold the data of an earlier clone. */
+/* Checks that the clone's volume names are all unused.
+ *
+ * Volumes are copied from their rewind points. A volume without points is not copied, and should
+ * start empty in the clone. But if a volume with the new name existed, for example from an earlier
+ * clone, the clone would mount it and see its data. */
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {
     const size_t len = strlen(c->from);

@@ -39,8 +39,9 @@
 extern char **environ;
 #endif
 
-/* The minimum timeout for the last deploy of an import. The stack already serves clients by then,
- * so a long wait causes no downtime. */
+/* An import deploys twice: first on this node alone, and then with the final specs. This is the
+ * minimum timeout for the second deploy. The stack already serves clients by then, so a long wait
+ * causes no downtime. */
 #define DEPLOY_WAIT_NS  (600 * NS_PER_S)
 #define REMOVAL_WAIT_NS (120 * NS_PER_S)
 
@@ -518,8 +519,9 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* Make this deploy read each image's VOLUME paths from the cluster, as all later deploys will.
-     * "ImageVolumes" holds the paths that Docker reported, and would be used instead. */
+    /* "ImageVolumes" holds the VOLUME paths of each container image, as Docker reported them.
+     * Remove it, so that this deploy asks the cluster for those paths, as all later deploys
+     * will. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);

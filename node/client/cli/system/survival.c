@@ -9,9 +9,8 @@
 #include "node/client/cli/output/printable.h"
 #include "node/shared/object/points_wish.h"
 
-/* The maximum number of harmless nodes to list by name. A node is harmless if its loss would not
- * affect the stack. Above this limit, they share one table row, labelled "any node" or "any
- * other". */
+/* A node whose loss would not affect the stack normally gets its own table row. If there are more
+ * such nodes than this, they share one row, labelled "any node" or "any other". */
 #define NAMED_NODES_MAX 5
 
 static bool survives(const json_t *stack)

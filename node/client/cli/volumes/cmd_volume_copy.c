@@ -70,9 +70,9 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-/* Flags from a mirrored volume's status. The client reads them to verify that its request has taken
- * effect. This is needed because a leader with an older version of Shoal may not understand the
- * request. */
+/* Flags from a mirrored volume's status. A leader with an older version of Shoal silently ignores
+ * the fields of a request that it does not know. So the client reads these flags afterwards, to see
+ * whether its request has taken effect. */
 struct mirror_flags {
     bool syncs_writes, is_verifying, has_checksums, knows_fsck;
 };

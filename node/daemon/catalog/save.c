@@ -34,8 +34,9 @@ static int list_volumes_in_use(struct admit *a, void *job)
     return 0;
 }
 
-/* Tests whether the stack's new backup password and credentials open every volume's restic
- * repository. Each repository has its own list of passwords, so each needs a test. */
+/* Tests the stack's new backup password and credentials on the volumes that were backed up with the
+ * old password. Each volume has its own restic repository, with its own list of passwords, so each
+ * needs a test. */
 static int test_volumes(struct catalog_job *j)
 {
     int rc = job_propose(j, list_volumes_in_use, j);

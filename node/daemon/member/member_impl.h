@@ -96,9 +96,12 @@ struct own_volumes {
 
 struct own_images {
     struct image_call *listing, *fetching; /* in progress; NULL: none */
-    uint64_t generation;                   /* runtime_image_generation() at the last listing */
+    /* The runtime's count of changes to its images, as of the last listing. */
+    uint64_t generation;
     bool is_open, is_outdated;
-    struct u64_list resolved; /* image_key() of each image found in a registry, oldest first */
+    /* For each image found in a registry, a hash of its reference (image_registry_key()). The
+     * oldest entry comes first. */
+    struct u64_list resolved;
     /* Tracks the failed fetches of images that this node must keep. Maps an image reference to a
      * struct retry. */
     struct omap retries;
@@ -334,7 +337,8 @@ void member_wipe(struct member *m); /* deletes the state of a cluster that the n
  * saver_request() does not wait for the disk. */
 void saver_request(struct member *m, enum save_scope scope);
 bool saver_is_busy(const struct member *m);
-/* Calls `then` once the saver is idle. */
+/* Calls `then` when all requested saves have ended. A save must be running, and only one such
+ * callback may wait at a time. */
 void saver_then(struct member *m, void (*then)(struct member *m));
 void saver_finish(struct member *m); /* blocks until the running save is on disk */
 

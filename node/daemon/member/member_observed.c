@@ -1,9 +1,11 @@
 /* node/daemon/member/member_observed.c - Collects facts from which the managers predict the effect
  * of a node failure. This node reports them in the `observed` field of its description:
- * - which managers it reaches directly, without another node as a relay;
- * - the round-trip times to the managers;
- * - which sources exist on this host. A source is something that a service needs from its host,
- *   such as the path of a bind mount. */
+ *   - which managers it reaches directly, without another node as a relay;
+ *   - whether its overlay traffic to any node needs a relay;
+ *   - the round-trip times to distant managers;
+ *   - whether another member has left with `shoal recover --take-over`;
+ *   - which sources exist on this host. A source is something that a service needs from its host,
+ *     such as the path of a bind mount. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,13 +52,14 @@ struct watched_source {
 
 /* --- Managers */
 
-/* Returns whether `link`, a direct connection to a manager, proves that this node can reach that
- * manager after a third node fails. There are three such cases:
- *   - This node dialed the link, so it can dial again.
+/* `link` is a direct connection to a manager, M. Returns whether it proves that this node could
+ * still reach M if some other node failed. It does in three cases:
+ *   - This node dialed M, so it can do so again.
  *   - This node is a manager too. Managers dial each other, so either direction will do.
- *   - The link goes to the current leader. A third node's failure leaves that link open.
+ *   - M is the leader. The other node's failure leaves this link open and in use.
  *
- * Any other incoming link proves nothing, because a worker must dial a new leader itself. */
+ * In the remaining case, M has dialed this worker. If M became the leader, the worker would have to
+ * dial M, and that direction is untested. */
 static bool proves_direct_way(const struct member *m, const struct link_info *link)
 {
     return link->is_outgoing || m->observations.is_of_manager ||
@@ -190,8 +193,8 @@ static bool needs_relay(const struct member *m)
 /* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
 
 /* How long to wait before dialing again after a refused connection, so that refusals do not flood
- * the log. `shoal doctor` shows only the refusals of the last 30 s, so the pause must be shorter
- * than that. */
+ * the log. `shoal doctor` shows only the refusals of the last 30 s. With a longer pause than that,
+ * it would sometimes miss the problem. */
 #define REFUSED_PAUSE_NS (20 * NS_PER_S)
 
 static bool was_just_refused(const struct member *m, const struct id *node)

@@ -190,9 +190,9 @@ static void on_tagged(void *owner, int err, const char *message,
     on_fetched(owner, err, message);
 }
 
-/* Tags the fetched image, without recording the time. One tag may name different images on
- * different nodes, and the cluster then uses the most recently tagged image. Omitting the time
- * ensures that a tag set by a user takes precedence. */
+/* Tags the fetched image. If a tag names different images on different nodes, the cluster uses the
+ * image that was tagged last. This automatic tag must not win over one that a user has set, so it
+ * is stored without a timestamp. */
 static void tag(struct member *m, struct image_call *c)
 {
     const char *digest = strchr(c->reference, '@');

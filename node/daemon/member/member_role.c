@@ -89,7 +89,8 @@ void role_on_removed(void *ctx)
     log_info("member", "demoted to worker");
     m->removed_raft_id = m->file.raft_id;
     m->file.raft_id = 0;
-    /* Save the worker role first, because member_stop_manager() deletes the manager's files. */
+    /* Save the worker role before member_stop_manager() deletes the manager's files. In the other
+     * order, a crash could leave a node that is recorded as a manager but lacks those files. */
     m->closing_manager = true;
     saver_request(m, SAVE_WITH_IDENTITY);
     saver_then(m, member_stop_manager);

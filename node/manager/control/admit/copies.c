@@ -109,8 +109,8 @@ int admit_volume_with_points(const struct store *s, const char *name, const stru
 }
 
 /* Implements --no-undo. A rewind normally saves the data that it overwrites, and this option turns
- * that off. The holder and the managers must support the option. A mirror with an older version
- * saves the data anyway, which is harmless. */
+ * that off. The holder and the managers must support the option. The mirror's node need not: an
+ * older Shoal there just saves the overwritten data as usual. */
 static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);

@@ -93,9 +93,9 @@ void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings
     const struct backup_settings *present = v->backup.settings;
     struct keys_test *t = &v->protection.keys;
     const uint64_t keys = backup_keys_hash(p->store, wanted);
-    /* The hash of the keys that may be used without a test. The keys of a newly configured
-     * repository are accepted at once. If they are wrong, earlier_backups.c reports the error when
-     * it lists that repository. */
+    /* The hash of the keys that may be used without a test. A newly configured repository has no
+     * old keys to fall back on, so its keys are accepted at once. If they are wrong,
+     * earlier_backups.c reports the error when it lists that repository. */
     uint64_t accepted = keys;
 
     if (present != NULL && strcmp(present->repository, wanted->repository) == 0)

@@ -1,12 +1,13 @@
-/* Cancels an activity of a volume, such as a move or a restore, at a user's request. The volume
- * returns to its earlier state.
+/* Cancels an activity of a volume, such as a move or a restore, at a user's request.
  *
- * If the data is still unchanged, the activity simply ends with an error. Otherwise the node that
- * changed the data must undo its work, and the volume's tasks wait. An undo is needed if the node
- * is:
+ * If the volume's data is still unchanged, the activity simply ends with an error. Otherwise the
+ * node that changed the data must undo its work, and the volume's tasks wait. An undo is needed if
+ * the node is:
  *   - replacing the files, for a restore or `shoal volume adopt` (see the worker's names.c);
  *   - converting a mirrored volume's disk image back to plain files (also in names.c);
- *   - writing the data of a rewind (see rewind.c). */
+ *   - writing the data of a rewind (see rewind.c).
+ *
+ * Growth is not undone: a disk image that has already grown keeps its new size. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -77,9 +78,10 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
 {
     struct volume_mirror *m = v->mirror;
 
-    /* Removing a mirror converts the volume's disk image to plain files. If that has begun, ask the
-     * holder to undo it: only the holder knows whether the image still exists. The request is made
-     * by changing `size` from 0 (no mirror) back to the image's size. */
+    /* A mirrored volume is stored in a disk image. When mirroring is turned off, the holder
+     * converts that image to plain files. Once this has begun, only the holder knows whether the
+     * image still exists, so the holder must do the cancelling. To ask for that, change the wanted
+     * `size` from 0 (no mirror) back to the image's size. */
     if (a == ACTIVITY_UNMIRRORING && m->phase == MIRROR_EXTRACTING) {
         m->size = m->set.size;
         return 1;
@@ -103,8 +105,8 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
          * inside is enlarged at the next mount. */
         m->growth = a == ACTIVITY_GROWTH ? GROWTH_NONE : m->growth;
         mirror_refuse_change(p, m, WAS_CANCELLED);
-        /* mirror_refuse_change() has just reset the phase. Put it back, because another activity
-         * may need the volume to stay unmounted. */
+        /* mirror_refuse_change() has set the phase to MIRROR_ON, which lets the volume be mounted.
+         * Restore the phase, because another activity may need the volume to stay unmounted. */
         m->phase = phase;
     }
     copy_set_error(p, &m->failure, WAS_CANCELLED);

@@ -1,18 +1,17 @@
-/* Keeps spare copies of the services' images that no registry has. For each such image, the leader
- * chooses some nodes as "keepers". A keeper fetches the image if necessary, and never prunes it.
- * The choice depends only on the nodes' reports and the current keepers, so it stays the same under
- * a new leader.
+/* Keeps spare copies of the services' container images that no registry has. For each such image,
+ * the leader chooses some nodes as "keepers". A keeper fetches the image if necessary, and never
+ * prunes it. The choice depends only on the store, so it stays the same under a new leader.
  *
- * Invariants:
- * - If a live node has the image for some architecture, the image gets two keepers of that
- *   architecture. It gets fewer if too few nodes can store it, or if too many have failed to fetch
- *   it (FAILED_KEEPERS_MAX).
- * - A keeper that fails to fetch the image tries again, but does not count as one of the two.
- * - Until two keepers have the image, no live node may prune it.
- * - A node is told to fetch an image only if another node can send it.
- * - A keeper stores the image without its tag. The user may later move the tag to a newer image,
- *   and the keeper's tag would then be stale. As an exception, keepers do set the tag if only
- *   drained nodes have it. */
+ * Invariants, in a cluster of more than one node:
+ *   - If a live node has the image for some architecture, the image gets two keepers of that
+ *     architecture. It gets fewer if too few nodes can store it, or if too many have failed to
+ *     fetch it (FAILED_KEEPERS_MAX).
+ *   - A keeper that fails to fetch the image tries again, but does not count as one of the two.
+ *   - Until two keepers have the image, no live node may prune it.
+ *   - A node is told to fetch an image only if another node can send it.
+ *   - A keeper does not tag the image that it fetches, because that tag would become stale when the
+ *     user tags a newer image. The exception is a tag that only drained nodes have, and that would
+ *     be lost if they left. */
 #include "node/manager/control/copies/image_keepers.h"
 
 #include <errno.h>
@@ -277,9 +276,10 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
 
 /* Writes into each node's record which images the node must keep.
  *
- * Also writes the list of images found in a registry into the first manager's record. The nodes'
- * own reports are not enough, because a node may forget such an image or leave the cluster. A
- * manager is always demoted before it is removed, and the list then moves to the next manager. */
+ * Also stores the list of images that a registry is known to have. The node that reported such an
+ * image may later forget it, or leave the cluster. The list is kept in the first manager's record.
+ * It survives that manager's removal, because a manager is demoted first, and the list then moves
+ * to the next manager. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

@@ -84,8 +84,8 @@ static int add_service(struct omap *all, const struct service *s)
 
 /* Looks for the base images of `image` in two places:
  *   - The nodes' reports. A node reports a base only if it has both the base and `image`.
- *   - The nodes' `kept_images`, where the leader records the reported bases. These entries remain
- *     after the reporting node has left the cluster. */
+ *   - The images that the leader has told the nodes to keep (`kept_images`). A base that was
+ *     reported once is still found there after the reporting node has left the cluster. */
 int image_needs_bases(const struct store *s, const char *image, struct str_list *out)
 {
     const uint64_t key = image_key(image);

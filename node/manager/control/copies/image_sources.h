@@ -9,12 +9,14 @@
 #include "base/errmsg.h"
 #include "node/shared/store/store.h"
 
-/* Whether a registry is known to have `image`, a reference from a service's spec. A registry on a
- * loopback address or on a node does not count, because it is lost with its machine. */
+/* Whether a registry is known to have `image`, a reference from a service's spec. A registry inside
+ * the cluster does not count, because it can be lost with a node. That covers a loopback address, a
+ * node's name or address, a floating address, and a service of this cluster. */
 bool image_is_in_registry(const struct store *s, const char *image);
 
-/* Whether the node reports an image whose image_key() is `key`. A node that is too old to report
- * its images is assumed to have those of its running tasks. */
+/* Whether the node has an image whose image_key() is `key`. A node may not have listed its images,
+ * because it is still starting or runs an old Shoal. It is then assumed to have the images of its
+ * running tasks. */
 bool node_has_image(const struct store *s, const struct node *n, uint64_t key);
 
 /* Whether other nodes can fetch images from this node's daemon. */

@@ -109,8 +109,9 @@ static void forget_obstacle(struct plan *p, struct volume *v)
     str_clear(&v->backup.job->obstacle);
 }
 
-/* Resumes a cancelled restore or `shoal volume adopt` if the node's version is too old to put the
- * previous files back. This happens if the node is downgraded after the cancellation. */
+/* Withdraws the cancellation of a restore or `shoal volume adopt` if the node has since been
+ * downgraded. Its older Shoal cannot put the previous files back, so the operation must run to its
+ * end instead. */
 static void follow_version(const struct plan *p, struct volume *v)
 {
     const bool adopts = volume_is_adopting(v);
@@ -141,8 +142,8 @@ void installation_reconcile(struct plan *p, const struct volume *seen)
     if (!installation_gets_room(v))
         return;
     forget_obstacle(p, v);
-    /* Enlarge the volume with room to spare. If the nodes have already refused more than `needed`,
-     * request exactly `needed`. volume_want_mirror() records any failure in p->err. */
+    /* Ask for more than `needed`, to leave room to spare. If the nodes have already refused such a
+     * larger size, ask for exactly `needed`. volume_want_mirror() records any failure in p->err. */
     if (v->mirror->size < needed && !mirror_is_in_doubt(v->mirror))
         (void)volume_want_mirror(
             p, v, v->mirror->refused_size > needed ? needed : mirror_size_to_hold(p, v, needed));

@@ -1,16 +1,16 @@
-/* Chooses which missing points to fetch next from the other copy. transfer.c sends the requests.
+/* Chooses which missing rewind points to fetch next from the node with the volume's other copy.
+ * transfer.c sends the requests.
  *
  * Points may be missing wherever there is a gap in the numbers of the point files. The gaps are
  * tried in this order:
- *
- *   - First, gaps in which this copy knows that it has missed points. The newest comes first,
- *     because users need recent points most.
+ *   - First, gaps that are flagged (`lacks_past`), for example after a disconnection. The newest
+ *     comes first, because users need recent points most.
  *   - Then the gap before the oldest point.
  *   - Last, gaps left by points that were merged to save space, if there is room for them again.
  *
- * A gap is skipped if the other copy has already been asked about it, or if space is short. The
- * reasons to skip a gap are kept only in memory. After a restart, some requests are therefore
- * repeated, but no point is missed. */
+ * An unflagged gap is skipped if the other node has already been asked about it, if its points have
+ * expired, or if they did not fit into the space budget. This node remembers only in memory what it
+ * has asked and what did not fit, so it repeats some requests after a restart. */
 #include "node/worker/mirror/points/impl.h"
 
 #define WAITS_PER_INTERVAL 6
@@ -35,10 +35,9 @@ static bool is_worth_asking(const struct point_log *l, const struct point *p)
                               p->crowded_at <= l->policy.budget / 4 * 3);
 }
 
-/* Returns whether there is room to fetch rewind points that this node earlier removed to save
- * space. The log must use less than 3/8 of its space budget. At 1/2 of the budget, the log starts
- * to remove points by merging them. The margin keeps fetched points from being removed again at
- * once. */
+/* Returns whether there is room to fetch back rewind points that this node removed to save space.
+ * Both the size and the number of the points must be below 3/8 of their limits. Removal starts at
+ * 1/2, so the margin keeps fetched points from being removed again at once. */
 static bool has_ample_room(const struct point_log *l)
 {
     return log_used(l) < l->policy.budget / 8 * 3 && l->all.count < l->all.cap / 8 * 3;

@@ -2,14 +2,15 @@
  * which points to drop, and syncs.c decides when files are synced. point_file.h defines the terms.
  *
  * Invariants:
- *   - Only the oldest point may simply be deleted, because each point is stored as differences from
- *     newer ones. Any other point is removed by a merge; see merge.c. So each remaining point has
- *     all the files that are needed to read it.
- *   - A crash may bring back the file of a removed point, but only if a later point is durably
- *     confirmed (usable). Recovery thus never mistakes that file for the newest point.
+ *   - Reading a point needs its own file and the newer files. So only the oldest file may simply be
+ *     deleted. Any other point is removed by a merge; see merge.c.
+ *   - Recovery starts from the newest confirmed (usable) point on disk, which must not be a deleted
+ *     one. A crash can undo a deletion, so a deletion is synced unless a later point is already
+ *     confirmed on disk.
  *   - If the old content of a sector cannot be saved, all points are durably dropped before the
  *     sector is overwritten. Otherwise the points would return wrong data for that sector.
- *   - Changing a header or a record makes the file count as unsynced. */
+ *   - After a sector is saved, or after log_rewrite_header(), writes to the volume wait until the
+ *     changed file is synced. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -147,9 +148,11 @@ void log_sync_removals(struct point_log *l)
     l->has_unsynced_removals = false;
 }
 
-/* Deletes the oldest rewind point. A crash can undo an unsynced deletion. That is harmless if a
- * later point is recorded on disk as confirmed. Otherwise recovery could mistake the deleted point
- * for the newest one, so in that case the deletion is synced. */
+/* Deletes the oldest rewind point. A crash can undo an unsynced deletion, which is normally
+ * harmless. The deletion is synced in the two cases where it is not:
+ *   - No later point is confirmed on disk, so recovery could take this point for the newest.
+ *   - A rewind with --no-undo has discarded the point, but its header on disk may not say so
+ *     yet. */
 void log_drop_oldest(struct point_log *l)
 {
     const bool has_successor =
@@ -446,7 +449,7 @@ void writer_pad(struct point_log *l, struct record_writer *w, const struct point
 
 /* Writes the encoded record into the padding at the end of the file. The space after the record
  * remains padding. The record's head is written last, because another process may be reading the
- * file. A reader treats a record as complete as soon as it sees the head. */
+ * file. If that reader saw the head before the data, it would take the record for corrupt. */
 static int write_into_padding(struct point_log *l, struct record_writer *w, uint64_t offset,
                               size_t len)
 {
@@ -500,11 +503,11 @@ static bool is_zeros(const uint8_t *bytes, size_t len)
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
 }
 
-/* Counts the bytes that a write puts into all-zero sectors. The total is kept in the `added` field
- * of the newest rewind point.
+/* Counts the all-zero sectors that a write fills with data, and adds their size to the `added`
+ * field of the newest rewind point.
  *
- * Simply counting the all-zero sectors saved in the log would overestimate the total. The log saves
- * some sectors in advance, and they may never be written. */
+ * This cannot be done when a sector's old content is saved: some sectors are saved in advance, and
+ * then never written. */
 void point_log_note_write(struct point_log *l, uint64_t sector, struct slice data)
 {
     const size_t len = l->cfg.store.sector_len;

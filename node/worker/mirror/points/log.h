@@ -34,11 +34,12 @@ struct point_log_config {
 struct point_policy {
     int64_t keep;    /* how long points are kept, in nanoseconds; 0 disables points */
     uint64_t budget; /* the bytes that the points may use */
-    /* If `pin` is not 0, the points at or after that time are neither dropped nor merged. */
+    /* If not 0, this time protects points that are in use. No points are merged, and those that end
+     * at or after this time are not dropped for their age or size. */
     wall_ns pin;
-    /* Set while a rewind has partly rewritten the image. The rewind needs the points in order to
-     * finish or to roll back. Some errors normally make the log drop its points; while this flag is
-     * set, they stop this copy of the volume instead. */
+    /* Set while a rewind has partly rewritten the disk image. Normally, if the log cannot write its
+     * files, it drops all points and lets the volume continue. A rewind needs the points to finish
+     * or to roll back, so with this flag the log keeps them and returns the error. */
     bool is_rewinding;
     bool packs; /* records in new files omit their runs of zeros; see zero_runs.h */
     uint64_t volume_size;
@@ -98,14 +99,13 @@ NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
 /* Adds `step` to the times of a point that was taken while the clock was wrong. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
-/* Prepares for a rewind with --no-undo. The target is the rewind point at `time`. Each point is
- * stored as differences from a newer one. This function keeps the target and the older points that
- * are based on it. It discards all other points.
+/* Prepares for a rewind with --no-undo to the point at `time`, the target. Keeps the target, and
+ * the older points whose chain of files leads through the target's file. Discards all other points.
  *
- * It also schedules a search for sectors whose old content is already saved; see forgo.c. Until the
- * next point is taken, writes skip saving those sectors. point_log_step() runs the search, and
- * point_log_is_learning() returns true until the search ends. The caller must delay writes until
- * then. */
+ * The kept points need no second record of a sector that is already saved in the target's file or a
+ * later one. So until the next point is taken, such sectors are overwritten without being saved;
+ * see forgo.c. point_log_step() first has to find them, and point_log_is_learning() returns true
+ * meanwhile. The caller must delay writes until it returns false. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 

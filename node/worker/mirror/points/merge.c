@@ -1,13 +1,14 @@
-/* Removes one rewind point, the victim, while keeping the earlier points readable.
+/* Removes one rewind point while keeping the older points readable.
  *
- * Each point is stored as differences from the next newer one: its file has a record for each
- * changed sector. The victim's predecessor therefore needs the victim's records, and they are
- * appended to the predecessor's file. Sectors already recorded there are skipped. This saves space:
- * merging ten points can reduce ten records of a sector to one.
- *
- * Readers stop at the length in the predecessor's header, so they see the appended records only
- * once that header is updated. The victim's file is deleted last. If a crash prevents the deletion,
- * the victim remains a valid point, although no older file leads to it any more. */
+ * Take three points A, B and C, oldest first, where B is to be removed (the code calls it the
+ * victim). A's file has the old content of the sectors overwritten between A and B. B's file has
+ * the same for the time between B and C. Reading A needs both files. So a merge has these steps:
+ *   1. Append B's records to A's file, except for sectors that A's file already has. Leaving those
+ *      out is what saves space.
+ *   2. Write A's new length into its header, and link A to C. Until then, readers stop at the old
+ *      length and continue with B.
+ *   3. Delete B's file. If a crash prevents this, B remains a valid point, because it still links
+ *      to C. */
 #include "node/worker/mirror/points/impl.h"
 
 static const struct point *first_that_skips(const struct point_log *l, const struct point *victim)
@@ -41,9 +42,9 @@ void merge_begin(struct point_log *l, const struct point *victim)
     j->draft.synced_len = j->draft.len;
     j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
-        /* No file links to `victim`, so no other point needs its records. An older file's header
-         * already links past `victim`. Sync that header before deleting `victim`: an earlier
-         * process may have been killed between writing and syncing the header. */
+        /* No file links to `victim`, so no records need to be copied. An earlier process may have
+         * merged `victim` already, and been killed before it synced the older file's new header. On
+         * disk, that header could still link to `victim`, so sync it before the deletion. */
         j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {

@@ -317,12 +317,12 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     return rc == 0 ? ERR_CORRUPT : rc;
 }
 
-/* Moves the reader from its current point file to the next newer one. Returns -ENOENT if a
- * concurrent merge has made the link between them stale.
+/* Moves the reader from its current file, A, to the file B that A's header links to. Returns
+ * -ENOENT if B has been merged into A meanwhile.
  *
- * A merge may delete the next file, and a different point may then reuse that file number. The
- * merge always changes the current file's header first. Reading that header again after the move
- * therefore detects the merge. */
+ * Finding a file with B's number does not rule that out, because a different point may have reused
+ * the number. But a merge changes A's header before it deletes B. So this function reads A's header
+ * again after B's, and checks that it is unchanged. */
 static int enter_next_file(struct point_reader *r)
 {
     const struct point left = r->point;

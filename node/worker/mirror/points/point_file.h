@@ -63,8 +63,9 @@ struct point {
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    /* Set if merging must preserve this point, because it was taken for a rewind or a recent
-     * deploy. Also set if it may be the oldest point but is not first in the list. */
+    /* Set if no merge may remove this point. That protects the points taken for rewinds and recent
+     * deploys. It also protects a point that may be the oldest, in case a wrong clock has put the
+     * list out of order. */
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
@@ -73,9 +74,9 @@ struct point {
     /* Set once there is nothing more to fetch from the other node between the previous rewind point
      * and this one. */
     bool is_compared;
-    /* The log's space budget, in bytes, at the time when the preceding rewind point was removed to
-     * meet that budget. 0 if there was no such removal. The removed point is fetched back from the
-     * other node only after the budget has grown. */
+    /* If the preceding rewind point was removed to save space, this is the space budget in bytes at
+     * that time; otherwise 0. The removed point is not worth fetching back from the other node
+     * until the budget has grown by a third. Also 0 if the cause was a nearly full disk. */
     uint64_t crowded_at;
     /* The point's age. Periods in which the wall clock may have jumped are not counted. */
     int64_t age;
@@ -134,8 +135,9 @@ NODISCARD int points_list(const struct point_store *s, struct point_list *out);
 const struct point *points_find(const struct point_list *all, wall_ns time);
 
 /* Prepares a list for display. The time ranges of points can overlap after the clock was set back,
- * so each range is narrowed to the times for which points_find() returns that point. If a range
- * becomes empty, the point's `is_confirmed` is cleared. */
+ * and the point taken later then wins. So each range is cut off where a later point begins. If
+ * points_find() does not return a point even for its start time, that point is hidden by clearing
+ * its `is_confirmed`. */
 void points_withdraw_hidden(struct point_list *all);
 
 /* --- Records */

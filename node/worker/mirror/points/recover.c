@@ -58,9 +58,9 @@ static int remove_unlisted(void *log, uint64_t number)
     struct point_log *l = log;
 
     l->last_number = MAX(l->last_number, number);
-    /* If this file is older than all recovered points, set `lacks_past` to fetch the older points
-     * from the other node. Each file's header links to the next file, so a damaged header makes all
-     * older files unusable. Such files are removed below. */
+    /* A file that is older than all recovered points was cut off from them, for example by a
+     * damaged header in between. It is unusable, and is removed below. Set `lacks_past`, so that
+     * the lost points are fetched from the other node. */
     if (number != 0 && l->all.count > 0 && number < l->all.items[0].number && l->cfg.gap_len != 0)
         l->all.items[0].lacks_past = true;
     return log_find_number(l, number) != NULL ? 0

@@ -17,8 +17,8 @@
  * and by the last few deploys are "precious": merging never removes them.
  *
  * A point's age is the sum of the time spans between consecutive points, from itself to the
- * present. A span counts as zero if the wall clock may have jumped during it. A clock jump
- * therefore never makes a point expire. */
+ * present. A span counts as zero if the wall clock may have jumped during it. So setting the
+ * clock far ahead does not make points expire. */
 #include "node/worker/mirror/points/impl.h"
 
 #define PRECIOUS_DEPLOYS 5
@@ -26,7 +26,8 @@
 /* Predictions of disk usage normally start once the history is this many intervals long. An
  * interval is the time between two points, usually a minute. */
 #define PREDICTION_SPAN_MIN 10
-/* The retention rules are applied this many times in each interval. */
+/* The retention rules are applied this many times in each interval, and also after each change to
+ * the list of points. */
 #define REVIEWS_PER_INTERVAL 60
 /* Sets the delay between closing a rewind point's file and merging it: `cfg.interval` divided by
  * this number. The delay lets other processes finish reading the file. */
@@ -40,9 +41,9 @@ static const struct tier {
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* These constants keep the points of the last hour longest, if they fit into half of the budget.
- * merit_of_merging() estimates that for each point, from the space that merging it would free. It
- * then divides the point's score by WORTH_OF_LAST_HOUR. LAST_HOUR is in intervals. */
+/* The points of the last hour (LAST_HOUR intervals) are merged last: merit_of_merging() multiplies
+ * their weight by WORTH_OF_LAST_HOUR. Large points do not get this protection. A point is large if
+ * LAST_HOUR times the space that its merge would free exceeds half of the budget. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -53,11 +54,11 @@ static int64_t measured(const struct point *p, wall_ns from, wall_ns to)
     return p->is_unmeasured || to < from ? 0 : MIN(to - from, AGE_MAX);
 }
 
-/* Returns the time from rewind point `p` to its successor.
+/* Returns the time from rewind point `p` to p[1], the point that follows it in the list.
  *
- * There are two candidates for the successor: p[1] follows `p` in the list, and `next` is named in
- * the file header of `p`. They differ if p[1] was fetched from the other node. That node's clock
- * may have been ahead, so the earlier of the two timestamps is used. */
+ * `next` is the point to which the file of `p` links. That is normally p[1] too. But p[1] may have
+ * been fetched from the other node, and inserted between `p` and `next`. The other node's clock may
+ * have been ahead, so the timestamp of p[1] is capped at that of `next`. */
 static int64_t time_to_neighbour(const struct point *p, const struct point *next)
 {
     return measured(p, p->since, next == NULL ? p[1].since : MIN(p[1].since, next->since));
@@ -80,9 +81,10 @@ static bool is_of_last_deploys(struct deploys *d, const struct point *p)
             return false;
     if (d->count == PRECIOUS_DEPLOYS)
         return false;
-    /* Do not count a rewind point whose timestamp was corrected after a clock jump. If this node
-     * missed the correction, its list may also contain the same point with the old timestamp. One
-     * deploy would then count twice. */
+    /* A point whose timestamp was corrected after a clock jump is protected, but uses up none of
+     * the PRECIOUS_DEPLOYS places. The list may contain that point twice: as taken here with the
+     * old timestamp, and as fetched from the other node with the corrected one. One deploy would
+     * then use two places. */
     if (!p->is_redated)
         d->times[d->count++] = p->since;
     return true;
@@ -108,9 +110,10 @@ static void assess(struct point_log *l)
     }
 }
 
-/* Keeps the oldest point from being merged. It is normally first in the list, and the first point
- * is never merged. But a wrong clock can put a newer point from the other node ahead of it. So this
- * sets `is_precious` on later entries that could be the oldest. */
+/* Protects the oldest point from merges, which would shorten the history. Merges never remove the
+ * first point in the list, and that is normally enough. But after a clock was wrong, a newer point
+ * fetched from the other node may be first. So this sets `is_precious` on later entries that could
+ * be the oldest. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
@@ -122,9 +125,9 @@ static void spare_earliest(struct point_log *l)
     }
 }
 
-/* Returns whether the oldest point has expired. That point serves rewinds to all times up to the
- * second-oldest point. It is therefore needed until the second-oldest point has reached the
- * retention time, `keep`. */
+/* Returns whether the oldest point, A, has expired. A rewind to any time between A and the next
+ * point, B, needs A. So A expires only when B's age reaches the retention time, `keep`. If A is the
+ * only point, the time since A ended counts instead. */
 static bool has_oldest_expired(const struct point_log *l)
 {
     const struct point *p = l->all.items;
@@ -364,7 +367,8 @@ static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 
 /* --- Steps */
 
-/* Drops the oldest rewind point, and prevents it from being fetched back from the other node. */
+/* Drops the oldest rewind point if that is allowed, and returns whether it was. The history before
+ * the next point is now given up on purpose, so it is no longer flagged as missing. */
 static bool drop_oldest(struct point_log *l)
 {
     if (!log_may_drop_oldest(l))
@@ -400,9 +404,9 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
 
 /* Chooses a rewind point to merge as a last resort, or returns NULL.
  *
- * The candidates are the points with `lacks_past`, which follow a gap in this node's history. They
- * are normally kept, but each disconnection from the other node can add one. The successor of the
- * chosen point inherits the flag.
+ * The candidates are the points with `lacks_past`. Other merges spare them, because the flag shows
+ * where missed points still have to be fetched. But each disconnection from the other node can add
+ * such a point, so they can pile up. The flag of the chosen point passes to its successor.
  *
  * A point just fetched from the other node is chosen only if disk space is low. This avoids an
  * endless cycle of removing and fetching it. */
@@ -422,10 +426,11 @@ static const struct point *find_lacking_victim(struct point_log *l)
 }
 
 /* Frees space, normally by merging one point. Drops the oldest point instead in these cases:
- *   - Merging cannot bring the log below its limit.
- *   - The fully merged log would still exceed 3/4 of the limit, and is_oldest_costly() is true.
+ *   - No point can be merged, now or soon.
+ *   - Even the fully merged log would exceed its limit.
+ *   - The fully merged log would exceed 3/4 of the limit, and is_oldest_costly() is true.
  *
- * The second case is typical of steady writes. Merging would then free little and produce one huge
+ * The last case is typical of steady writes. Merging would then free little and produce one huge
  * point. Dropping that point later would lose the whole history at once. */
 static bool relieve_pressure(struct point_log *l, const struct space *s)
 {

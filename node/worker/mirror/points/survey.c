@@ -2,8 +2,9 @@
  * points, from the newest to the oldest.
  *
  * A survey measures how small the files could become through merging (see merge.c). It sets each
- * point's `least_len` to the fully merged size of that point's file and all later files. Points
- * with `is_precious` are exempt from merging. A survey reads only the record headers in each file.
+ * point's `least_len` to the fully merged size of that point's file and all later files. It allows
+ * for points that must not be merged (`is_precious`), and leaves out the files kept to undo a
+ * rewind, which do not count against the space budget. It needs only the heads of the records.
  *
  * A check reads all bytes, to find damage. */
 #include "node/worker/mirror/points/impl.h"

@@ -10,7 +10,8 @@
  * These stages overlap: while the image is written, the records for the next writes are synced.
  *
  * Invariants:
- *   - A write goes to the image only when all records and headers written before it are on disk.
+ *   - A write goes to the image only when the records saved before it are on disk, along with
+ *     the headers needed to read them.
  *   - A rewind point is confirmed only when its file and all earlier writes to the image are on
  *     disk. Otherwise a crash could change the point's content. */
 #include "node/worker/mirror/points/impl.h"

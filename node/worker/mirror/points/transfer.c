@@ -150,14 +150,16 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* Whether this fetch is required: it fills a gap left by missed rewind points, or extends the
-     * history further back. Any other fetch only brings back a point that this node removed to save
-     * space. That is not worth further requests or a full disk. */
+    /* Whether this fetch fills a gap left by missed rewind points, or extends the history further
+     * back. Any other fetch only brings back a point that this node removed to save space. Such an
+     * optional fetch is not retried after POINT_NOT_SHARED, and does not flag the rest of its gap
+     * as missing. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
-    /* If this node already has the received rewind point, skip it and continue with older points.
-     * This can happen after a clock was wrong, because the two nodes may then order their points
-     * differently. */
+    /* This node may already have the received point, because a wrong clock can make the two nodes
+     * order their points differently. Discard the duplicate. If the gap lies before this node's
+     * oldest point, ask again for a point older than the duplicate. Treat any other gap as
+     * filled. */
     if (known != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
@@ -217,8 +219,9 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 /* Prepares to send the newest rewind point between `request->after` and `request->before`. It is
  * sent as its differences from `shared`, a newer point that both nodes have.
  *
- * Each bound names a point on the requesting node. If this node has that point too, the local list
- * shows which points are older. Otherwise log_may_be_earlier() decides. */
+ * The two bounds are points of the requesting node. If this node has a bound too, it compares its
+ * points with that bound by their position in the list. Otherwise it compares epochs and
+ * timestamps; see log_may_be_earlier(). */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {

@@ -11,7 +11,7 @@
 #include "base/slice.h"
 
 /* Packs `in` into `out`, which must have room for `in.len` bytes. Returns the packed length, which
- * is at least 4, or 0 if packing saves no space. */
+ * is at least 4. Returns 0 if packing saves no space, or if `in` is longer than UINT16_MAX. */
 size_t zero_runs_pack(struct slice in, uint8_t *out);
 
 /* Unpacks the first `packed_len` bytes of `bytes` in place. Returns false if they are malformed, or

@@ -1,12 +1,14 @@
-/* Decides whether a node has the last copy of a volume or image. This matters when the node is
- * drained, is removed, or leaves the cluster.
+/* Decides whether a node has the last copy of a volume or container image. This matters when the
+ * node is drained, is removed, or leaves the cluster.
  *
  * While the node is up, its data can still be rescued, so the rules are strict. Its copy counts as
  * the last one unless:
  * - for a volume that the node holds, another live node has an in-sync mirror;
+ * - for a mirror, the volume's holder is up;
+ * - for a standby copy, the volume's holder or its mirror's node is up;
  * - for an image, another live node has the image and is not drained.
  *
- * Once the node is down, less is required:
+ * Once the node is down, nothing can be copied from it, so less is required:
  * - For a volume, a backup or any other copy is enough, even an outdated one.
  * - For an image, a copy on any live node is enough. */
 #include "node/manager/control/copies/last_copies.h"
@@ -77,9 +79,9 @@ static bool has_last_copy_of(const struct search *q, const struct volume *v)
         return false;
     /* A node that is down may be removed if the volume has any other copy or a backup.
      *
-     * A backup job or a move in progress also permits the removal. Such an operation could be a
-     * restore or `volume adopt` that waits for this very removal. A refusal would make it wait
-     * forever. */
+     * The node may also be removed while `backup.job` or `move` is set. These fields can stand for
+     * a restore or a `volume adopt`, which may be waiting for this very removal. A refusal would
+     * make that operation wait forever. */
     if (node_is_down(n))
         return !is_other_member(s, n, holder) && !is_other_member(s, n, mirror) &&
                !is_other_member(s, n, standby) && v->backup.good_at == 0 &&
@@ -121,9 +123,11 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
 
 /* --- Volumes without a name, such as those that an image declares */
 
-/* Returns whether the task's anonymous volumes hold the service's current data. That is true while
- * the task runs, and also after a drain has stopped the task. It is false once the service has been
- * updated, because an update always starts with new anonymous volumes. */
+/* Returns whether the task's anonymous volumes hold data that must not be lost. Only replicated
+ * services with `survive: true` are considered. The data matters in two cases:
+ * - The task is running.
+ * - A drain has stopped the task, and the service's container spec has not changed since. Such a
+ *   change would have given the service new, empty anonymous volumes anyway. */
 static bool has_present_data(const struct node *n, const struct service *s, const struct task *t)
 {
     if (s == NULL || s->pending_delete || !service_is_to_survive(&s->spec) ||
@@ -230,9 +234,9 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* Report the last copy of a tag only while another node is copying it. A report blocks the
-     * node's drain or removal. A tag is not worth a long wait, because tasks need only the
-     * image. */
+    /* Reporting a last copy blocks the node's drain or removal. An image is worth any wait, because
+     * tasks need it. They can run without its tag, so a tag is reported only if the wait will be
+     * short: when another node is about to fetch it. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

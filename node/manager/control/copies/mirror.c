@@ -535,16 +535,16 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     }
     rewind_reconcile(p, v);
-    /* step_phase() resizes the volume's disk image, or converts between plain files and a disk
-     * image. It must not work on an outdated image. After a restore of the cluster, for example,
-     * the managers do not know which image is current. Wait until the nodes have told them, unless
-     * the volume has no image yet. */
+    /* step_phase() may resize the holder's disk image or convert it to plain files, so that image
+     * must have the newest data. After a restore of the cluster, for example, the managers do not
+     * know whether it has. Wait until both nodes have reported. A volume without a disk image need
+     * not wait. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
-    /* Clean up after the replacement of a mirror. `former` identifies the old mirror's data.
-     * - Once the new mirror is in sync and has all rewind points, delete the old data.
-     * - If the holder is lost first, only clear `former`. The old mirror's node then keeps the data
-     *   as a separate volume. */
+    /* When a mirror is replaced, the old mirror's data (`former`) is kept as a fallback.
+     * - Once the new mirror is in sync and has all rewind points, delete the fallback.
+     * - If the holder is lost first, the fallback may be the last usable copy. Only stop tracking
+     *   it. Its node then keeps the data as a separate volume. */
     if (m->set.is_in_sync && !mirror_fetches_past(m)) {
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
         m->former = (struct mirror_copy){ 0 };

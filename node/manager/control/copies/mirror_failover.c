@@ -626,9 +626,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
     } else if (!(s->is_behind && m->of_mirror.went_back)) {
-        /* The holder may have asked to change which copies count as in sync. Grant that request. If
-         * both copies have lost writes, this branch is skipped, and a user must choose between
-         * them. */
+        /* Grant the holder's request, if any, such as a request to count the mirror as in sync.
+         * Nothing is granted if both copies have lost writes, because a user must then choose which
+         * copy to keep. */
         (void)mirror_set_grant(&m->set, s);
     }
 }
@@ -700,9 +700,9 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
 
 /* Handles the result of converting a mirrored volume's disk image back to plain files.
  *
- * A user may cancel the conversion in order to keep the mirror. The conversion still completes if
- * the holder has already deleted the image, or runs a version before 0.15.0. This function then
- * sets up mirroring again. */
+ * A nonzero `size` means that a user has cancelled the conversion in order to keep the mirror. The
+ * holder cannot obey if it has already deleted the disk image, or runs a version before 0.15.0. The
+ * conversion then succeeds anyway, and this function requests a new mirror. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;
@@ -739,9 +739,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* The node's report settles which copies are in sync, in either of two cases:
-     * - The node and the managers have the same version of that record (`set`).
-     * - The node is the mirror, and has lost the record along with its disk image. */
+    /* Stop suspecting that this node has a newer in-sync list than the managers, in two cases:
+     * - The node reports the same version of the list.
+     * - The node is the mirror, and has lost the list along with its disk image. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;

@@ -33,12 +33,11 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/store/survey.h"
 
-/* How full a volume must be, in percent, to leave a holder whose disk has no room for growth. The
- * move restarts the tasks, so it is put off until then.
+/* If a volume is due to grow but its holder's disk has no room, the volume moves to another node.
+ * The move restarts the tasks, so it is put off until the volume is this many percent full.
  *
- * This threshold does not apply to a mirror on a full disk, which is replaced as soon as the volume
- * needs to grow. A volume of up to 16 GiB grows at over 50% usage, and a larger one at over 70%;
- * see mirror_size.c. */
+ * A volume can be due to grow well before that; see mirror_size.c. If it is the mirror's disk that
+ * has no room, this threshold does not apply, because replacing a mirror restarts no tasks. */
 #define HOLDER_LEAVES_AT_PERCENT 70
 
 /* --- Choosing */
@@ -233,10 +232,13 @@ const struct node *mirror_choose_successor(struct plan *p, const struct volume *
     return NULL;
 }
 
-/* Moves the mirror to another node if `present`, its current node, is drained. Returns whether
- * the mirror was replaced or soon will be. Unlike a faulty node, a drained node gets no grace
- * period. The replacement waits only until the holder has mounted the volume and another node
- * can take the mirror. */
+/* Moves the mirror to another node if `present`, its current node, is drained. Returns whether the
+ * mirror was replaced or soon will be.
+ *
+ * Unlike a faulty node, a drained node gets no time to recover. The mirror moves as soon as:
+ * - the holder has mounted the volume;
+ * - mirror_choose_successor() offers a node; and
+ * - the holder has fetched any rewind points that only the old mirror has. */
 static bool leave_drained_node(struct plan *p, const struct volume *v, const struct node *present)
 {
     const struct node *next = drain_moves_copies(p->store, present) && v->mirror->is_mounted
@@ -325,8 +327,9 @@ void mirror_forget_relays(struct volume_mirror *m)
 
 /* Replaces a mirror that the holder can reach only through a third node (a relay).
  *
- * The old mirror's node is added to `relayed_nodes`, to keep it from being chosen again. The list
- * is necessary because only an open connection reliably shows the need for a relay. */
+ * The old mirror's node is added to `relayed_nodes`. Only an open connection reliably shows that a
+ * node needs a relay. Without the list, the node could look suitable once its connection is closed,
+ * and be chosen again. */
 static void replace_relayed(struct plan *p, struct volume *v)
 {
     const struct id present = v->mirror->set.mirror.node_id;

@@ -12,8 +12,8 @@
 NODISCARD int pin_request(struct plan *p, const struct rewind_target *point, const struct id *owner,
                           struct errmsg *why);
 
-/* Cleans up after all deploys that have ended. Their rewind points are no longer protected from
- * deletion, and the nodes stop copying files for their clones. */
+/* Releases what finished or failed deploys no longer need. Unpins their rewind points, so that
+ * those may be deleted again. If a clone has ended early, also stops the copying of its files. */
 void pins_release(struct plan *p);
 
 /* Handles a node's report on checking a rewind point or on cloning a volume. Returns false for any

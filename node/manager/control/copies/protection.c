@@ -128,8 +128,8 @@ static void add_requester(struct wish *w, struct requester *a, const struct serv
     a->service = s;
 }
 
-/* Makes a volume inherit its stack's backup settings, by copying `of_stack` into `w`. The schedule
- * is left out, because each backup of the stack includes the volume.
+/* Makes a volume inherit its stack's backup settings, by copying `of_stack` into `w`. The volume
+ * gets no schedule of its own, because it is backed up whenever the stack is.
  *
  * `of_stack` is NULL until the leader has tested the backup repository's password and credentials.
  * Meanwhile, the volume keeps its current settings. */
@@ -430,8 +430,9 @@ static const struct node *node_without_write_delay(const struct plan *p, const s
     return manager_lacking(p->store, CAPABILITY_WRITE_DELAY);
 }
 
-/* Applies the label that sets the volume's write delay. Writes reach both copies within this time,
- * even without fsync(). The delay is rounded down to whole seconds. */
+/* Applies the label that sets the volume's write delay. This is the time within which a write
+ * should reach both copies if the application does not call fsync(). The delay is rounded down to
+ * whole seconds. */
 static void follow_write_delay(const struct plan *p, struct volume *v, struct wish *w)
 {
     const uint32_t delay_s = (uint32_t)(w->write_delay / (int64_t)NS_PER_S);

@@ -106,8 +106,8 @@ int protection_read_backups(struct plan *p, const struct service *s, struct back
     };
     if (str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT) != NULL)
         out->trial_timeout = label_number(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT);
-    /* If the stack is backed up as a whole, `trial_cmd` is not needed. The code that tests a
-     * stack's backup reads LABEL_BACKUP_TRIAL_CMD itself. */
+    /* `trial_cmd` is the command that tests the backup of a single volume. A backup of a whole
+     * stack is tested by other code, which takes the command directly from the label. */
     if (protection_is_of_stack(spec))
         out->trial_cmd = NULL;
     if (check_values(p->store, spec, LABEL_BACKUP_PREFIX, why) < 0)
@@ -151,9 +151,9 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
                             "options; mount such a volume, or remove the labels");
 }
 
-/* Returns whether the spec has labels that make sense only if the service mounts a volume, such
- * as those for mirrors or backups. Labels that back up a whole stack do not count, because they
- * are set on all of its services. */
+/* Returns whether the spec has labels that make sense only if the service mounts a volume, such as
+ * those for mirrors or backups. The labels that back up a whole stack are set on all of its
+ * services, with or without volumes, so they do not count. A backup hook always counts. */
 static bool needs_volumes(const struct service_spec *spec)
 {
     for (const struct label_def *d = label_defs; d->key != NULL; d++)

@@ -24,8 +24,8 @@
 #include "node/shared/object/stack.h"
 
 #define MINUTE_NS (60 * (int64_t)NS_PER_S)
-/* The delay before a failed swap is retried. Each attempt may stop the tasks, so there should be
- * only one attempt per rebalancing window. */
+/* How long automatic rebalancing leaves a volume alone after a failed move. Each attempt may stop
+ * the tasks, so the delay is meant to outlast the user's time window for rebalancing. */
 #define AFTER_FAILURE_NS (12 * 60 * MINUTE_NS)
 
 /* --- Choosing */

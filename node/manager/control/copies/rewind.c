@@ -29,10 +29,12 @@
 #define OLDEST_STEP_NS (10 * POINTS_INTERVAL_NS)
 /* The time after which a user is assumed to have accepted the result of a rewind.
  *
- * A user may try a series of rewinds to find the right moment. The field `present` of struct
- * volume_points identifies the state before the series, so that the user can return to it. A rewind
- * starts a new series if its target time is more than KEPT_AFTER_NS after the previous rewind. It
- * then overwrites `present`. */
+ * A user may try several rewinds to find the right moment. Shoal remembers the state before the
+ * first attempt (in volume_points.present), so that the user can return to it.
+ *
+ * Suppose that the volume was rewound at 10:00, and is later rewound to 14:00. The user is keeping
+ * hours of work that build on the first rewind, so this is not another attempt. If that gap exceeds
+ * KEPT_AFTER_NS, Shoal remembers the state before the new rewind instead. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -233,10 +235,11 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
 }
 
 /* Cancels the rewind of `v` and of all volumes that are being rewound with it. The rewind is marked
- * as failed, so each volume's holder puts the original data back.
+ * as failed, so each volume's holder puts back any data that it has overwritten. A rewind with
+ * --no-undo saves no such data, and cannot be cancelled once it is writing.
  *
- * If a holder fails to do that, the user can cancel again. The volume then fails over to its
- * mirror, and the mirror's node puts the data back. */
+ * If a holder fails to put the data back, the user can cancel again. The volume then fails over to
+ * its mirror if possible, and the mirror's node puts the data back. */
 int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_rewind(p, &rewind_of(v)->id);
@@ -364,9 +367,10 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
 
 /* Enables the compression of new rewind points once all live nodes support it.
  *
- * Version 0.14.0 cannot read a compressed point. Each point is stored as differences from the next
- * newer one, so all older points would be unreadable too. Compression therefore also waits until
- * the points from before the upgrade have expired. Otherwise a downgrade would lose them. */
+ * Compression also waits until the points from before the upgrade have expired, so that a downgrade
+ * to 0.14.0 does not lose them. That version cannot read compressed points. An old point A is
+ * stored as differences from a later point B. If B were compressed, 0.14.0 could not read A
+ * either. */
 static void allow_packing(const struct plan *p, struct volume_points *points)
 {
     if (points->packs || points->keep == 0 ||

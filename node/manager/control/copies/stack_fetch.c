@@ -44,9 +44,10 @@ static bool may_run_on(const struct stack_content *wanted, const struct str_list
     return true;
 }
 
-/* Rates node `n` as the place to restore a group of volumes. Returns 0 if the node cannot take
- * the group. Otherwise returns the free bytes that would remain after the restore, with a
- * minimum of 1. */
+/* Rates node `n` as the place to restore a group of volumes. A higher result is better:
+ * - 0: the node cannot be used.
+ * - 1: the node is a last resort. It lacks space, or cannot mirror a volume that was mirrored.
+ * - Otherwise, the result is the free bytes that would remain after the restore. */
 static uint64_t rate_node(const struct saved_volume_list *all, const struct stack_content *wanted,
                           uint32_t group, const struct node *n)
 {

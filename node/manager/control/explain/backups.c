@@ -1,6 +1,6 @@
-/* Reports on each volume or stack that has backups. The report covers the age of the last good
- * backup, any failures since then, and the result of the last trial restore (a test of the
- * backup). */
+/* Reports backups of volumes and stacks that fail or are overdue, and trial restores (tests of a
+ * backup) that have failed. For a volume with backups of its own, also reports the age of the last
+ * good backup. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/volumes/recovery.h"
 
-/* A backup is reported as late once it is overdue by more than this. */
+/* A volume's backup is reported as late once it is overdue by more than this. */
 #define LATE_NS       (600 * (int64_t)NS_PER_S)
 #define TRIAL_LATE_NS (86400 * (int64_t)NS_PER_S)
 

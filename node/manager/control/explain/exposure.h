@@ -9,9 +9,9 @@
 bool exposure_of_task(struct plan *p, const struct service *s, const struct task *t,
                       struct errmsg *reason, struct errmsg *remedy);
 
-/* Returns whether the job service `s` writes data on node `n` that would be lost with that node. If
- * so, fills in `reason` and `remedy`. Anonymous volumes are ignored, because each run of the job
- * gets new ones. */
+/* Returns whether the job service `s` writes data on node `n` that Shoal cannot mirror, for example
+ * through a bind mount. If so, fills in `reason` and `remedy`. Anonymous volumes are ignored,
+ * because each run of the job gets new ones. */
 bool exposure_of_runs(struct plan *p, const struct service *s, const struct node *n,
                       struct errmsg *reason, struct errmsg *remedy);
 /* Whether the node satisfies the spec's constraints and platform. */

@@ -1,10 +1,9 @@
 /* Reports operations on a volume, such as a move or a backup, that keep failing on a node or that
  * make no progress.
  *
- * The managers' record of the volume (its claim) changes at each step of an operation, and whenever
- * a node reports progress. An operation therefore counts as stuck if that record has not changed
- * for a long time. Nodes report nothing while they copy data, so the time limit grows with the size
- * of the volume. */
+ * The managers' record of the volume (its claim) changes at each step of an operation. An operation
+ * therefore counts as stuck if that record has not changed for a long time. A single step may have
+ * to copy the whole volume, so the time limit grows with the volume's size. */
 #include "base/time/time_text.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/volumes/obstacle.h"

@@ -29,8 +29,8 @@ FIELDS_DEFINE(total_loss, TOTAL_LOSS_FIELDS);
 FIELDS_DEFINE(stack_survival, STACK_SURVIVAL_FIELDS);
 FIELDS_DEFINE(survival, SURVIVAL_FIELDS);
 
-/* A task must have run this long to count as working, because even a task in a crash loop runs
- * briefly. */
+/* If a service has a failed task, its other tasks count as working only after running this long.
+ * The service may be in a crash loop, in which each task runs briefly. */
 #define STEADY_AFTER (5 * (wall_ns)NS_PER_S)
 /* A volume counts as full when its usage reaches this percentage. The threshold is below 100
  * because the recorded usage may be a few percent behind the real usage. */

@@ -160,9 +160,9 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "volume %s could not fail over: %.400s", v->name, why.text);
-    /* Assume an outage if the mirror's node cannot run all of the volume's tasks. The real outcome
-     * is unpredictable, because it depends on the order of scheduling. Even a task of another
-     * volume might block the failover. */
+    /* Report an outage if the mirror's node cannot run all the tasks that it would have to take
+     * over. Some of them might start, but which ones depends on the order of scheduling. The
+     * simulation cannot predict that order, so it assumes the worst. */
     if (v->mirror->is_hindered)
         return verdict_costing(COST_OUTAGE, see_status.text,
                                "some tasks that use volume %s could not restart: %.400s", v->name,
@@ -363,7 +363,7 @@ static const struct task *best_replacement(struct plan *p, const struct service 
     return best;
 }
 
-/* Whether a task that fails to start gets further attempts, which may go to other nodes. */
+/* Whether a task that fails to start is retried without limit, possibly on other nodes. */
 static bool is_tried_again(const struct service *s)
 {
     const struct restart_policy *policy = s->spec.task.restart;
@@ -372,17 +372,17 @@ static bool is_tried_again(const struct service *s)
            restart_attempts_max(s) == 0;
 }
 
-/* Judges whether *node has the images, paths and devices for task `t`. On entry, *node is the
- * scheduler's choice. The other eligible nodes are judged too, because the scheduler might choose
- * differently after a real loss.
+/* Judges whether *node has the container images, paths and devices for task `t`. On entry, *node is
+ * the scheduler's choice.
  *
- * A task that fails on *node may be retried on a better node. In that case, *node is set to the
- * better node. */
+ * After a real loss, the scheduler might choose differently. So the other eligible nodes are judged
+ * too, unless the task has named volumes or needs only images. If the task would fail on *node and
+ * be retried, *node is set to a better node, if there is one. */
 static struct verdict try_nodes(struct rehearsal *r, const struct service *s, const struct task *t,
                                 const struct node *from, const struct node **node)
 {
-    /* Any cost of `lasting` or more is permanent. Lost data is always permanent. An outage is
-     * permanent only if the task gets no retry on another node. */
+    /* `lasting` is the lowest cost that a retry on another node cannot remedy. A retry can end an
+     * outage, but cannot bring back lost data. Without retries, an outage lasts too. */
     const enum loss_cost lasting = is_tried_again(s) ? COST_DATA : COST_OUTAGE;
     struct verdict best = needs_on_node(r, s, from, *node), risk = { .cost = COST_NOTHING };
     struct task next = *t; /* a shallow copy, not to be freed */

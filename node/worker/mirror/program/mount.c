@@ -76,8 +76,9 @@ static int open_served_file(const char *dir, struct errmsg *why)
     return rc < 0 ? errmsg_system(why, rc, NOT_SERVED) : open_image(dir, DEVICE_WRITE_BACK, why);
 }
 
-/* Opens the FUSE file of the image, and returns a descriptor that can back a loop device. An
- * interrupted rewind is undone first, so that the file system is consistent. */
+/* Opens the volume's disk image through FUSE, and returns a descriptor that can back a loop device.
+ * An interrupted rewind leaves the file system inconsistent. Such a rewind is first undone, or
+ * completed if it was started with --no-undo. */
 static int open_whole_file(const char *dir, struct errmsg *why)
 {
     const int file = open_served_file(dir, why);
@@ -198,9 +199,11 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc;
 }
 
-/* Returns how many bytes a rewind may use to save the data that it overwrites. `room` is the free
- * disk space minus a reserve. The space of existing rewind points counts as available too, because
- * they are deleted when the disk runs low. The result never exceeds the space that is free now. */
+/* Returns how many bytes a rewind may use to save the data that it overwrites.
+ *
+ * `room` is the free disk space minus a reserve. The rewind may borrow from that reserve, up to the
+ * size of the existing rewind points. They are deleted when the disk runs low, which refills the
+ * reserve. The result never exceeds the space that is free now. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -229,8 +232,10 @@ static int count_writes(const char *dir, const struct switch_order *s, struct pa
 }
 
 /* Returns a bitmap of the sectors that ext4 was not using at the rewind's target time, or an empty
- * slice on failure. This function mounts that past state of the volume, so ext4 replays its journal
- * before the free sectors are listed. The bitmap is never freed. */
+ * slice on failure. The bitmap is never freed.
+ *
+ * ext4's list of free sectors is reliable only after its journal has been replayed. This function
+ * therefore mounts the past state of the volume first. */
 static struct slice find_unused(const char *dir, const struct rewind_order *order)
 {
     static uint8_t *bits;
@@ -245,12 +250,12 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
     return slice_of(bits, point_view_close(&view, rc, &ignored) < 0 ? 0 : count / 8);
 }
 
-/* Checks that there is room to make the rewind reversible. For that, every overwritten sector must
- * be saved.
+/* Checks that there is room to save every sector that the rewind will overwrite, so that the rewind
+ * can be undone. A rewind with --no-undo needs no such room.
  *
- * This may also set `s->unused` to the sectors that ext4 was not using at the target time. The
- * rewind need not reset those sectors to zeros. Finding them requires a slow mount of the past
- * state. That is done only if space is short or the rewind would write many zeros. */
+ * The rewind can skip a sector that was all zeros and unused by ext4 at the target time. To allow
+ * that, this function may list the unused sectors in `s->unused`. Finding them is slow, so it is
+ * done only if space is short or the rewind would write many zeros. */
 static int plan_switch(const char *dir, const struct rewind_order *order, struct switch_order *s,
                        struct errmsg *why)
 {
@@ -277,13 +282,13 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
                                         : "free that much space on the volume's holder");
 }
 
-/* Restores the disk image to the rewind point `order->target`. The writes go through FUSE to the
- * volume's server process. That process sends them to the mirror, and appends each overwritten
- * sector to the undo log.
+/* Restores the disk image to the rewind point `order->target`. The old data comes from the undo
+ * log, which keeps the previous content of overwritten sectors. It is written through FUSE to the
+ * volume's server process, which also sends it to the mirror.
  *
- * It is safe to run this again after a crash or a failover at any stage. For each sector, a rewind
- * uses the first log record after the target time. Records appended by an interrupted run therefore
- * do not change the result. */
+ * It is safe to run this again after a crash or a failover at any stage. An interrupted run may
+ * have appended records to the undo log. They do not change the result, because a rewind uses only
+ * each sector's first record after the target time. */
 static int write_target(const char *dir, const struct rewind_order *order, struct errmsg *why)
 {
     struct switch_order s = { .undo_point = order->has_no_undo ? order->target : order->undo_point,
@@ -299,8 +304,8 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* Check the disk space, unless this run reverts an unfinished rewind by returning to the newest
-     * point. Reverting must work even if space is short. */
+    /* Check the disk space, unless this run undoes an unfinished rewind, which must work even if
+     * space is short. Such a run targets the newest point: the state saved before that rewind. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);

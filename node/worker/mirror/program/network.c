@@ -35,9 +35,8 @@
 /* How long the mirror waits for the holder to reconnect before dialling the holder itself. This
  * applies only if the holder had opened the lost connection. */
 #define MIRROR_WAIT_NS NS_PER_S
-/* The longest interval between attempts to replace a relayed connection with a direct one. The
- * interval doubles with each attempt. The daemons act as relays while holder and mirror cannot
- * connect directly. */
+/* If holder and mirror cannot connect directly, the Shoal daemons relay their traffic. Attempts to
+ * connect directly continue meanwhile. The interval between attempts doubles, up to this limit. */
 #define DIRECT_RETRY_NS (60 * NS_PER_S)
 #define IN_LEN          (256 * KIB)
 /* Writes are accepted while less than half of the send buffer is used. The other half is for the

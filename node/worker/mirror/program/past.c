@@ -52,8 +52,10 @@ void past_close(struct past *p)
 
 /* Marks `sector` as done, and returns whether to copy its old content from the undo record `r`.
  * Returns false in two cases:
- *   - The sector was already done, for example through an earlier record.
- *   - When the rewind point was saved, the sector was all zeros and unused by the file system. */
+ * - The sector was already done, for example through an earlier record. Only a sector's first
+ *   record has its content at the rewind point.
+ * - The old content is all zeros, and `p->unused` says that the file system was not using the
+ *   sector. Nothing depends on those zeros. */
 static bool claim(struct past *p, const struct point_record *r, uint64_t sector)
 {
     if (past_has(p, sector))

@@ -2,16 +2,17 @@
  * holder, the entries are the application's writes. On the mirror, they are the received messages.
  *
  * An entry may need disk I/O before it can be applied: reading checksums, saving bitmaps, or
- * reading the data to be overwritten. Each pass of the event loop starts this I/O for the waiting
- * entries in parallel. It then applies the entries that are ready.
+ * reading the data to be overwritten. Each pass of the event loop applies the entries that are
+ * ready. It then starts this I/O for the waiting entries in parallel.
  *
  * Invariants:
- *   - Entries are applied in order, with one exception. A request to compare an extent (a
- *     fixed-size range of the disk image) needs a long read. Later entries may overtake that
- *     request, unless they write to the extent.
- *   - Nothing happens between checking that an entry is ready and applying it. Saving a rewind
- *     point or clearing a bitmap could make the entry need more I/O.
- *   - The first entry always gets a read buffer. If necessary, later entries give up theirs. */
+ * - Entries are applied in order, with one exception. A request to compare an extent (a fixed-size
+ *   range of the disk image) needs a long read. Later entries may overtake that request, unless
+ *   they write to the extent.
+ * - An entry is checked for readiness immediately before it is applied. An earlier check is not
+ *   enough: after a new rewind point or a cleared bitmap, the entry may need more I/O.
+ * - If the first entry cannot get a read buffer, later entries give up theirs. They wait for the
+ *   first entry, so keeping their buffers would cause a deadlock. */
 #include <string.h>
 
 #include "base/check.h"
@@ -177,7 +178,8 @@ static void answer_passed_comparisons(struct replica *r)
 }
 
 /* Applies the first entry of the backlog if possible. Returns READY if the entry was removed from
- * the queue. Otherwise the result says what the entry is waiting for. */
+ * the queue. Any other result means that the entry must wait. Here, AWAITS_DISK also covers a wait
+ * for room in the send buffer. */
 static enum readiness apply_first(struct replica *r)
 {
     struct entry *first = entry_at(r, 0), e;

@@ -64,8 +64,8 @@ void bits_save_soon(struct replica *r, enum replica_bitmap which)
     note_change(&r->bitmaps[which], 0, bitmap_used(r));
 }
 
-/* Saves the bitmap synchronously. This blocks the event loop, so call it only when the replica's
- * role or connection changes. */
+/* Saves the bitmap synchronously. This blocks the event loop, so use it only for rare events, such
+ * as the end of a mirror's catch-up. */
 int bits_save_now(struct replica *r, enum replica_bitmap which)
 {
     struct saved_bitmap *b = &r->bitmaps[which];

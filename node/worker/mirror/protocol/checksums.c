@@ -24,9 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Replaces the checksum of a sector that could not be repaired, if its extent is stale. Keeping an
- * outdated checksum would be unsafe: old data on the mirror could match it, and a later repair
- * would accept that data. */
+/* A placeholder checksum for a sector that could not be repaired, and whose real checksum may be
+ * outdated or is unreadable. Keeping an outdated checksum would be unsafe: old data on the mirror
+ * could match it, and a later repair would accept that data. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -115,12 +115,12 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
-/* Adds the sector at `offset` to the list of lost sectors, those that could not be repaired. Uses
- * `r->checksums.entries` as scratch space.
+/* Adds the sector at `offset` to the list of lost sectors, those that could not be repaired. Does
+ * nothing if the list is full. Uses `r->checksums.entries` as scratch space.
  *
- * The checksum of a listed sector is trusted even after a crash, so it is made durable first. In a
- * stale extent, CHECKSUM_UNKNOWN is stored instead, because old data could match a stale
- * checksum. */
+ * After a crash, checksums are recomputed from the data. Lost sectors are skipped, or their damage
+ * would look valid. The sector's checksum must therefore be on disk before the sector is listed. If
+ * that checksum may already be outdated, CHECKSUM_UNKNOWN is stored instead. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;
@@ -327,8 +327,9 @@ static bool sum_next(struct replica *r)
     if (r->cfg.has_no_checksums || c->summed_extents >= extent_count(r) ||
         !sum_extent(r, c->summed_extents))
         return false;
-    /* If this was the last extent, record that the whole image has checksums. Growing the image
-     * later does not change that: the added space is all zeros, and the checksum of zeros is 0. */
+    /* If this was the last extent, record that the whole disk image has checksums. That stays true
+     * if the image grows. The new sectors and their checksums both start as zeros, and 0 is the
+     * correct checksum for a sector of zeros. */
     if (++c->summed_extents == extent_count(r))
         c->summed_extents = REPLICA_ALL_SUMMED;
     return true;
@@ -345,9 +346,10 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* On a mirror that has not caught up, copy the dirty bits to BITMAP_MARKS before clearing them.
-     * That bitmap lists the extents to compare with the holder. The holder lists these extents too,
-     * but would forget them if its disk were reset to an earlier state. */
+    /* The dirty bits also show which extents were written recently. If the holder's disk is reset
+     * to an earlier state, only the mirror knows that those extents differ. So before clearing the
+     * bits, a mirror that has not caught up copies them to BITMAP_MARKS, its list of extents to
+     * compare with the holder. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {
@@ -400,8 +402,9 @@ void checksums_step(struct replica *r)
     if (r->now < c->sum_at) {
         replica_wake_at(r, c->sum_at);
     } else if (!r->is_closing && sum_next(r)) {
-        /* Use a shorter pause while recomputing checksums after a crash. Only a few extents are
-         * affected, and the application is using those extents. */
+        /* Use a shorter pause while recomputing checksums after a crash. Only the few recently
+         * written extents are affected. The application is likely to read them, and those reads
+         * cannot be verified until the checksums are ready. */
         c->sum_at = r->now + (c->stale_count > 0 ? EXTENT_PAUSE_NS / 8 : EXTENT_PAUSE_NS);
         replica_wake_at(r, c->sum_at);
     }

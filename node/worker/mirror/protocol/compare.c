@@ -233,9 +233,9 @@ bool compare_receive(struct replica *r, const struct message *m)
     return true;
 }
 
-/* Tries to compare the next extents without reading them. If they are all zeros on the holder, the
- * mirror only has to confirm the same for its side. Returns false if the next extent must be
- * compared by hashes. */
+/* Tries to compare the next extents without reading their data. If the holder's checksums show only
+ * zeros there, the mirror just has to confirm the same from its own checksums. Returns false if the
+ * next extent must be read and hashed instead. */
 static bool ask_about_blanks(struct replica *r)
 {
     struct comparison *c = &r->session.comparison;
@@ -278,7 +278,8 @@ static void fill_window(struct replica *r)
         c->window[c->count] = (struct compared_extent){ .extent = c->next++ };
         (void)load_extent(r, &c->window[c->count++]);
         c->is_peer_written = false;
-        /* A comparison that is not urgent also pauses, to leave disk time to the application. */
+        /* If the comparison is not urgent, pause after each extent to leave disk time to the
+         * application. */
         if (is_leisurely(r))
             c->continue_at = r->now + EXTENT_PAUSE_NS;
     }
@@ -319,8 +320,8 @@ static void advance_window(struct replica *r)
 /* Returns whether to start a requested comparison of the whole disk image.
  *
  * The comparison is postponed while the mirror speaks protocol version 1. Such a mirror cannot send
- * sectors back, so the holder could not repair a damaged sector. The holder would declare the
- * sector lost, and overwrite the mirror's intact copy. */
+ * sectors back for a repair. If the holder found a damaged sector, it would declare the sector
+ * lost, although the mirror may have it intact. */
 static bool is_full_comparison_due(const struct replica *r)
 {
     return holder_has_whole_mirror(r) && r->session.protocol >= 2 && r->comparison_due != 0 &&
@@ -365,9 +366,9 @@ void compare_step(struct replica *r)
          * the mirror had earlier announced a shutdown (`has_mirror_left`). */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
-        /* Save a rewind point now, so that holder and mirror have one in common. Each older rewind
-         * point is stored as differences from the next newer one. The mirror therefore needs a
-         * common one as a base for fetching those that it has missed. */
+        /* Save a rewind point now on both nodes, so that the mirror can fetch the points that it
+         * has missed. An old point A is stored as differences from a later point B, so the mirror
+         * can use A only if it has B. The point saved here is the first such B. */
         if (past_is_exchanged(r))
             points_take_now(r);
         points_send_current(r);

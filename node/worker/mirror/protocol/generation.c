@@ -39,8 +39,8 @@ static bool is_current(const struct replica *r)
     return r->is_serving || r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* Returns `next`, updated with the values that have changed in memory since the last save. If the
- * volume's data has changed, this also raises the generation. */
+/* Returns `next`, updated with the values that have changed in memory since the last save. Also
+ * raises the generation if this copy's data has changed and is known to be up to date. */
 static struct replica_state with_changes(struct replica *r, struct replica_state next)
 {
     struct generations *g = &r->generations;
@@ -78,9 +78,9 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Marks a running background save as outdated. Call this before saving a newer state. An outdated
- * save still finishes, but does not update `cfg.state`. Its generation is never sent to the peer,
- * because messages take that number from `cfg.state`. */
+/* Call this before saving the replica's state synchronously. A background save of an older state
+ * may still be running. This function keeps that save from overwriting `cfg.state` when it ends. If
+ * that save has raised the generation, the raise is repeated later. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -124,9 +124,9 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
     g->has_refused_holder = false;
     if (!has_new_peer)
         return;
-    /* Forget all that the old peer has reported. It is safe to clear even the flags for outdated
-     * local data. The managers give an outdated copy a new peer only after a user has chosen to
-     * keep that copy. */
+    /* Forget what the old peer has reported, and clear the flags that mark the local data as
+     * outdated. The managers give an outdated copy a new peer only after a user has chosen to keep
+     * that copy. From then on, its data counts as current. */
     next->peer_generation = g->heard = 0;
     next->is_behind = next->went_back = false;
 }
@@ -137,10 +137,10 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* Check whether `s` answers this process's own request for a new epoch. After a restart, a
-     * higher epoch than the one on disk proves nothing: the disk may have been restored from an old
-     * snapshot. A restarted holder therefore first checks its disk with the peer's help, and then
-     * makes that request. */
+    /* A restarted holder must not serve merely because `s` has a higher epoch than its disk. If the
+     * disk was restored from a snapshot, even an old epoch would look new. So the holder first
+     * checks its disk with the peer's help, and then asks the managers for a new epoch.
+     * `is_granted` says whether `s` answers that request. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 
@@ -162,8 +162,9 @@ bool generation_must_inquire(const struct replica *r)
 /* --- When the replicas meet */
 
 /* Returns false if the holder's own disk was rolled back to an older state. Runs on the holder.
- * `heard_by_peer` is the highest shared generation that the mirror has ever received from the
- * holder. */
+ * `heard_by_peer` is the highest generation (change counter) that the holder has announced to the
+ * mirror. Each value is saved before it is announced, so a lower value on disk proves a
+ * rollback. */
 bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
 {
     struct replica_state next = r->cfg.state;

@@ -83,10 +83,10 @@ uint64_t holder_request_flush(struct replica *r)
 
 /* Starts to serve as the holder, and requests a first flush.
  *
- * That flush matters if this node was the mirror until now. A crash could still lose writes that it
- * received from the former holder. The former holder tracks those writes in its bitmap of changed
- * extents, and clears the bitmap on catching up. compare_step() therefore waits for the first flush
- * before it ends the catch-up. */
+ * That flush matters when this node, B, has taken over from node A. B may have writes from A that
+ * are not on B's disk yet. If a crash loses them, only A's bitmap of changed extents shows where
+ * the copies differ. But A clears that bitmap once it has caught up as the new mirror.
+ * compare_step() therefore ends A's catch-up only after B has finished this flush. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;

@@ -10,10 +10,12 @@
 
 #define SILENCE_NS (2 * NS_PER_S) /* a peer that is silent for this long is disconnected */
 /* The interval between sweeps, which clear old bits from the two bitmaps of enum replica_bitmap. A
- * write sets the bits of its extent, a fixed-size range of the volume. The first or second sweep
- * after the extent's last write clears them. */
+ * write sets the bits of its extent, a fixed-size range of the volume. Normally the second sweep
+ * after the extent's last write clears them. BITMAP_MARKS is swept only while the mirror has caught
+ * up. */
 #define SWEEP_NS (30 * NS_PER_S)
-/* Background work pauses for this long after each extent. */
+/* The pause after each extent when computing checksums or comparing copies, unless the work is
+ * urgent. */
 #define EXTENT_PAUSE_NS   (40 * NS_PER_MS)
 #define IN_USE_NS         (100 * NS_PER_MS)
 #define BLOCK_HASH_LEN    16
@@ -66,9 +68,9 @@ enum message_kind {
     MESSAGE_BLANK = 14,
     /* Since protocol version 3: */
 
-    /* Announces a rewind point. The volume had the saved state from time `at` until time `value`.
-     * `value` is 0 if nothing has been written since. `data`: the rewind point's epoch and
-     * flags. */
+    /* Announces a rewind point, a saved state of the volume. `at`: the time from which the volume
+     * had that state. `value`: the time of the next write, or 0 if there has been none. `data`: the
+     * rewind point's epoch and flags. */
     MESSAGE_POINT = 15,
     /* Since protocol version 4:
      *
@@ -78,8 +80,8 @@ enum message_kind {
     /* Carries sectors of the requested point. `value`: first sector * 256 + sector count. `data`:
      * their content, or empty if they are zeros. */
     MESSAGE_RECORD = 17,
-    /* Ends or pauses the transfer of a rewind point. `value`: a point_answer. `data`: a description
-     * of the rewind point. */
+    /* Ends or pauses the transfer of a rewind point. `value`: the outcome (enum point_answer).
+     * `data`: a description of the rewind point if it was sent in full, and otherwise empty. */
     MESSAGE_ANSWER = 18,
     MESSAGE_MORE = 19, /* asks the peer to continue a paused transfer */
     /* Asks the mirror to verify the files that store its rewind points. In the mirror's answer,
@@ -129,7 +131,8 @@ struct comparison {
     uint64_t remaining; /* the number of extents still to compare */
     uint64_t blank_run; /* the number of extents in the unanswered MESSAGE_BLANK; 0: none */
     struct buffer *checksums_load;
-    /* The mirror has reported that extent `next` is not all zeros in its image. */
+    /* The mirror could not confirm that extent `next` is all zeros, so that extent must be compared
+     * by hashes. */
     bool is_peer_written;
     bool is_full;
     mono_ns continue_at;
@@ -182,7 +185,8 @@ struct session {
     bool is_fetched_equal;
     uint64_t overwritten; /* the sectors of the fetched block that were written since the fetch */
     size_t retried_losses;
-    /* The holder's sequence number for the rewind point that the mirror announced on connecting. */
+    /* On connecting, the mirror names the rewind point that equals its data, if any. This is that
+     * point's sequence number in the holder's own list of points. */
     uint64_t point_of_mirror;
     struct past_exchange past;
 
@@ -238,8 +242,9 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* The time from which the running repair's timeout counts. It advances while the mirror is
-     * connected. It is 0 for a new repair, until repair_step() sets it to the current time. */
+    /* The start of the running repair, or the last time since then that the mirror was connected.
+     * The repair waits for the mirror for at least SILENCE_NS from this time. The value is 0 until
+     * repair_step() has seen the repair. */
     mono_ns connected_at;
     /* The last time that the mirror was connected, even if no repair was running. It is 0 at the
      * start of an epoch, until repair_step() sets it to the current time. */

@@ -99,8 +99,8 @@ struct overlay_backend {
     size_t target_count;
     bool ready;    /* may get new connections */
     bool starting; /* not ready, but found by its own names and by its service's other backends */
-    /* True if this backend may be used while it is still starting. Its service's DNS names then
-     * resolve to it whenever the service has no ready backend. */
+    /* True if this backend may be used while it is still starting. As long as its service has no
+     * ready backend, the service's DNS names and virtual IP then lead to this one. */
     bool fallback;
     /* Neither, in a service without roles. The virtual IP and published ports never lead to a replica,
      * nor to any backend while another one is a ready primary. Names of backends ignore both. */

@@ -608,12 +608,12 @@ void runtime_volume_list(struct runtime *rt,
                          runtime_done done, void *owner);
 /*   ERR_IN_USE: a container, running or not, refers to it */
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner);
-/* Removes a volume like runtime_volume_remove(), but moves its files to a new volume named `heir`.
- * The new volume has the old volume's labels plus `labels`. It is flagged as retired, which allows
- * it to expire (see volume/retired.h).
+/* Removes the volume `name` like runtime_volume_remove(), but keeps its files in a volume `heir`,
+ * which this call creates. `heir` gets the labels of `name`, plus `labels`. It is flagged as a
+ * leftover that may be deleted when it expires; see volume/retired.h.
  *
- * `done` receives the new volume. It receives NULL if the old volume was empty, or if there was no
- * room for another volume. In the latter case, the files are deleted. */
+ * `done` receives `heir`. It receives NULL if there were no files, or no room to create `heir`. In
+ * the latter case, the files are deleted. */
 void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *heir,
                               const struct str_map *labels, runtime_volume_done done, void *owner);
 /* The bytes of each named volume without options. It looks at every file. */

@@ -127,9 +127,10 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
             choose_starting(c, o->backend);
 }
 
-/* Returns whether to answer a query with the address of `asker`, the task that sent it. A task gets
- * this answer for its own service's name while the service has no usable backend. Its health check
- * may use that name, and must pass before the task becomes a usable backend.
+/* Returns whether to answer a query with the address of `asker`, the task that sent it. That is
+ * done when a task looks up its own service, and the service has no ready backend. Otherwise a
+ * health check that connects to the service's name could never pass, and no task would become
+ * ready.
  *
  * Some services send all connections to one primary task. Their other tasks (`replica`) never get
  * this answer, because the name must lead to the primary. */

@@ -121,8 +121,8 @@ struct service_net *services_table_net(const struct services_table *t, const str
 bool services_table_takes(const struct services_table *t, const struct backend *b);
 /* Whether it is not ready, but its peers may connect to it. */
 bool services_table_starts(const struct services_table *t, const struct backend *b);
-/* Whether the backend gets new connections although it is not ready, because its service has no
- * ready backend. */
+/* Whether the backend may get new connections although it is still starting. That requires its
+ * `fallback` flag, a reachable node, and a service without any ready backend. */
 bool services_table_falls_back(const struct services_table *t, const struct backend *b);
 /* Whether its role forbids connections through the virtual IP and published ports, open ones too. */
 bool backend_is_barred(const struct backend *b);

@@ -351,8 +351,8 @@ struct inquiry {
     struct distribution_info info;
     char media_type[257];
     struct str_list platforms, volumes;
-    /* The registry must not be contacted, because the caller passed NULL for `auth`.
-     * inquire_volumes() then reads only blobs that are stored locally. */
+    /* If true, inquire_volumes() reads only blobs that are stored locally, and asks no registry. It
+     * is set when the caller passes no login (`auth` is NULL). */
     bool is_offline;
 };
 

@@ -299,12 +299,13 @@ static int run_set_aside(struct job *job)
         return rc;
     into = j->copies[1].mountpoint.text;
     rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
-    /* Flag the new volume as retired (volume/retired.h), which lets it expire. A failure only
-     * means that the volume will not be removed automatically. */
+    /* The volume `j->heir` only keeps the removed volume's files for a while. Flag it as a leftover
+     * that may be deleted when it expires; see volume/retired.h. If flagging fails, it is merely
+     * not deleted automatically. */
     IGNORE(retired_set(into));
     j->has_heir = dir_check_empty(into) != 0;
-    /* Remove the new volume if it received no files. A failure is harmless, because a volume that
-     * is both retired and empty is treated as absent. */
+    /* If `j->heir` received no files, it has nothing to keep, so remove it. A failure is harmless,
+     * because an empty volume with the flag set above is treated as absent. */
     if (!j->has_heir)
         IGNORE(volume_remove(&job->rt->volumes, j->heir, &(struct errmsg){ "" }));
     return rc;

@@ -83,9 +83,10 @@ FIELDS_ENUM(container_fill, CONTAINER_FILL_ENUM);
     X(S, 23, STR, LEN(255), fill_subpath, NULL, OPTIONAL)                                         \
     /* The name that the copied file gets in the volume. Empty if `fill_subpath` is a folder. */  \
     X(S, 24, STR, LEN(255), fill_name, NULL, OPTIONAL)                                            \
-    /* Volumes only. An empty volume normally gets the owner of the image's directory at */       \
-    /* `target`. With this flag, it keeps any owner other than root, if that directory is */      \
-    /* empty too. The flag is ignored with `subpath` or `driver_options`. */                      \
+    /* Volumes only. Mounting an empty volume normally gives it the owner of the container */     \
+    /* image's directory at `target`, which can undo another container's chown. With this */      \
+    /* flag, a volume that does not belong to root keeps its owner. The flag is ignored if the */ \
+    /* image's directory has files, or with `subpath` or `driver_options`. */                     \
     X(S, 25, BOOL, ANY, keeps_owner, NULL, OPTIONAL)
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 

@@ -371,10 +371,11 @@ static int record_version(int volume, const char *version)
 }
 
 /* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode of
- * the image's folder at the mount point, so that the application can write to it.
+ * the container image's folder at the mount point. If the container's user could not write to it
+ * then, that user becomes the owner instead.
  *
- * Changes only a volume that belongs to root:root and is writable by its owner alone. Other
- * permissions must stay: they may come from an empty folder that an earlier deploy sent. */
+ * Nothing changes unless the volume belongs to root:root and only root may write to it. Any other
+ * owner or mode may be deliberate: an earlier deploy may have sent an empty folder that had it. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

@@ -21,19 +21,20 @@ struct sent_files {
      * contents are copied to the volume's root. */
     const char *to_name;
     const char *version; /* changes whenever the sent files change */
-    /* If true, files from earlier deploys are updated. If false, files are copied only into an
-     * empty volume. */
+    /* If true, files from earlier deploys are updated. If false, a folder is copied only into a
+     * new, empty volume, and a single file only if the volume lacks it. */
     bool updates;
-    /* The user and group that the container runs as. Copied files normally keep their owner. If
-     * this user cannot write to `from_name`, it gets the files that have the same owner as
-     * `from_name`. */
+    /* The user and group that the container runs as. Copied files normally keep their owner. But
+     * suppose that `from_name` belongs to user A, and `uid` may not write to it. Then the copies of
+     * A's files are given to `uid` and `gid`, so that the application can change them. */
     uid_t uid;
     gid_t gid;
-    /* The image's directory at the volume's mount point, or -1. A volume that starts empty takes
-     * the owner of this directory. */
+    /* The container image's directory at the volume's mount point, or -1. A volume that starts
+     * empty takes this directory's mode and owner. If user `uid` could not write to it then, `uid`
+     * becomes the owner instead. */
     int hidden_dir;
-    /* Called for each file that is left unchanged although the deploy has sent a different
-     * version. */
+    /* Called for each path that the deploy would have replaced or deleted, but that is left alone
+     * to protect the application's data. */
     void (*on_kept)(void *ctx, const char *path, const char *reason);
     void *ctx;
 };

@@ -80,8 +80,8 @@ void manager_read(struct manager *m, manager_done done, void *owner);
 void manager_admit(struct manager *m, struct admit *a, struct transaction *out, struct errmsg *err);
 
 bool manager_is_leader(const struct manager *m);
-/* Sets `leader_is_busy` and `versions_sent` in *out if this manager leads. Otherwise does
- * nothing. */
+/* If this manager leads, records in *out whether it has work left, and how far it has updated the
+ * nodes; see backlog.h. Otherwise does nothing. */
 void manager_backlog(struct manager *m, struct backlog *out);
 void manager_hand_over(struct manager *m); /* a leader asks the best other manager to lead */
 /* The daemon is about to stop. If all managers are, a leader would hand over to it in vain. */

@@ -75,9 +75,9 @@ enum capability {
     CAPABILITY_COMPOSE,
     CAPABILITY_WRITE_DELAY, /* stores and applies a mirrored volume's `write_delay_s` */
     /* Supports three features:
-     * - protecting a rewind point from deletion (see struct point_pin);
-     * - rewinding or cloning volumes during a deploy (see struct stack_data);
-     * - the command COPY_POINT. */
+     *   - protecting a rewind point from deletion (see struct point_pin);
+     *   - rewinding or cloning volumes during a deploy (see struct stack_data);
+     *   - copying the files that a volume had at a rewind point (COPY_POINT). */
     CAPABILITY_PINS,
     /* Supports compressed data in rewind points, and rewinds that cannot be undone. */
     CAPABILITY_LEAN_POINTS,

@@ -72,7 +72,8 @@ NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out
     X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 
-/* Checks that the request has the secrets that its kind of repository needs.  ERR_INVALID */
+/* Checks the repository's address. Also checks that `credentials` and `host_key` are set exactly if
+ * that kind of repository needs them. ERR_INVALID */
 NODISCARD int catalog_request_check(const struct catalog_request *r, struct errmsg *why);
 
 #define CATALOG_ROW_FIELDS(X, S)                               \

@@ -113,8 +113,8 @@ static const char *refusal_of_volume(const struct deletion *d)
         return d->cause == DELETION_EXPIRED
                    ? NULL
                    : "it holds the data of a removed volume, in case you want that data back";
-    /* Delete set-aside data, such as NAME.moved-ID, only if a newer copy exists. Containers do not
-     * mount such data, so being unused does not show that it is unwanted. */
+    /* Set-aside data, such as NAME.moved-ID, is normally unused even if it is the last copy. So
+     * being unused is not enough to delete it: the volume's holder must also have newer data. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

@@ -13,18 +13,20 @@
 #define SET_ASIDE_S (UINT64_C(24) * 3600)
 
 /* What a volume of one node is to the cluster. */
-#define VOLUME_NEED_FIELDS(X, S)                                                                \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                             \
-    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                             \
-    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                             \
-    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                             \
-    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                              \
-    /* For a mirrored volume: the ID of the disk image that stores it on this node. */          \
-    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                     \
-    /* This node may have the last copy of the data. That is assumed during a move, and also */ \
-    /* when the managers expect the volume to be on a different node. */                        \
-    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                             \
-    /* This is old data, and a newer copy is in use on the volume's holder. */                  \
+#define VOLUME_NEED_FIELDS(X, S)                                                           \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                        \
+    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                        \
+    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                        \
+    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                        \
+    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                         \
+    /* For a mirrored volume: the ID of the disk image that stores it on this node. */     \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                \
+    /* Keeps the volume from being pruned or expiring. It is set in two cases: */          \
+    /*   - This node is not the volume's holder. Its local volume of that name then has */ \
+    /*     different data, which may exist nowhere else. */                                \
+    /*   - A move, backup or restore is in progress, and may need this node's data. */     \
+    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                        \
+    /* This is old data, and a newer copy is in use on the volume's holder. */             \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
 
@@ -41,7 +43,8 @@ enum deletion_cause {
     DELETION_UNWANTED,
     DELETION_NAMED,  /* by a user */
     DELETION_PRUNED, /* a user has asked to remove all unused volumes */
-    /* The data was set aside, and has now been kept for SET_ASIDE_S seconds. */
+    /* The data was set aside, and has been kept for SET_ASIDE_S seconds. The data of a removed
+     * volume expires earlier if the disk is full. */
     DELETION_EXPIRED,
     DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */
     DELETION_REPLACED,  /* by the next copy or backup of the same data */

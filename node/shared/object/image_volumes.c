@@ -199,9 +199,9 @@ static bool has_several_slots(const struct service_spec *spec)
     return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
 }
 
-/* Appends IMAGE_VOLUME_OF_SLOT to the volume's name, so that each replica gets its own volume. This
- * applies only if Shoal generated the name. Such a volume replaces an anonymous volume, and
- * anonymous volumes are never shared between replicas. */
+/* Gives each replica its own volume, by appending a template for the slot number to the name. This
+ * applies only to names that Shoal has generated for anonymous volumes, since replicas do not share
+ * anonymous volumes. A name that the user chose stays as it is. */
 static int divide_among_slots(const struct naming *n, struct mount *m)
 {
     char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];

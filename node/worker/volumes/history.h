@@ -9,9 +9,9 @@
 
 /* The beginnings of tags */
 #define TAG_CLUSTER "cluster-"
-/* Replaces TAG_CLUSTER on a snapshot that was taken only as part of another volume's backup. That
- * can happen when a task mounts both volumes. Such a snapshot does not count towards retention
- * limits such as --keep-last. */
+/* Volumes that one task mounts are backed up together. If A's backup is due and B's is not, B's
+ * snapshot gets this tag instead of TAG_CLUSTER. It then does not count towards limits such as
+ * --keep-last. Otherwise hourly backups of A would push out the daily backups of B. */
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"

@@ -9,8 +9,8 @@
 #include "base/byte_order.h"
 #include "base/sys/file.h"
 
-/* Image sizes are rounded up to a multiple of GRAIN. The estimate also includes one extra GRAIN,
- * which is enough for the journal of a small file system. */
+/* The estimated size is rounded up to a multiple of GRAIN. It also includes one extra GRAIN, which
+ * is enough for the journal of a small file system. */
 #define GRAIN               (32 * (uint64_t)MIB)
 #define GROUP_LEN           (128 * (uint64_t)MIB)
 #define BYTES_PER_INODE     8192
@@ -31,8 +31,9 @@ uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t ino
     return (MAX(bytes + bytes / 4 + GRAIN, for_inodes) + GRAIN - 1) / GRAIN * GRAIN;
 }
 
-/* Returns ext4's inodes per block group, or 0 if unknown. The number never changes, so it can be
- * read while the image is in use. */
+/* Reads the number of inodes per block group from the ext4 disk image at the path `image`. Returns
+ * 0 on failure. The number never changes, so it is safe to read while the file system is
+ * mounted. */
 static uint32_t read_inodes_per_group(const char *image)
 {
     const int fd = open(image, O_RDONLY | O_CLOEXEC);

@@ -39,8 +39,8 @@
 #define MOUNTER_MS 10
 #define ANSWER_MS  8000
 #define RETRY_NS   (2 * NS_PER_S)
-/* The delay before a copy's process is restarted after a disk error. It is long enough for a
- * failover to happen first. */
+/* After a disk error, the volume's `shoal-mirror` process on this node stays stopped for this long.
+ * That gives the managers time to fail over to the other node. */
 #define DISK_RETRY_NS (10 * NS_PER_S)
 /* How long a volume waits for disk space in order to grow. Meanwhile, the node deletes rewind
  * points to free that space. This may never succeed, because a rewind point cannot be deleted while
@@ -330,9 +330,9 @@ static int start_rewind(struct watch *w)
 {
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
-    /* `budget` limits how much overwritten data the rewind may save for an undo. The limit applies
-     * only if the volume is still served by Shoal 0.14.0 (protocol below 4). That version needs the
-     * saved data to fit into the space allowed for rewind points. */
+    /* A rewind saves the data that it overwrites, so that it can be undone. Normally only the free
+     * disk space limits that data. But a process of Shoal 0.14.0 (protocol below 4) may still serve
+     * the volume. For that version, the data must also fit into the budget for rewind points. */
     const uint64_t budget =
         w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;
 

@@ -46,11 +46,13 @@ NODISCARD int mirror_discard(struct copy *c);
 
 /* Whether a user has removed the volume while this copy was mounted. */
 bool mirror_is_removed(const struct copy *c);
-/* Copies the files out of the disk image of a volume that a user has removed. Also creates the
- * marker file MIRROR_REMOVED in `c->dir`, so that the files are later kept as an expiring volume.
+/* The data of a removed volume is kept for a day, in case the user wants it back. For a mirrored
+ * volume, this function takes the first step: it copies the files from the disk image to `c->dir`.
+ * It also creates the marker file MIRROR_REMOVED there, so that the files later become the volume
+ * NAME.removed-ID.
  *
- * After a failure, the disk image is normally kept for another attempt. The image is deleted if the
- * disk is full or the volume was removed over a day ago. */
+ * If copying fails, the disk image stays for another attempt, unless the disk is full or the day is
+ * over. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */

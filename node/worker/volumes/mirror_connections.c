@@ -25,8 +25,8 @@ void copier_pass_connection(struct copier *c, const struct id *copy, bool is_fro
                                    fd)); /* it dials again */
 }
 
-/* Hands the local socket of a relayed connection to the copy's process. The relay lasts until the
- * process on either node closes its socket. */
+/* Hands the local socket of a relayed connection to the volume's server process on this node. The
+ * relay lasts until the server on either node closes its socket. */
 static void pass_relay(const struct copy *c, struct relay *relay, int socket)
 {
     /* If this fails, the daemon that has opened the relay tries again. */

@@ -436,9 +436,9 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-/* Returns whether the conversion of a mirrored volume to plain files is cancelled. The managers
- * cancel it by asking this node to keep the disk image again, with a size in `command->room`. Once
- * all files have been extracted from the image, it is too late to cancel. */
+/* Returns whether the managers have cancelled the conversion of a mirrored volume to plain files.
+ * They signal that with a nonzero `command->room`, the space that the disk image is to keep. The
+ * signal is ignored once all files have been copied out of the disk image. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

@@ -13,7 +13,7 @@ struct mirror_support {
     struct process_child test;
     /* Why this node cannot run mirrored volumes; "" if its self-test passed. */
     struct errmsg failure;
-    /* rsync is not installed. It is needed only to convert between plain and mirrored volumes. */
+    /* rsync cannot be run, so this node cannot convert between plain and mirrored volumes. */
     bool lacks_rsync;
     /* Preallocating a file in the state directory reserves no space, as on ZFS. */
     bool reserves_nothing;

@@ -52,8 +52,9 @@ int names_create(struct background_job *bg, const char *volume)
                                &(struct creation){ volume, &(struct str_map){ 0 } });
 }
 
-/* Creates a volume labelled to expire in a day. The label takes effect only once retired_set() has
- * been called for the volume's directory. */
+/* Creates a volume for old data, with a label that says to delete it in a day. The node obeys that
+ * label only if the volume is also flagged as a leftover. The caller sets that flag with
+ * retired_set(), after it has moved the data in. */
 static int create_expiring(struct background_job *bg, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];
@@ -350,10 +351,11 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* Returns whether `volume adopt` may take its data from an empty volume, `command->source`. That is
- * normally a mistake, and is allowed only if both of these are true:
- * - The source is a leftover copy, which keep_without_command() has saved as NAME.copied-ID.
- * - The destination, `command->volume`, is empty too. */
+/* Returns whether `volume adopt` accepts its source volume although that is empty. An empty source
+ * usually means a mistake, so both of these must be true:
+ *   - The source is a saved mirror or standby copy, named NAME.copied-ID. Its original may really
+ *     have been empty.
+ *   - The destination is empty too, so no data is replaced. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -534,11 +536,12 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Puts a volume's former data back after COPY_INSTALL has replaced it. The volume must normally be
- * mounted on the host, and unused by containers.
+/* Undoes a restore or an adoption, by putting the volume's former data back.
  *
- * Both checks are skipped if the volume is still unchanged. COPY_INSTALL may have failed the same
- * checks, and a user must still be able to cancel it. */
+ * If the operation has changed the volume, two conditions apply: no container may use the volume,
+ * and a mirrored volume must be mounted on the host. If nothing has changed yet, they are not
+ * checked. The operation may be stuck on these very conditions, and a user must still be able to
+ * cancel it. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

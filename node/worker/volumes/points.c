@@ -348,9 +348,10 @@ static int stage_point(struct copy *c, const char *image_dir, wall_ns time)
     if (rc == 0)
         rc = copy_files(&c->job, c->copier, view.files.text, c->dir.text);
     rc = point_view_close(&view, rc, why);
-    /* Flag the directory as disposable by creating an empty file named "labels" (see
-     * copy_is_fetched()). If `shoal stack clone` is cancelled, a flagged directory is deleted
-     * instead of being kept as a volume. */
+    /* Make the directory look like a downloaded backup, which copy_is_fetched() recognizes by its
+     * file "labels". Such a directory is disposable, because its data exists elsewhere. So if
+     * `shoal stack clone` is cancelled, the directory is deleted instead of being kept as a
+     * volume. */
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, slice_of_str(""), 0600);
     return rc < 0 ? rc

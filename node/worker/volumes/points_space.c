@@ -61,9 +61,9 @@ static struct sharing share(struct copy *c)
     return s;
 }
 
-/* Returns how many bytes the volume may use for rewind points. Without `points->follows_disk`, that
- * is exactly `points->budget`. With the flag, it is the volume's share of the disk, but at least
- * `points->budget` (the volume's size). */
+/* Returns how many bytes the volume may use for rewind points. If the user has set a limit, that is
+ * `points->budget`. Otherwise (`follows_disk`), the volume gets its share of the disk, and
+ * `points->budget` is only the minimum. */
 uint64_t mirror_points_budget(struct copy *c, const struct points_command *points)
 {
     const uint64_t budget = points->follows_disk ? share(c).budget : 0;

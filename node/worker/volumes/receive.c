@@ -29,9 +29,9 @@ int run_prepare(struct background_job *bg)
     c->lacks_copy = refusal != NULL;
     if (refusal != NULL)
         return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
-    /* If a user has removed the mirrored volume, stop serving its disk image, but keep the image.
-     * The files of a removed volume are set aside as another volume, which copier.c does later.
-     * Doing it in this job would be unsafe, because the managers could cancel the job halfway. */
+    /* The data of a volume that a user has removed is kept for a day. So in that case, stop serving
+     * the disk image, but do not discard it. copier.c later saves its files as another volume. This
+     * job cannot safely do that itself, because the managers could cancel it halfway. */
     if (c->report.command.discards && mirror_is_removed(c))
         return mirror_release(c);
     if (c->report.command.discards)

@@ -88,8 +88,8 @@ static int ssh_key_file(struct slice key)
     return rc;
 }
 
-/* Returns the address of a volume's repository. Doubled slashes in an S3 path are collapsed,
- * because restic would create a repository at such a path but then fail to open it. */
+/* Returns the address of a volume's repository. In an S3 address, repeated slashes after the first
+ * "//" are collapsed. restic would create a repository at such a path, but then fail to open it. */
 static struct path repository_of(const char *place, const char *volume)
 {
     struct path joined = path_of("%s/%s", place, volume);

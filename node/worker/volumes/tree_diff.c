@@ -88,8 +88,8 @@ static int compare_files(struct walk *w, const struct side *a, const struct side
         return x->st_rdev != y->st_rdev;
     if (x->st_size != y->st_size)
         return 1;
-    /* A file with the same inode and ctime is unchanged, because no program can set the ctime.
-     * So most files need not be read. */
+    /* Every write updates a file's ctime, and programs cannot set it back. So a file with the same
+     * inode and ctime is unchanged, and need not be read. */
     if (x->st_ino == y->st_ino && x->st_ctim.tv_sec == y->st_ctim.tv_sec &&
         x->st_ctim.tv_nsec == y->st_ctim.tv_nsec)
         return 0;

@@ -154,11 +154,12 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* Gives an empty, root-owned volume the same owner as its mount point in the image. `image_fd` is
- * that mount point, an empty folder.
+/* Gives an empty, root-owned volume the owner of `image_fd`. That is the empty folder in the
+ * container image on which the volume will be mounted.
  *
- * Any owner other than root is kept, because a running container may have chosen it. Docker Compose
- * never overrides such a choice either: it sets up all volumes before any container runs. */
+ * If the volume has another owner, a container that started earlier may have set it with chown, so
+ * it stays. The result matches Docker Compose, which sets up all volumes before any container runs,
+ * and thus never undoes a chown. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

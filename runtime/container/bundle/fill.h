@@ -5,9 +5,11 @@
 
 #include "runtime/container/runtime_impl.h"
 
-/* Fills the volume of spec.mounts[index], whose directory is `volume`. `root_fd` is the
- * container's root file system. If the mount's subpath is missing, it is created, just as Docker
- * creates the missing source directory of a bind mount. Runs on a worker thread. */
+/* Fills the volume of spec.mounts[index], whose directory is `volume`. `root_fd` is the container's
+ * root file system. Runs on a worker thread.
+ *
+ * Unless the mount is of a single file, a missing subpath is created as a folder. Docker likewise
+ * creates the missing source directory of a bind mount. */
 NODISCARD int bundle_fill_volume(const struct container *c, size_t index, int root_fd,
                                  const char *volume, struct errmsg *f);
 

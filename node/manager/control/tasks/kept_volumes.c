@@ -1,5 +1,5 @@
-/* Chooses names for the volumes that a service's images declare with VOLUME, avoiding the volume
- * names that existing services use. */
+/* Chooses names for the volumes that a service's images declare with VOLUME. The names differ from
+ * those that existing services with Compose semantics use. */
 #include "node/manager/control/tasks/kept_volumes.h"
 
 #include "node/manager/control/plan/plan.h"

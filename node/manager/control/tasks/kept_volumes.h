@@ -1,13 +1,13 @@
 /* node/manager/control/tasks/kept_volumes.h - Chooses names for the volumes that a service's images
- * declare with VOLUME, avoiding the volume names that existing services use. Pure. */
+ * declare with VOLUME. Pure. */
 #ifndef NODE_MANAGER_CONTROL_TASKS_KEPT_VOLUMES_H
 #define NODE_MANAGER_CONTROL_TASKS_KEPT_VOLUMES_H
 
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/store/store.h"
 
-/* Calls image_volumes_name() for `spec`, with `in.taken` set to the volume names that existing
- * services use. */
+/* Gives names to the anonymous volumes of `spec`; see image_volumes_name(). A new volume gets no
+ * name that an existing service with Compose semantics already uses. `in.taken` is ignored. */
 NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes in,
                                 struct service_spec *spec, struct errmsg *why);
 

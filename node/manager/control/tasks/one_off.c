@@ -314,11 +314,11 @@ int one_off_make(const struct store *store, const struct service *s,
 
 /* --- The end */
 
-/* Returns whether a one-off command delays a node's drain or an operation on a volume. Such a
- * command must be ended. Unlike an ordinary job, it may be an interactive shell that never exits.
+/* Returns whether a one-off command delays a node's drain or an operation on a volume. The caller
+ * then ends the command instead of waiting, because it may be a shell that never exits.
  *
- * A drain does not end a command whose volume has to stay on the drained node. Other tasks of that
- * volume stay too. */
+ * If a volume has to stay on the drained node, the tasks that mount it stay too. A command that
+ * mounts such a volume therefore does not delay the drain. */
 static bool is_in_the_way(struct plan *p, const struct service *job)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, &job->id);

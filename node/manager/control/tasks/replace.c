@@ -290,11 +290,9 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
-/* Returns whether the node of the replacement task `t` has just come back up. All of these must
- * hold:
- *   - `t` replaces a task whose node was lost.
- *   - The node of `t` was down too, and came back after the replacement began.
- *   - That return was less than NODES_RETURN_WAIT_NS ago. */
+/* Task `t` on node B replaces a task on the lost node A. Returns whether B was away too, and has
+ * just come back: after the replacement began, and less than NODES_RETURN_WAIT_NS ago. If so, A may
+ * be about to come back as well. */
 static bool has_just_got_node_back(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);

@@ -203,8 +203,8 @@ bool update_began_with(struct plan *p, const struct service *s, const struct tas
            (was_there_at(p, last_start(s), t) || was_there_at(p, first_start(s), t));
 }
 
-/* Returns the outdated task that has run the longest, or NULL. A task counts only if it was already
- * running when the update started. */
+/* Returns the outdated task that began to run first, or NULL. A task counts only if it had a node
+ * and had not ended when the update started. */
 static const struct task *longest_running(struct plan *p, const struct service *s,
                                           struct update_start start, struct tasks_view tasks)
 {

@@ -63,7 +63,7 @@ static const char table[ACTIVITY_COUNT][2 * ACTIVITY_LASTING_COUNT] = {
 
 static const struct {
     const char *doing; /* follows the words "the volume" in error messages */
-    /* activity_id() builds the operation ID from these two strings. */
+    /* Users see the activity under the operation ID KIND:VOLUME, or KIND:VOLUME:INSTANCE. */
     const char *kind, *instance;
 } names[ACTIVITY_LASTING_COUNT] = {
     [ACTIVITY_MOVE] = { "is being moved", "move", "" },
@@ -178,9 +178,9 @@ enum encounter activity_meets(const struct store *s, const struct volume *v, enu
 {
     if (!volume_is_doing(v, present))
         return ENCOUNTER_BESIDE;
-    /* Let a deploy rewind the volume even if the mirror is about to be removed. Waiting would cause
-     * a deadlock: the removal itself waits until the deploy no longer needs its rewind point
-     * (ACTIVITY_PIN). */
+    /* A deploy that has pinned a rewind point may rewind the volume, even if a user has asked to
+     * remove the mirror. That removal waits for the deploy to release the pin. If the deploy's
+     * rewind also waited for the removal, neither would ever finish. */
     if (wanted == ACTIVITY_REWIND && present == ACTIVITY_UNMIRRORING &&
         volume_is_doing(v, ACTIVITY_PIN))
         return ENCOUNTER_BESIDE;

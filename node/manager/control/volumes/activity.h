@@ -99,7 +99,8 @@ bool volume_may_begin(const struct store *s, const struct volume *v, enum activi
 NODISCARD int volume_check_begin(const struct store *s, const struct volume *v,
                                  enum activity wanted, struct errmsg *why);
 
-/* Fails if the running activity `own` has to give way to an activity that began after it. */
+/* Checks whether the activity `own`, which has already begun, may continue. Fails with ERR_CONFLICT
+ * if another activity in progress would keep `own` from beginning now. */
 NODISCARD int volume_check_continue(const struct store *s, const struct volume *v,
                                     enum activity own, struct errmsg *why);
 

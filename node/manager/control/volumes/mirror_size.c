@@ -17,8 +17,8 @@
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
-/* Above this usage, a volume is no longer treated as empty, and gets the size that USED_SHARE
- * gives. The threshold is low, to leave room for writes during the resize. */
+/* Once a new volume is fuller than this, it grows to about 1/USED_SHARE of the free disk space. The
+ * threshold is low, to leave room for writes during the resize. */
 #define USED_AT_PERCENT 15
 /* Up to this size, a volume grows by doubling. A larger volume grows by this many bytes or by a
  * quarter of its size, whichever is more. */
@@ -37,9 +37,9 @@ static uint64_t room_of(const struct node *n)
 
 /* Rounds `bytes` down to a power of two between EMPTY_SIZE_MIN and EMPTY_SIZE_MAX.
  *
- * `bytes` is derived from the free disk space, which varies constantly. A failed attempt to mirror
- * a volume is repeated whenever the wanted size increases. The rounding avoids most such
- * retries. */
+ * The coarse steps keep a volume's wanted size steady while the free disk space fluctuates. That
+ * matters after a failed attempt to mirror the volume, because any increase of the wanted size
+ * triggers another attempt. */
 static uint64_t size_within(uint64_t bytes)
 {
     uint64_t size = EMPTY_SIZE_MAX;
@@ -50,8 +50,8 @@ static uint64_t size_within(uint64_t bytes)
 }
 
 /* Returns whether the node must unmount a volume to grow it. Unmounting restarts the volume's
- * tasks, which could interrupt a database's initialization. New volumes therefore start larger on
- * such a node. */
+ * tasks, which could interrupt a database's initialization. On such a node, new volumes start
+ * larger, so that they need not grow that early. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;

@@ -19,11 +19,12 @@ struct stray_copy {
 bool copy_is_stray(const struct store *s, const char *name);
 
 /* Looks for a stray copy of volume `w` that must keep tasks from starting. If there is none, the
- * result's `node` is NULL.
+ * result's `node` is NULL. Tasks never wait for a cache, or for a volume of which each node has its
+ * own directory.
  *
- * Tasks may start despite a stray copy if some node has the volume itself. The exception is a copy
- * with `is_pending` set. Its node may still list the copy's empty mount point under the volume's
- * name. */
+ * Tasks need not wait either if some node lists a volume with the original name, because they can
+ * use that one. However, a copy with `is_pending` always makes them wait: the listed volume may
+ * then be just the empty directory on which that copy was mounted. */
 struct stray_copy stray_copy_awaited(const struct store *s, const struct wanted_volume *w);
 
 /* Returns a text that says where the copy is and what the user can do. The caller must name the

@@ -124,8 +124,8 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     };
 }
 
-/* Adds up the sizes of the project files that will be copied into each new volume, and stores the
- * sum in the volume's `first_bytes`. */
+/* Sets each volume's `first_bytes` to the size of the project files that will be copied into it. If
+ * several mounts state a size for the same volume, the largest counts. */
 static void add_first_bytes(struct plan *p, const struct task_container *c,
                             struct wanted_volumes *all)
 {

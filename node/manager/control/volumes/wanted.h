@@ -10,7 +10,7 @@
 struct wanted_volume {
     const char *name; /* the volume's name, with templates such as {{.Task.Slot}} expanded */
     /* The size of the mirrored volume, or 0 for no mirror. It comes from the volume's label, or
-     * else from the service's label. */
+     * else from the service's label. Without either, `survive: true` sets it to MIRROR_SIZE_MIN. */
     uint64_t mirror_size;
     /* The total size of the Compose project's files that will be copied into the new volume. */
     uint64_t first_bytes;

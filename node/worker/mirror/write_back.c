@@ -22,12 +22,13 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* The file that this process locks to report its progress to the daemon. It is the volume's disk
- * image, because creating a separate file would fail on a full disk. */
+/* This process reports its progress to the daemon as the length of a byte-range lock on this file.
+ * It uses the volume's disk image, because creating a separate file would fail on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
-/* How often the volume's limit on dirty data is set again. The limit drifts, because the kernel
- * stores it as a fraction of the host's limit, and the host's limit depends on the free memory. */
+/* The volume's limit on dirty data drifts: the kernel stores it as a fraction of the machine's
+ * limit, which depends on the free memory. So it is set again after a flush, if anything was
+ * written or if this much time has passed. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
 /* If the kernel cannot limit the volume's dirty data, this process has to check the amount itself.
  *   - With fanotify, it waits for a write, pauses for CHECK_MS, and then checks.
@@ -172,9 +173,11 @@ static bool run_round(struct write_back *w, bool throttles)
 /* --- Between rounds */
 
 /* Returns whether the volume's block device has pending requests but makes no progress. The cause
- * may be a deadlock between frozen file systems (see freeze_watch.h). The watcher thread looks for
- * that deadlock only while a flush hangs. So the caller reacts to a stall by starting a flush at
- * once. */
+ * may be a deadlock between frozen file systems (see freeze_watch.h).
+ *
+ * The watcher thread looks for that deadlock only when the main thread hangs. So after a stall the
+ * caller starts a flush, which hangs too and thereby wakes the watcher. With a write delay of 1 s,
+ * a flush is due soon anyway, and this function returns false. */
 static bool has_stalled(struct write_back *w, mono_ns now)
 {
     const struct device_counts before = w->seen;

@@ -35,8 +35,9 @@ enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_
  * share of volume 0 in bytes. Volumes whose label sets an explicit limit do not take part.
  *
  * `room` is the free space above the configured minimum. `used[i]` is the space that the points of
- * volume i use now. Together, the volumes get half of (`room` + the sum of `used`). The shares are
- * equal, except that space which one volume does not use goes to the others. */
+ * volume i use now. Together, the volumes get half of the space that would be available without any
+ * of these points: (`room` + the sum of `used`) / 2. The shares are equal, except that space which
+ * one volume does not use goes to the others. */
 uint64_t points_share_of_disk(int64_t room, const uint64_t *used, size_t count);
 
 struct image_limits {

@@ -93,8 +93,8 @@ struct frozen_point {
 };
 
 /* Saves a rewind point while the tasks are frozen. A rewind point omits the page cache, so the file
- * system is synced first. Otherwise a database on another volume could refer to a file that is
- * missing from the backup. */
+ * system is synced first. Otherwise the backup could lack a file that was just written to this
+ * volume, and yet include a database on another volume that refers to the file. */
 static int take_frozen_point(void *arg)
 {
     const struct frozen_point *f = arg;
@@ -109,9 +109,9 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     struct set_members all = { 0 };
     struct search search = { .volumes = &all.volumes };
     /* All volumes of one backup must be captured at the same instant.
-     * - A backup of a whole stack freezes the tasks.
-     * - Any other backup tries to save a rewind point of each volume at an agreed time. That works
-     *   only if all of these volumes keep rewind points. */
+     *   - A backup of a whole stack ensures that by freezing the tasks.
+     *   - Any other backup saves a rewind point of each volume at an agreed time. If one of its
+     *     volumes keeps no rewind points, return 0, so that the caller copies the files instead. */
     const bool freezes = backup_is_part(c->report.command.backup);
     int rc = copy_is_in_set(c) && !freezes ? set_find_all(c, &all) : 0;
 

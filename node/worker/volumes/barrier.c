@@ -39,9 +39,9 @@ int barrier_await(struct copy *c, enum barrier barrier)
 
     if (!backup_is_part(c->report.command.backup))
         return 0;
-    /* Fail if the other jobs have already been allowed past this barrier. Their nodes may have
-     * unfrozen their tasks by now. This happens when our daemon restarts at the barrier and runs
-     * the job a second time. */
+    /* The leader opens a barrier only after all jobs have arrived. If it is open already, this job
+     * has arrived before, and is being repeated after a restart of the daemon. The job must then
+     * fail, because the other nodes may have unfrozen their tasks by now. */
     if (background_job_call(&c->job, arrive, &barrier) == 1)
         return errmsg_set(&c->job.errmsg, -ECANCELED,
                           "this node's daemon restarted during the backup, so the volumes "

@@ -26,7 +26,7 @@ struct changes {
     bool has_holes;     /* one of the files has a hole */
     uint64_t count, bytes;
     /* An estimate of the disk space that the files occupy. Each file's size is rounded up to a
-     * multiple of 4 KiB, and each directory counts as 4 KiB. */
+     * multiple of 4 KiB, and divided among its hard links. Each directory counts as 4 KiB. */
     uint64_t block_bytes;
     /* The number of inodes that the whole tree uses, including unchanged files. If a file has n
      * hard links, each link adds 1/n. */

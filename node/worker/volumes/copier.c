@@ -42,9 +42,9 @@
 #define COPIES_DIR VOLUMES_DIR "/.copies"
 #define TICK_MS    1000
 #define RETRY_NS   timer_scaled(30 * NS_PER_S)
-/* The delay before this node cleans up a mirrored volume's copy that the managers no longer
- * mention. The managers may have been restored from a backup. They then need this time to learn
- * that the copy exists. */
+/* The delay before this node cleans up a replica of a mirrored volume that the managers' commands
+ * no longer mention. The replica may still be needed: managers that were restored from an older
+ * backup do not know of it. The delay gives them time to learn that it exists. */
 #define ORPHAN_NS      (30 * NS_PER_S)
 #define EXPIRE_TICK_NS timer_scaled(600 * NS_PER_S)
 /* The timer's period while the copier is idle; short enough to notice a full disk soon. */
@@ -204,8 +204,8 @@ static void on_command_done(struct background_job *bg, int err)
     copy_ended(c);
 }
 
-/* Returns the entry for the disk image of the mirrored volume `c->wanted.volume`. Returns NULL
- * unless this node is that volume's holder. */
+/* Returns this node's replica (disk image) of the mirrored volume that the command of `c` concerns.
+ * Returns NULL if this node is not the volume's holder, or if `c` is that replica itself. */
 static const struct copy *image_of(const struct copy *c)
 {
     EACH_COPY(c->copier, copy)
@@ -220,11 +220,12 @@ static const struct copy *image_of(const struct copy *c)
     return NULL;
 }
 
-/* Returns whether a job must wait before it replaces a mirrored volume's data. Every such job waits
- * while the managers want the volume unmounted. Otherwise:
- * - COPY_INSTALL, which writes the new data, waits for the result of the mount. After a failed
- *   mount, the job runs in order to report the error.
- * - COPY_UNINSTALL, which puts the old data back, runs at once. It may have nothing to revert. */
+/* Returns whether a job that replaces a mirrored volume's files must wait for the volume to be
+ * mounted. Every such job waits while the managers want the volume unmounted. Otherwise:
+ *   - COPY_INSTALL, which writes the new files, waits until the mount has succeeded or failed.
+ *     After a failed mount, the job runs in order to report the error.
+ *   - COPY_UNINSTALL, which puts the old files back, does not wait. It may have nothing to put
+ *     back, and then needs no mount. */
 static bool awaits_mount(const struct copy *c)
 {
     const struct copy *image = command_replaces_data(&c->wanted) ? image_of(c) : NULL;
@@ -575,9 +576,9 @@ static int note_pending(void *arg, UNUSED int dir_fd, const char *entry)
     return c == NULL ? 0 : str_set(&added->error, c->obstacle);
 }
 
-/* Scans MIRRORS_DIR first, and then COPIES_DIR. Another thread may be extracting a disk image's
- * files from the first directory into the second. In the opposite order, the data could move
- * between the scans, and both would miss it. */
+/* Another thread may be moving a volume's files from a disk image in MIRRORS_DIR to COPIES_DIR. So
+ * MIRRORS_DIR is scanned first. In the opposite order, the files could move between the two scans,
+ * and both scans would miss them. */
 int copier_list_pending(struct copier *c, const char *state_dir, struct pending_copy_list *out)
 {
     struct pending_search s = { c, path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), out };

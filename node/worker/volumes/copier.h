@@ -56,9 +56,10 @@ NODISCARD int mirrors_shut_down(const char *state_dir, const char *run_dir, mono
 /* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
 void copier_describe_left(const char *state_dir, struct errmsg *out);
 
-/* Finds leftover copies of volumes on this node's disk, and appends them to `out`. A copy is left
- * over if the managers have sent no command for it. `c` may be NULL. Blocks briefly. Returns 0 or
- * -ENOMEM. */
+/* Appends to `out` the leftover copies of volumes on this node's disk, which are to become volumes
+ * of their own. A copy is left over if the managers have sent no command for it. Skips incomplete
+ * file copies, files restored from a backup or point, and replicas of removed volumes. `c` may be
+ * NULL. Blocks briefly. Returns 0 or -ENOMEM. */
 NODISCARD int copier_list_pending(struct copier *c, const char *state_dir,
                                   struct pending_copy_list *out);
 

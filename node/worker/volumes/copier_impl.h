@@ -62,8 +62,9 @@ struct copy {
     /* The size that a mirrored volume needs to hold the incoming files. It is 0 until the volume
      * proves too small. */
     uint64_t needed_size;
-    /* If the command replaces a mirrored volume's data, this is the ID of the volume's disk
-     * image on this node. Otherwise it is empty. */
+    /* If the command concerns a mirrored volume that this node holds, this is the ID of the
+     * volume's replica (disk image) here. It is empty otherwise, and in that replica's own
+     * entry. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
@@ -96,8 +97,8 @@ struct copy {
     /* The disk space that the volume's points use, as last reported by the copy's process. */
     uint64_t points_used;
     bool has_reported;
-    /* How many free bytes of disk space the volume is waiting for in order to grow, or 0. The node
-     * deletes rewind points to make that room. */
+    /* The disk space in bytes that the volume is waiting for in order to grow, or 0. The node frees
+     * that space by allowing less for rewind points. */
     uint64_t awaited_room;
     /* When to give up on a direct connection to the mirror, and relay the traffic through the
      * daemons instead. 0 while the mirror is reachable. */
@@ -139,8 +140,8 @@ NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* a job's `done` callback must call this last */
 void copier_report(struct copier *c);
-/* Returns whether a job is replacing the files in `image`, the holder's replica of a mirrored
- * volume. The volume must stay mounted while that job runs. */
+/* Returns whether a job is replacing the files of a mirrored volume. `image` is the volume's
+ * replica (disk image) on its holder. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);
 /* Cancels the retry delay of a job that has failed to replace the files in `image`. Call this after
  * the volume has been remounted or has grown. */

@@ -100,12 +100,12 @@ static int copy_data(struct cloning *k, unsigned kind, const struct object *kept
 }
 
 /* Chooses the secret or config that the clone uses for `*name`. Normally the clone shares the
- * existing object. If the object belonged to the source stack and has been deleted, the clone gets
- * a copy of the deleted object, and `*name` is set to the copy's name.
+ * existing object of that name.
  *
- * A newer object may have taken the deleted object's name. The clone uses it only if it already
- * existed at k->time, the time of the cloned data. A later password, for example, might not open
- * the cloned database. */
+ * The source stack may have had an object A of that name, which was deleted but is still saved in
+ * the store. The clone then gets a copy of A, and `*name` is set to the copy's name. If a newer
+ * object B has taken A's name, the clone uses B only if B existed at k->time, the time of the
+ * cloned data. A later password, for example, might not open the cloned database. */
 static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
 {
     const struct object *live = store_find_name(k->a->store, kind, *name),
@@ -152,11 +152,11 @@ static bool has_failed_before(const struct store *s, const char *stack)
     return false;
 }
 
-/* Warns that the data of volume `v` cannot be cloned. `name` is the name of the corresponding
- * volume in the clone, which normally starts empty.
+/* Warns that the data of the source volume `v` cannot be cloned. The clone will mount a volume
+ * called `name` in its place, which should start empty.
  *
- * Fails if a volume called `name` exists, because the clone would mount an earlier stack's data. To
- * allow retries, a volume left by a failed attempt at this clone is accepted. */
+ * Fails if `name` exists already, because the clone would then start with unrelated data. To allow
+ * retries, a volume left by a failed attempt at this clone is accepted. */
 static int add_uncopied(const struct cloning *k, const struct volume *v, const char *name,
                         const char *reason)
 {

@@ -4,7 +4,7 @@
  * A rollback with data returns each volume to a point, which is a saved earlier state:
  *
  *     checking     each volume's node confirms that it has the point
- *     pinned       deploy.c rolls the services back
+ *     pinned       the points are held while deploy.c rolls the services back
  *     waiting      the deploy waits until the rewind can begin
  *     rewinding    the nodes rewind the volumes
  *
@@ -205,8 +205,8 @@ int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struc
         return errmsg_set(why, -ECANCELED, WAS_CANCELLED);
     admit_plan_begin(a, &p);
     rc = advance_volumes(&p, st, why);
-    /* While a restore fetches volumes from a backup, keep the changes planned in `p` even if one
-     * volume is blocked, so that the other volumes make progress. */
+    /* An error normally discards the changes planned in `p`. A restore keeps them if a volume is
+     * merely blocked, so that the other volumes are fetched meanwhile. */
     if (admit_plan_end(a, &p, d->phase == DATA_FETCHING && rc == ERR_UNAVAILABLE ? 0 : rc) ==
         -ENOMEM)
         return -ENOMEM;

@@ -156,9 +156,9 @@ static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
     news->message = text->text;
 }
 
-/* Schedules a retry of the automatic image update that has failed for the service `failed`. Only a
- * failed download is retried, because its cause may be temporary. The retry covers every service of
- * the stack that tried the same image. Retries that are already scheduled stay unchanged. */
+/* Schedules another attempt at an automatic image update, if the service `failed` could not
+ * download the new image. Unlike a broken image, that problem may be temporary. The attempt is
+ * scheduled for each service of the stack that tried the same image and has none scheduled yet. */
 static int postpone_image(struct run *r, const struct service *failed)
 {
     struct store_iter it;

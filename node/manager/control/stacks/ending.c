@@ -68,8 +68,8 @@ static bool has_changed_nothing(const struct run *r, const struct stack_content 
 }
 
 /* Returns whether `c` holds the temporary specs that `stack import` deploys first. Those specs
- * confine the services to one node and close their ports, so a rollback must never return to
- * them. */
+ * confine the services to one node and close their ports. Once a later deploy has succeeded, `stack
+ * rollback` must not return to them by default. */
 static bool is_step_of_import(const struct stack_content *c)
 {
     for (size_t i = 0; i < c->services.count; i++)
@@ -97,13 +97,11 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    /* Set `previous`, the default target of `stack rollback`, to the last successful revision
-     * before this deploy. That revision is still in `good`.
+    /* `good` is still the last successful revision before this deploy; call it A. Make A the
+     * default target of `stack rollback`, which is stored in `previous`.
      *
-     * Leave `previous` alone if the services already match `good`, because a rollback to `good`
-     * would then do nothing. That happens in two cases:
-     *   - This deploy was itself a rollback to `good`.
-     *   - This deploy changed nothing in the specs, and at most set up mirrors or backups. */
+     * Keep the old target if this deploy was a rollback to A, or has changed no spec. The services
+     * then match A, so a rollback to A would do nothing. */
     if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
                                       : !has_changed_nothing(r, &live))
         r->st.previous =
@@ -153,10 +151,10 @@ static int note_failure(struct run *r, const char *text)
 
 /* Returns whether the failed step triggers an automatic rollback.
  *
- * `stack deploy --detach` exits as soon as all specs are applied, and a later rollback would
- * surprise the user. A detached deploy is therefore rolled back only in these cases:
- *   - The new spec of some service is still waiting to be applied.
- *   - The managers refused the new spec of the failed service. */
+ * `stack deploy --detach` waits until the managers have accepted all specs, and then exits. A
+ * rollback after that would surprise the user. So a detached deploy is rolled back only if the
+ * command is still waiting, that is, if some spec has not been accepted. Either that spec has yet
+ * to be submitted, or it is the failed step's spec and was refused. */
 static bool may_undo(const struct stack_deploy *d, const struct stack_step *failed)
 {
     return !d->settings.keeps_failure &&
@@ -190,9 +188,9 @@ int deploy_fail(struct run *r, struct stack_step *s, const char *text)
     int rc = note_failure(r, text);
 
     s->state = STEP_FAILED;
-    /* An undo, a rollback or a restore from a backup has no state to fall back to, so it continues
-     * with the other services. A trial restore only tests a backup, so it stops at the first
-     * failure. */
+    /* A rollback (manual or automatic) or a restore from a backup should recover as much as it can,
+     * so it continues with the other services. A trial restore only tests a backup, so it stops at
+     * the first failure. */
     if (rc < 0 || restores(r) || (stack_is_being_restored(&r->st) && !stack_is_trial(&r->st)))
         return rc;
     return may_undo(d, s) ? undo(r) : end_failed(r, d->failure);

@@ -49,10 +49,10 @@ NODISCARD int data_begin_clone(struct admit *a, struct stack *st,
 /* Returns true if the deploy must work on its volumes next, by calling data_advance(). Returns
  * false if it must work on its services. */
 bool data_has_turn(const struct stack_deploy *d);
-/* Does the next step of rewinding, copying or fetching the deploy's volumes. Appends the
- * resulting changes to the transaction, and moves to the next phase when the current one is
- * complete. If the deploy has to wait, `why` says what for. An error other than -ENOMEM means
- * that the phase has failed; nothing is appended then. */
+/* Does the next step of rewinding, copying or fetching the deploy's volumes, and appends the
+ * resulting changes to the transaction. Updates `st` when a phase of that work is complete; data.c
+ * lists the phases. If the deploy has to wait, `why` says what for. An error other than -ENOMEM
+ * means that the phase has failed; nothing is appended then. */
 NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_since,
                            struct errmsg *why);
 /* Cleans up after clones and rollbacks that have ended. Allows their rewind points to be deleted
@@ -67,7 +67,8 @@ NODISCARD int data_release(struct admit *a);
 NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
                         struct stack_content *out, struct str_list *warnings);
 /* Saves the specs of a stack that is being removed, so that it can still be cloned. Returns 1 if it
- * has appended such a record to the transaction. */
+ * has appended them to the transaction. Saves nothing if none of the stack's volumes keeps rewind
+ * points, or if a manager's release is too old for clones. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
 /* Deletes the specs that past_keep() has saved, once the removed stack has no rewind points left to
  * clone from. Each call handles at most one stack. */
@@ -93,8 +94,8 @@ bool stack_has_services(const struct store *s, const char *stack);
 /* Returns whether any service in `c` is recorded as a user of the volume, in `v->services`. */
 bool content_has_used(const struct stack_content *c, const struct volume *v);
 
-/* Copies `spec`, referring to other objects by name instead of ID, and omitting the values that the
- * managers choose. The caller owns *out, also after an error. */
+/* Copies `spec`, referring to other objects by name instead of ID. Omits the replica count of an
+ * autoscaled service, because the managers choose it. The caller owns *out, also after an error. */
 NODISCARD int spec_by_names(const struct store *s, const struct service_spec *spec,
                             struct service_spec *out);
 /* Looks up the spec's secrets and configs by name, and fills in their IDs. Returns ERR_NOT_FOUND
@@ -152,9 +153,9 @@ bool handover_is_pending(const struct store *s, const struct service_spec *spec)
 
 /* --- order.c */
 
-/* Returns whether step `s` has waited long enough for the services that it depends on. Unlike
- * steps_may_start(), this does not always wait until they are healthy. With the Compose condition
- * `service_started`, the wait may end after a time limit; see order.c. */
+/* Returns whether step `s` has yet to start, and need not wait any longer for the services that it
+ * depends on. Normally those must be healthy. With the Compose condition `service_started`, it can
+ * be enough that they have run for a while; see order.c. */
 bool order_may_start(const struct admit *a, const struct stack_content *wanted,
                      const struct stack_step_list *steps, const struct stack_step *s);
 

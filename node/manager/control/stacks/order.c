@@ -1,9 +1,11 @@
-/* Decides how long a service waits for a dependency with the Compose condition
- * `service_started`.
+/* Decides how long a service A waits for a service B, on which it depends with the Compose
+ * condition `service_started`.
  *
- * That condition only requires the dependency to be running. Shoal nevertheless waits for it to
- * become healthy, because many programs fail if they start earlier. The wait has a time limit,
- * because the dependency's health check may itself need the waiting service. */
+ * That condition only requires B to be running. Shoal prefers to wait until B is healthy, because
+ * many programs fail if they start earlier. But B's health check may itself need A. So A also
+ * starts once a task of B has been starting for HEAD_START_NS, in either of these cases:
+ *   - An early start is harmless, because A's tasks restart until they work.
+ *   - B's task has already been restarted, so more waiting is unlikely to help. */
 #include <string.h>
 
 #include "node/manager/control/stacks/impl.h"
@@ -19,9 +21,9 @@ static bool only_has_to_run(const struct stack_service *s, const char *dependenc
     return false;
 }
 
-/* Returns whether the service's first tasks may fail without failing the deploy. Such a service can
- * start before its dependency is ready, because its tasks restart until they work. Returns false
- * for a job, for the update of an existing service, and for a service with limited restarts. */
+/* Returns whether the service can safely start before its dependency is ready. Its first tasks may
+ * then fail, so they must be restarted until they work, without failing the deploy. That rules out
+ * a job, the update of an existing service, and a service with limited restarts. */
 static bool may_fail_at_first(const struct stack_step *step, const struct service_spec *spec)
 {
     const struct restart_policy *p = spec == NULL ? NULL : spec->task.restart;

@@ -9,8 +9,8 @@
  *     Each service gets the last spec that was sighted up to the requested time.
  *
  * When a stack is removed, a "record" preserves its last services and the specs of its revisions.
- * The record is kept as long as one of the stack's volumes has a rewind point from before the
- * removal. */
+ * The record is kept as long as one of the stack's volumes has a rewind point to clone from; see
+ * past_sweep(). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,8 +79,8 @@ static int capture_present(const struct store *s, const char *name, const struct
                       : content_capture(s, st, &stack_content_of(s, st, st->good)->services, out);
 }
 
-/* Returns whether the spec of `listed` is also stored somewhere in `all`. Two entries for a service
- * are taken to have the same spec if their `revision` and `since` are equal. */
+/* Returns whether the spec of `listed` is also stored somewhere in `all`. A spec is identified by
+ * the service's revision number and by the time at which it took effect (`since`). */
 static bool has_spec_of(const struct states *all, const struct stack_service *listed)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -383,9 +383,9 @@ int past_sweep(struct admit *a)
         if (str_is_empty(record->removed_stack))
             continue;
         add_record(a->store, record, &all);
-        /* The record is useful only while the removed stack has a rewind point to clone from. If a
-         * new stack has reused the name, only points from before the removal count. Later points
-         * may hold the new stack's data. */
+        /* The saved specs of a removed stack are useful only while its volumes have a rewind point
+         * to clone from. A new stack of the same name may be writing to those volumes. If there is
+         * one, only points from before the removal count. */
         if (!has_points_until(a->store, &all,
                               stack_named(a->store, record->removed_stack) == NULL
                                   ? INT64_MAX

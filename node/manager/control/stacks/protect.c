@@ -167,8 +167,9 @@ static bool cannot_fail_over(const struct store *s, const struct volume *v)
            nodes_have_quorum_without(s, holder);
 }
 
-/* Returns a live task of a->service that writes to the wrong volume, or NULL. Such a task runs on a
- * node other than the volume's holder, and uses a separate local volume of the same name. */
+/* Returns a live task of a->service whose writes do not reach a->volume, or NULL. Such a task runs
+ * on a node that does not hold a->volume, and writes to a separate local volume of the same
+ * name. */
 static const struct task *find_stray_writer(struct plan *p, const struct requester *a)
 {
     struct store_iter it;

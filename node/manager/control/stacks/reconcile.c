@@ -27,11 +27,11 @@ void stacks_changed(struct stacks *all, const struct store_change *change)
     before = object_stack(change->before);
     after = object_stack(change->after);
     all->due = 0;
-    /* Schedule a call of data_release() in two cases:
+    /* Schedule the cleanup of volumes, data_release(), in two cases:
      *   - A deploy was working on volumes. The rewind points and volume copies that were kept for
      *     the deploy may now be unused.
-     *   - The stack's first deploy has just succeeded. If the stack is a clone, the `clone` field
-     *     of its volumes can now be cleared. */
+     *   - The stack's first deploy has just succeeded. If the stack is a clone, its volumes are
+     *     still marked as replaceable by a retry of the clone. That mark can now be cleared. */
     if (before != NULL && (before->deploy.data.phase != DATA_NONE ||
                            (before->good == 0 && after != NULL && after->good != 0)))
         all->may_release = true;

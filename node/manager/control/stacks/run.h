@@ -46,12 +46,14 @@ NODISCARD int deploy_fail(struct run *r, struct stack_step *s, const char *text)
  * the current transaction. -ENOMEM is not the spec's fault, so that error is only returned, and the
  * step does not fail. */
 NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
-/* Fails the deploy after an error in copying or rewinding volumes.
+/* Fails the deploy after an error in copying, fetching or rewinding volumes. A clone or a restore
+ * simply ends.
  *
- * A rollback with a rewind first restores the old services, and then the old data. A failure can
- * thus leave old services with new data. So this function undoes the rollback, unless the stack was
- * only partly deployed before it (see `data.can_undo`). Undoing also clears the revision's
- * `point_at`, which clients would otherwise offer as a time to rewind to. */
+ * A rollback from revision B to revision A changes the services first, and the data second. A
+ * failure can thus leave A's services with B's data, so the services are returned to B. The
+ * revision's `point_at` is then cleared, or clients would offer it as a time to rewind to. If B was
+ * only partly deployed, there is no working state to return to, and the rollback simply ends
+ * too. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */
@@ -65,8 +67,9 @@ size_t deploy_specs_per_entry(const struct stack *st);
  * dependencies are ready. Returns 1 if a service was changed, a step has failed, or a step awaits a
  * rewind point. Otherwise returns 0 or an error.
  *
- * A deploy may move a port or host name from service A to service B. B's step then waits for A. If
- * no other step can start, this function removes the port or host name from A. */
+ * A deploy may move a port or host name from service A to service B. B's step then waits until A
+ * has given it up. That could deadlock, for example if A and B swap ports. So if no other spec can
+ * be submitted, this function removes the port or host name from A in a separate update. */
 NODISCARD int deploy_start_next(struct run *r);
 
 #endif /* NODE_MANAGER_CONTROL_STACKS_RUN_H */

@@ -13,10 +13,11 @@
 /* How long a deploy waits for another service to release a port that a new spec needs. After this
  * time the spec is submitted anyway, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
-/* The time margin around the rewind point that is saved before a deploy changes services. The
- * deploy asks the nodes to save the rewind point at a time T.
- *   - T is this far in the future, so that the request reaches the nodes in time.
- *   - The deploy waits this long after T, because nodes of older releases send no confirmation. */
+/* Before a deploy changes services, it asks the nodes to save a rewind point at a time T. This
+ * margin applies on both sides of T:
+ *   - T is at least this far in the future, so that the request reaches the nodes in time.
+ *   - The deploy waits at least this long after T, because nodes of older releases do not confirm
+ *     that they have saved the point. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
 /* How far ahead a deploy schedules its rewind point if a volume has a write delay. Such a volume
  * buffers writes in memory, and its node must flush them before saving the rewind point. A slow SD
@@ -45,12 +46,12 @@ int deploy_remove_services(struct run *r)
     return rc;
 }
 
-/* Returns whether service `s` has already run `spec` to completion, although `s` is not a job. This
- * examines the tasks of earlier revisions that have the container settings of `spec`. All of them
- * must have ended, and the last one must have succeeded.
+/* Returns whether `spec` is a one-time command that service `s` has already run, although `s` is
+ * not declared as a job. A rollback must restart servers, but must not repeat such a command.
  *
- * A rollback must restart servers, but must not repeat one-time commands. The restart policy alone
- * cannot tell the two apart. */
+ * The restart policy alone cannot tell the two apart. So this looks at the tasks of earlier
+ * revisions that have the container settings of `spec`. All of them must have ended, and the last
+ * one must have succeeded. */
 static bool has_completed(const struct store *store, const struct service *s,
                           const struct service_spec *spec)
 {
@@ -117,7 +118,7 @@ static int put_service(struct run *r, const struct service *live, const struct s
     int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
 
     /* A rollback's old spec may refer to networks, secrets or configs that have since been removed.
-     * The store keeps those for rollbacks, but hides them from other deploys. */
+     * The store keeps hidden copies of those for this purpose. Let a rollback use them. */
     r->a->sees_removed = restores(r);
     if (rc == 0 && is_image)
         rc = take_image(wanted, &spec);
@@ -167,9 +168,9 @@ static bool has_image_to_replace(const struct run *r, const char *name)
  * to wait for the service. A deploy never waits for a scheduled job, whose next run may be hours
  * away.
  *
- * If the spec is refused, this returns 1 and normally fails the step. But failing a step discards
- * the whole transaction. So if the transaction already has other specs, the step is retried later
- * instead. */
+ * Returns 1 if the spec is refused. The step then fails, which discards the whole transaction. If
+ * that would lose the specs of other services, the step does not fail yet, and its spec is
+ * submitted again in a later transaction. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
@@ -206,9 +207,9 @@ static bool waits_for_port(struct run *r, struct stack_step *s, const struct ser
     return r->a->wall - MAX(s->progressed_at, r->listens_since) < HANDOVER_NS;
 }
 
-/* Asks the stack's volumes to save a rewind point before the deploy changes its first service. Asks
- * again before each job, because a job may be a database migration. Returns 1 if step `s` has to
- * wait until the point is saved. */
+/* Asks the stack's volumes to save a rewind point before the deploy submits its first spec. Asks
+ * again before each job, because a job may be a database migration. An automatic rollback asks for
+ * no points. Returns 1 if step `s` has to wait until the point is saved. */
 static int await_point(struct run *r, struct stack_step *s)
 {
     struct stack_revision *last = history_last(&r->st);
@@ -243,7 +244,7 @@ static bool has_own_label(const struct str_map *labels)
 {
     for (size_t i = 0; i < labels->count; i++)
         if (strncmp(labels->items[i].key, LABEL_PREFIX, strlen(LABEL_PREFIX)) == 0 &&
-            strcmp(labels->items[i].key, LABEL_SURVIVE) != 0) /* this label affects only volumes */
+            strcmp(labels->items[i].key, LABEL_SURVIVE) != 0) /* it matters only with a mount */
             return true;
     return false;
 }

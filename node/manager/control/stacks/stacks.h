@@ -47,8 +47,9 @@ NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct
  * refuse one. Call this after admit_stack_deploy() has accepted the request.
  *
  * The transaction stays unchanged. The networks, secrets and configs in `r->created` need not exist
- * yet. A rollback is not checked: it should restore the other services even if one spec is
- * refused. */
+ * yet. Two kinds of request are not checked:
+ *   - A rollback, which should restore the other services even if one spec is refused.
+ *   - A retry of a request whose deploy has already begun. */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
 /* Redeploys the stack with a new image for some services, and changes nothing else. `images` maps
@@ -63,8 +64,8 @@ NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct
 NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct clone_request *r,
                                 struct clone_answer *out);
 
-/* Cancels a clone that has no services yet, or a rollback that has not begun to rewind its volumes.
- * ERR_CONFLICT */
+/* Cancels a clone or restore that is still filling its volumes, or a rollback that has yet to begin
+ * a planned rewind of its volumes. Returns ERR_CONFLICT in any other case. */
 NODISCARD int admit_stack_cancel(struct admit *a, const struct stack *st);
 
 /* Ends the stack's deploy and deletes the stack's history. The services, networks, secrets and
@@ -82,8 +83,10 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
  *   - Such a client always reads the file by Swarm's rules. A service that was deployed by Docker
  *     Compose's rules gets its default host name and restart policy back.
  *
- * Fails with ERR_INVALID if Swarm's rules would drop any other setting. Also fails if `spec`
- * replaces a volume with a host directory. */
+ * Fails with ERR_INVALID in these cases:
+ *   - The stack uses Compose's rules, and the service is new or would lose another setting, such as
+ *     a mount.
+ *   - `spec` has lost `survive`, and also replaces a volume with a host directory. */
 NODISCARD int stack_keep_key(const struct store *s, struct service_spec *spec,
                              struct str_list *warnings, struct errmsg *why);
 /* Whether the stack's last successful revision gave this service any of the settings that
@@ -93,16 +96,16 @@ bool stack_has_deployed_key(const struct store *s, const struct service_spec *sp
 /* --- Reading. Results are borrowed; NULL: none. */
 
 const struct stack *stack_named(const struct store *s, const char *name);
-/* Returns whether a new deploy should wait for the stack's current deploy. An unfinished deploy
- * does not make the stack busy in two cases:
- *   - It is waiting for the user to approve its canary tasks.
- *   - It was started with --detach, and has submitted all its changes. */
+/* Returns whether the stack has an unfinished deploy that a new deploy or a backup should wait for.
+ * There is no need to wait for an unfinished deploy in two cases:
+ *   - It is itself waiting for the user to approve its canary tasks.
+ *   - It was started with --detach, has submitted all its changes, and is not being rolled back. */
 bool stack_is_busy(const struct stack *st);
 /* Returns the revision that a rollback returns to by default, or 0 if there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
-/* Returns the extra time that a deploy step gets before it times out. The result is the pause
- * between tasks in the service's rolling update. It is 0 if there is no update, or if the update
- * had finished by step->progressed_at. */
+/* Returns how much to add to a deploy step's timeout. A rolling update pauses between tasks on
+ * purpose, which must not count as being stuck, so the result is the length of that pause. It is 0
+ * if the service has no update, or if the update had finished when the step last made progress. */
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
 /* Returns a generous estimate of the time that the deploy needs to copy, fetch or rewind volumes.
@@ -110,8 +113,8 @@ int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
 /* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
-/* For a removed stack, appends the names of the services that cannot be cloned, because their last
- * specs were too large to store. -ENOMEM */
+/* For a removed stack, appends the names of the services whose last specs were too large to store.
+ * A clone uses an older spec of such a service, or omits the service if there is none. -ENOMEM */
 NODISCARD int stack_unkept_services(const struct store *s, const char *name, struct str_list *out);
 
 /* Sets *out to whether the stack is partly deployed. That is the case while a deploy is in

@@ -18,8 +18,9 @@
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/image_volumes.h"
 
-/* Guesses whether the stack's Compose file had `survive` in its top-level `x-shoal`. The guess is
- * yes if every service has LABEL_SURVIVE, and at least one of these labels is true. */
+/* Guesses whether the stack's Compose file had `survive` in its top-level `x-shoal`. The client
+ * turns that key into LABEL_SURVIVE on each service. So the guess is yes if every service has the
+ * label, and at least one of these labels is true. */
 static bool seems_to_have_key(const struct store *s, const char *stack)
 {
     bool has_survivor = false;
@@ -132,10 +133,10 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* Copies the restart policy `on-failure` from the current spec to `next`, if `next` has no policy.
- * A current client adds that policy as a default when it follows Compose's rules; an older client
- * does not. Any other policy came from the Compose file, so its absence means that the user has
- * removed it. */
+/* Keeps the restart policy `on-failure` if the current spec has it and `next` has no policy. A
+ * current client adds `on-failure` by default under Compose's rules, so `next` may lack it only
+ * because its client is older. Other policies are not kept. They come from the Compose file, so
+ * `next` lacks them because the user has removed them. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||

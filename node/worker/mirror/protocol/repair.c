@@ -116,8 +116,8 @@ static int continue_read(struct replica *r, struct replica_read *read)
         read->len > r->cfg.write_len_max)
         return -EIO;
     r->used_at = r->now;
-    /* Do not read a sector again if it is known to be damaged. The disk may take seconds to report
-     * the error. */
+    /* Avoid the disk if the repair of these sectors has just failed, or if their block is being
+     * repaired. A disk may take seconds to report a read error. */
     if ((sectors_in(r, p->failed_block, read->offset, read->len) & p->failed_sectors) != 0)
         return -EIO;
     if (p->is_running && sectors_in(r, p->block, read->offset, read->len) != 0)
@@ -195,10 +195,11 @@ static bool load_block(struct replica *r)
 }
 
 /* Overwrites the block's damaged sectors with the intact data from the mirror. Does nothing until
- * the local block has been read, and the bitmaps on disk record that its extent will change.
+ * the local block has been read. Like any write, it must also be recorded in the on-disk bitmaps
+ * first.
  *
- * The repair is written before any writes that the application has queued. In the opposite order,
- * the mirror's older data would overwrite those writes. */
+ * The repair bypasses the queue of the application's writes. A queued write may have newer data for
+ * the same sector, so the repair must not be applied after it. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -254,8 +255,8 @@ static bool mirror_may_connect(const struct replica *r)
 /* Fetches the mirror's version of the damaged block, and repairs the block with it.
  *
  * Each repaired sector stays in a table in memory until it reads back correctly from the disk (see
- * substitutes.c). The fetch waits for room in that table. If the table is full and all its sectors
- * have read back wrong, the disk is treated as failed. */
+ * substitutes.c). The fetch waits for room in that table. If all sectors of a full table have read
+ * back wrong, waiting would not help, and the disk is treated as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;
@@ -296,9 +297,9 @@ void repair_step(struct replica *r)
     if (can_fetch(r)) {
         fetch(r);
     } else if (!is_connected(r) && !p->has_reader) {
-        /* A running repair holds up all reads of its block, even reads of intact sectors. This
-         * repair cannot proceed without the mirror, and no read needs it yet. So cancel it; it
-         * starts again when the mirror reconnects. */
+        /* The mirror is disconnected, so this background repair cannot proceed. No read has run
+         * into the damaged sectors yet. Cancel the repair, because it would also hold up reads of
+         * the block's intact sectors. It starts again after the mirror reconnects. */
         repair_reset(r);
     } else if ((is_connected(r) || !mirror_copy_is_made(replica_peer(r)) ||
                 !mirror_may_connect(r)) &&

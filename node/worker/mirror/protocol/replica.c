@@ -140,10 +140,11 @@ bool replica_save_state(struct replica *r, const struct replica_state *state)
     return true;
 }
 
-/* Records in the bitmaps which extents (regions of the image) a write is about to change. Returns
- * true once those bits are on disk. Both replicas set BITMAP_DIRTY, which means "the checksums may
- * be stale". Only the holder sets BITMAP_MARKS, which means "the copies may differ"; see
- * replica_mark_dirty(). */
+/* Records which extents (regions of the disk image) a write is about to change, in two bitmaps.
+ * Returns true once those bits are on disk.
+ *   - BITMAP_DIRTY means "the checksums may be stale".
+ *   - BITMAP_MARKS means "the two replicas may differ". A mirror skips this bitmap here, because
+ *     the holder has already marked the write on its own disk. */
 bool replica_prepare_bits(struct replica *r, uint64_t offset, size_t len)
 {
     const bool is_marked = !r->is_serving || bits_prepare(r, BITMAP_MARKS, r->recent, offset, len);
@@ -237,8 +238,8 @@ void replica_command(struct replica *r, const struct mirror_command *command)
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
         !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.bitmap_len * extent_len(r))
         return;
-    /* Stop serving before a new epoch is saved below, so that no flush of the old epoch succeeds
-     * afterwards. An epoch is a holder's term, and ends with a failover or a restart. */
+    /* An epoch is a holder's term, which ends with a failover or a restart. Stop serving before the
+     * new epoch is saved below, so that no flush succeeds after its term has ended. */
     if (is_new_epoch)
         replica_stop_serving(r);
     if (has_new_peer) {

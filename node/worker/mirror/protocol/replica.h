@@ -19,12 +19,12 @@
 #define REPLICA_CHECKSUM_LEN 4
 #define REPLICA_TICK_NS      (250 * NS_PER_MS) /* the longest time between two steps */
 
-/* The state that a copy keeps on disk, besides its image, checksums and bitmaps.
+/* The state that a replica keeps on disk, besides the volume's disk image, checksums and bitmaps.
  *
  * This state also guards against stale checksums after a downgrade. An old release writes to the
- * image without updating the checksums. But it first rewrites this state, and drops all fields
- * except 1 and 2. After the next upgrade, `summed_extents` therefore reads as 0, and no checksum is
- * trusted. */
+ * disk image without updating the checksums. But it first rewrites this state, and drops all fields
+ * except 1 and 2. After the next upgrade, the count of extents with checksums (field 8) therefore
+ * reads as 0, and no checksum is trusted. */
 #define REPLICA_STATE_FIELDS(X, S)                                                      \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                    \
     X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)                                      \
@@ -57,20 +57,21 @@ struct replica_io {
     bool (*has_cached_checksums)(void *ctx, uint64_t offset, size_t len);
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
-    /* The next four callbacks block until the disk has finished. So they are called rarely: when
-     * the replica's role or connection changes, or when damaged data is found.
+    /* The next four callbacks block until the disk has finished. So they are for rare events, such
+     * as a change of the replica's role or connection, or the discovery of damaged data.
      *
      * `save_state` and `save_bits` first wait for any asynchronous saves that `submit` has started.
      * `save_state` is atomic. The other three callbacks are not: a crash can leave a mixture of old
-     * and new bytes. */
+     * and new bytes.
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
-    /* Saves a backup of data from the mirror that may be correct, but is about to be overwritten.
+    /* Sets aside data that is about to be overwritten on the mirror, in case it was the only
+     * correct version.
      *   - The mirror calls it for a block that differs from the holder's, if no checksum shows
      *     which version is correct.
-     *   - The holder calls it for a sector that it fetched for a repair, but cannot use because the
-     *     sector may be outdated. */
+     *   - The holder calls it for a sector that it fetched from the mirror for a repair, but cannot
+     *     use because the sector may be outdated. */
     void (*keep)(void *ctx, uint64_t offset, struct slice data);
 
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
@@ -107,8 +108,8 @@ struct replica_config {
      * there is a log, `block_sectors` must divide POINT_RECORD_SECTORS evenly. */
     struct point_log *points;
     struct replica_state state;
-    /* The bitmaps as read from disk, borrowed for the replica's lifetime. Their length limits the
-     * size of the volume. */
+    /* The bitmaps as read from disk, borrowed for the replica's lifetime. Each has one bit per
+     * extent, so their length limits the size of the volume. */
     uint8_t *bitmaps[BITMAP_COUNT];
     size_t bitmap_len;
 };
@@ -140,14 +141,15 @@ uint32_t replica_hash(struct slice sector);
 bool replica_is_tombstone(uint64_t offset, struct slice sector);
 
 /* Tells the replica that its machine is shutting down.
- *   - A mirror tells the holder to continue alone. The caller must keep the mirror running until
- *     replica_status() shows no connection.
- *   - A holder stops obeying `needs_both`, the setting that makes flushes wait for a missing
- *     mirror. That wait could hang the shutdown. */
+ *   - A mirror tells the holder to continue alone, unless they use protocol version 1. The caller
+ *     must keep the mirror running until replica_status() shows no connection.
+ *   - A holder may now flush without a missing mirror, even if the user requires two copies of each
+ *     write. Waiting for the mirror could hang the shutdown. */
 void replica_depart(struct replica *r);
 
-/* Prepares for exit by starting to save the checksums, so that they can be trusted after a restart.
- * Keep calling replica_step() until replica_is_closed() returns true. */
+/* Prepares for exit: stops serving, disconnects, and starts to save the checksums, so that they can
+ * be trusted after a restart. Keep calling replica_step() until replica_is_closed() returns
+ * true. */
 void replica_close(struct replica *r);
 bool replica_is_closed(const struct replica *r);
 

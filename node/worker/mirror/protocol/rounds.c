@@ -13,8 +13,8 @@
  * unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
 /* The amount of dirty data at which Shoal throttles a volume's writers. This is needed only on old
- * kernels; newer ones enforce the limit DIRTY_BYTES (see ext4.c). Shoal has to poll, so writers can
- * overshoot between two checks. To allow for that, DIRTY_MAX is half of DIRTY_BYTES. */
+ * kernels; newer ones enforce a limit of 16 MiB themselves (see ext4.c). Shoal uses half of that,
+ * because it has to poll, and writers can overshoot between two checks. */
 #define DIRTY_MAX       (8 * MIB)
 #define IGNORES_HOST_NS (5 * NS_PER_S)
 

@@ -13,8 +13,8 @@
 /* Two measurements, in bytes, from which Shoal estimates how much dirty data a volume has. They are
  * needed only on kernels that cannot enforce a limit per volume. */
 struct dirty_data {
-    /* The volume's dirty bytes for which no disk blocks are allocated yet. This count is exact,
-     * but it does not include data that overwrites existing blocks. */
+    /* The volume's dirty bytes for which no disk blocks are allocated yet. This counts no other
+     * file system's data, but it misses data that overwrites existing blocks. */
     uint64_t unallocated;
     uint64_t of_host; /* the dirty data of all file systems */
 };

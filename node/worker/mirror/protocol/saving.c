@@ -4,9 +4,9 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define AHEAD_BLOCKS_MAX 32
-/* Limits how much all-zero space is saved to the undo log ahead of sequential writes. After N bytes
- * of such writes, up to BLANK_AHEAD_FACTOR * N further bytes are saved. The limit is generous,
- * because saving zeros costs almost nothing. */
+/* When sequential writes run into unused space, the undo log records in advance that the following
+ * sectors held zeros. After N bytes of such writes, it does so for up to BLANK_AHEAD_FACTOR * N
+ * further bytes. The factor is generous, because those records cost almost nothing. */
 #define BLANK_AHEAD_FACTOR      8
 #define BLANK_AHEAD_EXTENTS_MAX 8
 
@@ -23,11 +23,10 @@ static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t
     if (unsaved == 0)
         return false;
     damaged = checksums_read(r, load, offset, r->points.block, len);
-    /* Do not save a damaged sector in these two cases:
-     *   - No write is replacing the sector yet (`next` is NULL).
-     *   - The write repairs the sector, so the new content equals the content before the damage.
-     * Any other damaged sector is saved as a tombstone, a pattern that means "data lost". This
-     * prevents a rewind from restoring the damaged content as valid data. */
+    /* A damaged sector is normally saved as a tombstone, a pattern that means "data lost", so that
+     * a rewind does not restore it as valid data. It is not saved at all in two cases:
+     *   - No write is replacing the sector yet (`next` is NULL), so it may still be repaired.
+     *   - This write is the repair. It brings back the old content, so there is nothing to undo. */
     for (size_t i = 0; i < len / sector_len; i++)
         if ((damaged >> i & 1) != 0 &&
             (next == NULL || checksums_confirm(r, offset + i * sector_len, next + i * sector_len)))
@@ -158,8 +157,8 @@ bool points_save(struct replica *r, const struct entry *e)
         points_follow_marker(r, data);
     if (!has_points(r))
         return true;
-    /* Record that the image now differs from the newest rewind point. On the holder,
-     * points_note_write() has already recorded this, with the exact time of the write. */
+    /* Record that the volume now differs from its newest rewind point. This matters on the mirror.
+     * The holder has already recorded it in points_note_write(), with the time of the write. */
     if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
         return false;
     if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {

@@ -48,8 +48,8 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
 /* Resets the length of each stream to 0. Call this after saving a rewind point.
  *
  * The longer a stream is, the more sectors ahead of it are copied to the undo log (see saving.c).
- * That copying starts over for each rewind point. Without the reset, it would waste space on many
- * sectors that may never be overwritten. */
+ * Each rewind point needs its own copy of them. Without the reset, a long but slow stream would
+ * have the maximum copied for each point, and overwrite little of it before the next point. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)
@@ -82,9 +82,11 @@ void streams_sync_has_begun(struct replica *r)
     }
 }
 
-/* Writes zeros over the blank range ahead of a stream, once a read has confirmed that the range is
- * all zeros. Checksums alone would not prove that. The read is cheap, because space that was never
- * written needs no disk I/O. */
+/* Writes zeros to the unused range ahead of a stream. That changes no data, but makes the stream's
+ * later syncs faster (see the top of this file).
+ *
+ * The range has been read first, because checksums alone do not prove that it holds no data. That
+ * read is cheap: space that was never written needs no disk I/O. */
 void streams_step(struct replica *r)
 {
     struct buffer *fill = r->streams.fill;

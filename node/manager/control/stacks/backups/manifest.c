@@ -261,9 +261,9 @@ static int add_image(const struct store *s, const char *reference, struct stack_
     return (added = LIST_ADD(&m->images)) == NULL ? -ENOMEM : str_set(&added->reference, reference);
 }
 
-/* Adds the stack's images to the manifest, except those that can be pulled from a registry. The
- * same rule applies to the base images (FROM) of the stack's Dockerfiles. The next deploy needs
- * those base images for its builds. */
+/* Adds two kinds of container image to the manifest: those that the stack and its HTTPS proxy run,
+ * and their base images (FROM), which the next deploy needs for its builds. An image of either kind
+ * is left out if it can be pulled from a registry. */
 static int add_images(const struct store *s, struct stack_manifest *m)
 {
     struct str_list names = { 0 };
@@ -294,9 +294,9 @@ int manifest_hosts(const struct stack_manifest *m, struct str_list *out)
     return 0;
 }
 
-/* Overwrites a service's backup labels in the manifest with `s`, the settings of the running
- * backup. This ensures that a restored stack gets settings that work. The service's current labels
- * may be broken: for example, a user may just have set a wrong password. */
+/* Sets the labels that say how to open the backup repository, for one service in the manifest. The
+ * values come from `s`, the settings of the running backup, so they are known to work. The
+ * service's own labels may not work: a user may just have set a wrong password. */
 static int name_working_keys(const struct backup_settings *s, struct str_map *labels)
 {
     const char *const keys[][2] = { { LABEL_BACKUP_REPOSITORY, s->repository },

@@ -98,9 +98,9 @@ static int set_variable(struct str_list *env, const char *name, const char *firs
     return rc;
 }
 
-/* Adds a backup's certificates to the proxy's environment variable HTTPS_RESTORED_VARIABLE. If the
- * value would get too long, the certificates of earlier restores are dropped from it. That is safe
- * because the proxy's tasks have stored those certificates by now. */
+/* Passes a backup's certificates to the proxy's tasks, in the environment variable
+ * HTTPS_RESTORED_VARIABLE. If the value would get too long, the certificates of earlier restores
+ * are dropped from it. This assumes that the tasks have already stored those certificates. */
 static int add_issued(struct task_container *c, const char *certificates)
 {
     const char *earlier = str_or_empty(https_proxy_setting(&c->env, HTTPS_RESTORED_VARIABLE));

@@ -30,9 +30,9 @@ static int warn(struct restore *r, const struct errmsg *text)
 /* Detects whether this request is a retry of a restore that has already begun. Returns the stack
  * revision of that restore, or NULL.
  *
- * A retry normally selects the same backup as the first request. But the restored stack may have
- * been backed up meanwhile. If a request for the newest backup (`time` is 0) selects that new
- * backup, it also counts as a retry. */
+ * A retry normally selects the same backup as the first request. The exception is a request for the
+ * newest backup (`time` is 0). Suppose that it restored backup A, and the restored stack has since
+ * made backup B. The same request now selects B, but still counts as a retry. */
 static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
 {
     const struct stack *st = stack_named(a->store, r->answer->stack);
@@ -86,9 +86,12 @@ static bool is_same(const struct manifest_part *part, const struct object *o)
                                                                : &object_config(o)->spec.data));
 }
 
-/* Compares a network, secret or config from the backup with an existing one of the same name. If
- * they differ and the object belongs to the stack, the restore fails. If the object is external,
- * other stacks may share it, so the existing one is used, with a warning. */
+/* Checks a network, secret or config from the backup against an existing one of the same name. Of a
+ * network, only the `internal` setting is compared.
+ *   - If the object belongs to the stack, the existing one must be equal and belong to the stack
+ *     too. Otherwise the restore fails.
+ *   - If the object is external, other stacks may share it. The existing one is then used, with a
+ *     warning if it differs. */
 static int check_part(struct admit *a, struct restore *r, const struct manifest_part *part)
 {
     const struct object *o = store_find_name(a->store, part->kind, *part->name);
@@ -110,9 +113,9 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
 /* Adds a temporary secret to the manifest, and writes its name to `name`. The secret holds the
  * repository's password or credentials, so that the nodes can fetch the volumes.
  *
- * The secret carries the stack's label, but no revision of the stack lists it. A deploy ends by
- * removing such secrets as obsolete. This one survives only if the stack's backup settings use it
- * by then. */
+ * The secret needs no cleanup of its own. It carries the stack's label, but begin_deploy() leaves
+ * it out of the deploy's list of secrets. So the deploy prunes it after a success, unless the
+ * stack's backup settings use it. */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {
@@ -251,8 +254,9 @@ int admit_restore_begin(struct admit *a, struct restore *r)
 
 /* --- The steps */
 
-/* Begins the deploy of the restored stack, with automatic rollback turned off. A rollback would
- * remove the restored services, which may be the only remaining instance of the application. */
+/* Begins the deploy of the restored stack, with automatic rollback turned off. The stack had no
+ * working services before, so a rollback would remove all restored services because one has failed.
+ * The application might then run nowhere. */
 static int begin_deploy(struct admit *a, struct restore *r)
 {
     const char *name = r->answer->stack;

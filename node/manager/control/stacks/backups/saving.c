@@ -1,7 +1,7 @@
 /* Makes one backup of a stack, in the phases below. A holder is the node that has a volume's data,
  * and a point is a saved state of a mirrored volume.
  *
- *   waiting    until no deploy is running, and every volume can be backed up
+ *   waiting    until no deploy keeps the stack busy, and every volume can be backed up
  *   preparing  the holders run the backup hooks, and copy the volumes that have no points
  *   freezing   the holders freeze the stack's tasks; when all have done so, each holder
  *              records a point and resumes its tasks
@@ -10,7 +10,8 @@
  *              which is the repository's list of stack backups
  *
  * Invariants:
- *   - A backup captures the volumes and the specs at one instant, at which no deploy was running.
+ *   - A backup captures the volumes and the specs at one instant. If a deploy changes the stack
+ *     while the backup is preparing or freezing, the backup starts again.
  *   - Only one stack at a time is in the freezing phase. A node handles one freeze at a time, so
  *     two stacks could otherwise each wait for a node that the other occupies.
  *   - A backup is complete only once it is in the catalog.
@@ -25,7 +26,7 @@
 #include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-/* A backup fails if it is blocked for longer than this. */
+/* A backup fails if it cannot start within this time, for example because of a long deploy. */
 #define OBSTACLE_NS_MAX (300 * (int64_t)NS_PER_S)
 
 static void enter(struct backup_pass *b, enum saving_phase phase)

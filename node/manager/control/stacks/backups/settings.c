@@ -20,9 +20,9 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* Finds a service whose labels hold the stack's backup settings. The services of the last deploy
- * all have the same settings, so any of them will do. If none of them exists any more, this falls
- * back to another service of the stack, although its labels may be outdated. */
+/* Finds a service whose labels hold the stack's backup settings. It looks among the services of the
+ * last deploy, because other services of the stack may have outdated labels. Those others count
+ * only if the stack already has backup settings, and all services of the last deploy are gone. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;
@@ -73,8 +73,9 @@ static int replace(struct backup_settings **member, const struct backup_settings
     return fields_copy(&backup_settings_type, with, *member);
 }
 
-/* Resets the stack's backup state, and cancels any running backup or trial restore. Keeps only the
- * counters of backups and trials, and `new_keys`, which holds settings that are not in use yet. */
+/* Resets the stack's backup state when its repository changes or its backups are turned off.
+ * Cancels any running backup or trial restore. Keeps the counters of backups and trials, and the
+ * settings for the next repository (`new_keys`). */
 static int forget_repository(struct backup_pass *b)
 {
     struct stack_backups *all = &b->st.backups;

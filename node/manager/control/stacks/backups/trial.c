@@ -8,7 +8,8 @@
  *   - Only one trial at a time runs in a cluster.
  *   - The cleanup removes only objects that carry the temporary stack's name.
  *   - The temporary stack's record is removed last, because the cleanup runs only while that record
- *     exists. A node that was down thus still deletes the trial's volumes after it returns. */
+ *     exists. If a node with one of the trial's volumes is down, the record stays, so that the
+ *     volume is deleted when the node returns. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

@@ -228,9 +228,10 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
         done(owner, ERR_INVALID,
              "--take-over is for two machines only, but this cluster has more. A takeover would "
              "split the cluster in two if the lost manager came back. Start that manager again, or "
-             "restore a backup of the cluster with `shoal restore`. To take over anyway, make sure "
-             "that the manager will never return. Then run `shoal leave --force` and `shoal init` "
-             "on this node, and repeat this command");
+             "restore a backup of the cluster with `shoal restore`. If neither is possible, make "
+             "sure that the manager never returns, and start a new cluster here with `shoal leave "
+             "--force` and `shoal init`. Then repeat this command to recover this node's copies of "
+             "the volumes");
         return;
     }
     m->takes_over = how == LEAVE_TO_TAKE_OVER;

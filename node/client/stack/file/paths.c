@@ -644,8 +644,8 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
     facts = p->in->examine(source, NULL);
     if (facts.kind == PATH_FILE && !facts.has_binary)
         (void)stack_report(
-            "warning: %s is inside the data folder %s, so a deploy does not send your changes to "
-            "this file; to send them, add `paths: {\"%s\": settings}` to x-shoal",
+            "warning: %s is inside the data folder %s, which only the first deploy uploads. To let "
+            "later deploys update this file, add `paths: {\"%s\": settings}` to x-shoal",
             path, text_at(root, "Path"), path);
 }
 

@@ -121,7 +121,8 @@ static struct catalog_order order_of(const struct store *s, const struct catalog
 
 /* Returns whether the leader may now start the job that `order` describes. Both of these must hold:
  *   - No other job started by the leader uses the same repository, because removing old backups
- *     needs exclusive access.
+ *     needs exclusive access. A job that is no longer due does not count here, even if it is still
+ *     stopping.
  *   - Fewer than LEADER_JOBS_MAX jobs are running, including listings and restores for clients. */
 static bool may_start(const struct catalog *c, const struct store *s, struct catalog_order order)
 {

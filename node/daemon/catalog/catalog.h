@@ -11,7 +11,8 @@
 
 struct catalog;
 
-/* All members are borrowed until catalog_close(). */
+/* All fields are borrowed. `member` must stay valid until catalog_close() is called, and the other
+ * fields until its `on_closed` callback runs. */
 struct catalog_config {
     uv_loop_t *loop;
     struct member *member;

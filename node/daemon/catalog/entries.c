@@ -166,11 +166,11 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
  * for a stack backup are affected. Each has a tag that names its backup, and expires with that
  * backup.
  *
- * If the catalog does not list a snapshot's backup, the snapshot's age decides:
- *   - If it is newer than a snapshot of a listed backup, it expires. The catalog already existed
- *     when it was made, and would normally list its backup if that had succeeded.
- *   - Otherwise it is kept. It may belong to a good backup from an earlier catalog that was
- *     lost. */
+ * A snapshot S may name a backup that the catalog does not list. There are two cases:
+ *   - An older snapshot belongs to a listed backup. Then the catalog already existed when S was
+ *     made, so the backup of S has presumably failed or been removed. S expires.
+ *   - No older snapshot belongs to a listed backup. S is kept, because it may belong to a good
+ *     backup from an earlier catalog that was lost. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
                           const struct id *cluster)
 {

@@ -11,7 +11,7 @@
 
 #define TAG_TAKEN "taken-" /* when the data was captured, in nanoseconds */
 /* The tag of a restic snapshot that stores container images. The tag's value is a hash of the
- * images' digests. */
+ * backup's list of images, including their names and digests. */
 #define TAG_IMAGES "images-"
 /* The tag that links a backup to its container images. The tag's value is the ID of the restic
  * snapshot with those images. */

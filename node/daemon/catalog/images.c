@@ -108,7 +108,8 @@ static int read_index(struct image_call *c)
 }
 
 /* Prepares an image for the backup: fetches it to this node, records its digest, and appends its
- * name to `names`, the list for runtime_image_save(). */
+ * name to `names`, the list for runtime_image_save(). If the image is unavailable, notes that in
+ * `j->shortfall` and returns 0, so that the backup continues without it. */
 static int describe(struct catalog_job *j, struct catalog_image *image, struct str_list *names)
 {
     struct image_call c = { .bg = &j->bg, .image = image, .name = image->reference };
@@ -291,8 +292,9 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
 /* Loads container images from the backup, unless this node has them already.
  *
  * A trial restore (a test of the backup) downloads the image archive to check that it can be read,
- * but does not load it. The cluster still has the images. Besides, loading them means trusting the
- * backup repository, which Shoal does only when an admin requests a real restore. */
+ * but does not load it. Loading is unnecessary, because the cluster still has the images. Besides,
+ * loading them means trusting the backup repository, which Shoal does only when an admin requests a
+ * real restore. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;

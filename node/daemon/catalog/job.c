@@ -133,8 +133,9 @@ struct outcome {
 };
 
 /* Stores the job's result in the stack's record. A job's error message may contain details that
- * only admins should see. It gets the prefix "node NAME:", by which backup_error_outline()
- * recognizes such messages. That function gives other clients only a summary. */
+ * only admins should see. The message therefore gets the prefix "node NAME:".
+ * backup_error_outline() recognizes that prefix, and reduces the message to a summary for clients
+ * that are not admins. */
 static int store_outcome(struct admit *a, void *outcome)
 {
     const struct outcome *o = outcome;

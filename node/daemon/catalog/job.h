@@ -57,7 +57,8 @@ static inline struct catalog_job *job_of(struct background_job *bg)
 struct manager *job_manager(struct background_job *bg);
 
 /* Changes the cluster's state: runs `decide` on the event loop to build a transaction, and proposes
- * that transaction through Raft. Starts over if it conflicts with a concurrent change. */
+ * that transaction through Raft. Starts over if it conflicts with a concurrent change, but gives up
+ * after ATTEMPTS_MAX attempts. */
 NODISCARD int job_propose(struct catalog_job *j, int (*decide)(struct admit *a, void *arg),
                           void *arg);
 

@@ -28,11 +28,13 @@ struct import_ports {
     bool are_tasks_here; /* the tasks run on this node, so their host-mode ports are here too */
 };
 
-/* Waits until the stack's tasks listen on all the listed ports at once. The tasks must run on
- * this node. This works even if the published ports are still closed to clients. */
+/* Waits until each listed port has a task that listens on it. The function reads the tasks' socket
+ * tables in /proc. The tasks must therefore run on this node, but the published ports may still be
+ * closed to clients. */
 bool import_ports_await_tasks(struct import_ports p);
 
-/* Waits until this node accepts connections on the published TCP ports. */
+/* Waits until this node accepts connections for each listed TCP port that is published. Skips ports
+ * that cannot be tested from here; see address_of() in ports.c. */
 bool import_ports_await_published(struct import_ports p);
 
 #endif /* NODE_CLIENT_STACK_IMPORT_PORTS_H */

@@ -17,8 +17,8 @@ struct source {
 /* Checks whether the container `other` uses the files at s->path, which the import will copy.
  *   - If `other` is running and mounts the path or something inside it, returns ERR_CONFLICT.
  *   - If `other` has such a mount but is stopped, adds a warning to `notes`.
- *   - If `other` mounts a parent folder, only adds a warning. Monitoring tools often mount the
- *     host's whole file system.
+ *   - If `other` mounts a parent folder, only adds a warning, because monitoring tools often mount
+ *     the host's whole file system.
  *
  * Files that both the container and the stack only read are ignored. */
 static int check_source(const struct source *s, const json_t *other, json_t *notes,

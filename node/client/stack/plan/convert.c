@@ -70,7 +70,7 @@ static bool check_writer(struct stack_api *api, const char *name, const json_t *
 }
 
 /* Checks that the volume for the bind-mounted path `root` does not exist yet. Shoal copies files
- * only into a new volume. A volume left over from an earlier attempt would keep its outdated
+ * only into a new volume, so a volume left over from an earlier attempt would keep its outdated
  * files. */
 static bool check_volume_is_new(struct stack_api *api, const json_t *root)
 {

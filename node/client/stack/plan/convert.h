@@ -17,8 +17,8 @@ bool stack_convert_check(struct stack_api *api, const json_t *writers, const jso
 /* Scales the writers to 0, and waits until their tasks have ended. */
 bool stack_convert_stop(struct stack_api *api, const json_t *writers);
 
-/* Restores the replica count of each service in `writers` that is still stopped. Skips services
- * whose bind mounts have already been converted to volumes. */
+/* Scales each service in `writers` back to its original replica count. Skips services whose bind
+ * mounts have already been converted to volumes. */
 void stack_convert_resume(struct stack_api *api, const json_t *writers);
 
 /* Restarts each service in `writers` that is missing from the Compose files (`wanted`). Call this

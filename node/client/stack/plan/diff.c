@@ -236,9 +236,9 @@ static const char *kind_of_data(const json_t *mount)
     return text_is(mount, "Type", "volume") && *text_at(mount, "Source") != '\0' ? "volume" : NULL;
 }
 
-/* Warns if a mount changes its kind of storage, for example from a bind mount to a volume. New
- * tasks would not see the old files. There is no warning if this deploy copies the project's files
- * into the new volume. */
+/* Warns if a mount changes its kind of storage, for example from a bind mount to a volume, because
+ * new tasks would not see the old files. There is no warning if this deploy copies the project's
+ * files into the new volume. */
 static void compare_mounts(const json_t *stack, const char *service, const json_t *before,
                            const json_t *after, json_t *warnings)
 {

@@ -1,5 +1,5 @@
-/* Keeps a service's host name and unnamed volumes the same from one deploy to the next, even though
- * the Compose file does not specify them. Applications written for Compose rely on that. */
+/* Keeps a service's host name and anonymous volumes the same from one deploy to the next, even
+ * though the Compose file does not specify them. Applications written for Compose rely on that. */
 #include "node/client/stack/plan/kept.h"
 
 #include <stdlib.h>

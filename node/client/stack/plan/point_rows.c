@@ -63,10 +63,10 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
 /* Adds a row for each rewind point of one volume. Also adds a row for each recorded request to save
  * a point (p->marks), unless the request is older than all points.
  *
- * A point represents the volume from the time it is saved until the next write. Its row shows the
- * last minute of that period, because the row counts the changes that follow. For example, if a
- * volume is saved at 02:00 and then idle until 08:15, the row says 08:15. If a deploy requested a
- * point in that last minute, the request and the point share one row. */
+ * A point represents the volume from the time it is saved until the next write. Its row reports how
+ * many bytes changed after that period, so the row is dated at the period's last full minute. For
+ * example, if a volume is saved at 02:00 and then idle until 08:15, the row says 08:15. A request
+ * made in that last minute shares the point's row. */
 static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
                        const struct volume_points *p)
 {

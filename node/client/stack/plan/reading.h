@@ -1,9 +1,9 @@
 /* node/client/stack/plan/reading.h - Chooses whether a stack's files are read with Swarm or Compose
  * semantics.
  *
- * The key `survive` selects Compose semantics for a new stack. Each service records the choice in a
- * label, so later deploys from any computer read the files the same way. A running stack switches
- * to Compose semantics only with `stack deploy --as-compose`. */
+ * The key `survive` selects Compose semantics for a new stack, if the managers support them. Each
+ * service records the choice in a label, so later deploys from any computer read the files the same
+ * way. A running stack switches to Compose semantics only with `stack deploy --as-compose`. */
 #ifndef NODE_CLIENT_STACK_PLAN_READING_H
 #define NODE_CLIENT_STACK_PLAN_READING_H
 
@@ -20,8 +20,8 @@ enum compose_reading stack_reading_choose(const json_t *outline, const json_t *s
 
 /* Reads a stack from its files. It first looks up the stack in the cluster to choose Swarm or
  * Compose semantics, and stores the choice in request->reading. A deployed stack keeps its
- * semantics, unless the user has passed --as-compose (`converts`). Each file is opened only once,
- * because it may be a pipe.
+ * semantics, unless the user has passed --as-compose (`converts`). The function parses the Compose
+ * files more than once, but opens each only once, because a file may be a pipe.
  *
  * *out_services receives the specs of the deployed services. The caller owns it and the result.
  * Returns NULL after printing the errors. */

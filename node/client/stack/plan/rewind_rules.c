@@ -38,10 +38,9 @@ bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
  * A deploy or rollback that failed and was reverted does not count as replacing the target. The
  * target kept running afterwards, and the data from that period must be kept.
  *
- * However, reverting a failed deploy leaves its writes in the volumes, and the user may want to
- * undo them. So if the latest deploy was reverted, its point is used in two cases:
- *   - The user named no revision.
- *   - No other deploy has replaced the target. */
+ * There is an exception if the latest deploy was reverted. Its writes are still in the volumes, and
+ * the user may want to undo them. The rollback therefore uses that deploy's point if the user named
+ * no revision, or if no other deploy has replaced the target. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked)
 {

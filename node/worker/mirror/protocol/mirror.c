@@ -125,8 +125,8 @@ bool mirror_receive(struct replica *r, const struct message *m)
 }
 
 /* Reads an extent for comparison with the holder's copy. While catching up, the mirror trusts its
- * stored checksums, and skips the read if they show only zeros there. Any later comparison looks
- * for damage on the disk, so it always reads the extent. */
+ * stored checksums, and skips the read if they show only zeros there. Once the mirror has caught
+ * up, the purpose of a comparison is to find damage on the disk, so the read is never skipped. */
 static enum readiness prepare_compare(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at * extent_len(r);
@@ -187,9 +187,8 @@ bool mirror_apply(struct replica *r, struct entry *e)
  *   - BITMAP_MARKS has the extents in which the two copies may differ.
  *   - BITMAP_DIRTY has the extents written in about the last minute.
  *
- * The second group matters if the holder's disk was reverted to a very recent snapshot,
- * unnoticed by Shoal. The holder has then lost its latest writes, and only the mirror knows
- * their locations. */
+ * BITMAP_DIRTY matters if the holder's disk was reverted to a very recent snapshot, unnoticed by
+ * Shoal. The holder has then lost its latest writes, and only the mirror knows their locations. */
 static void send_marks(struct replica *r)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];

@@ -5,7 +5,8 @@
  * failure may be transient: the process that serves the volume's disk image may just have died. */
 #define FAILURES_MAX 2
 /* How long the status keeps reporting a peak in the write lag. The write lag is the time for which
- * writes stay unflushed. Reporting every change would cost too many Raft log entries. */
+ * writes stay unflushed. The peak is held because reporting every change would cost too many Raft
+ * log entries. */
 #define LAG_COUNTS_NS (30 * NS_PER_S)
 /* A rewind point contains only flushed writes. So when the managers request a point for time T, the
  * mount starts to flush each write within a second. It keeps doing so until this long after T. */
@@ -50,8 +51,9 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
     /* Wait until this node and the managers have the same version of `set`, the record naming the
-     * holder and the mirror. The wait also ends if it is the managers who are behind, as after a
-     * restore of the cluster: they learn the newer version from this node's report. */
+     * holder and the mirror. This node may have the newer version, for example after a restore of
+     * the cluster. The managers then learn that version from this node's report, which ends the
+     * wait. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)
@@ -133,8 +135,8 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
 }
 
 /* Records the mount's write delay (how long writes may stay unflushed), and chooses the desired
- * delay. A deploy requests a rewind point a little in advance. The desired delay then drops to 1 s,
- * because a rewind point contains only flushed writes. */
+ * delay. Around the time of a requested rewind point, the desired delay drops to 1 s. A point
+ * contains only flushed writes, so a longer delay would leave more writes out of it. */
 void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirror_command *command,
                          wall_ns now)
 {

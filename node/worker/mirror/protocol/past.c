@@ -16,7 +16,8 @@
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
 /* The size of the portions in which a rewind point is sent to the peer, in units of `write_len_max`
- * bytes. This size applies to an idle volume. A busy volume sends portions of one unit. */
+ * bytes. While the application uses the volume, a portion is only one unit, so that it does not
+ * hold up the application's flushes. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)

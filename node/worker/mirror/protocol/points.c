@@ -13,7 +13,8 @@
  * Invariants:
  *   - The mirror takes a point only when its image equals the holder's, so it takes none while it
  *     catches up.
- *   - During a rewind no point is taken, because the image is then a mixture of two states.
+ *   - No point is taken while a rewind writes to the image, because the image is then a mixture of
+ *     two states.
  *   - The state before a rewind is saved as the "undo point". An unfinished rewind leaves a marker
  *     in the image. While the marker is there, the undo point is kept, even if the managers do not
  *     know of the rewind. */
@@ -29,9 +30,9 @@
  * seconds ahead, and the holder waits for its own clock to get there. The limit matters if that
  * clock is far behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* The longest that a jump of the wall clock must persist before the timestamps of rewind points
- * follow it; see point_clock_has_lasting_step(). The unit is the interval between rewind points,
- * normally one minute. */
+/* Rewind point timestamps normally follow a jump of the wall clock only after a wait, in case the
+ * clock jumps back; see point_clock_has_lasting_step(). This is the longest wait. Its unit is the
+ * interval between rewind points, normally one minute. */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -305,8 +306,8 @@ static void take(struct replica *r, wall_ns time, const enum point_purpose *purp
     struct points *p = &r->points;
 
     /* Schedule another call for the next full minute. If nothing is written meanwhile, that call
-     * announces the same rewind point again. The mirror may have lacked the room to store it the
-     * first time. */
+     * announces the same rewind point again. Repeating the announcement helps a mirror that had no
+     * room for the point the first time. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
         if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
@@ -355,8 +356,9 @@ static void take_due_points(struct replica *r)
     if (!may_take_points(r))
         return;
     /* A rewind begins by saving the present state as the "undo point", which is restored on
-     * failure. Save it only once. If the repair of a bad sector changed the data, a second take()
-     * would add a newer point, but rewind_copy() requires the undo point to be the newest. */
+     * failure. Save it only once, because rewind_copy() requires the undo point to be the newest
+     * point. A second take() would add a newer one if the data had changed meanwhile, as it can
+     * when a bad sector is repaired. */
     if (p->command.step == REWIND_MARKING) {
         if (!p->has_taken_undo_point)
             take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
@@ -382,11 +384,11 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* Gives the request `m` for a rewind point a deadline, unless it has one. Discards the request in
- * two cases:
- *   - The deadline is long past.
- *   - The request came with the first command after a restart, and the requested time is long past.
- *     Such a request was presumably carried out before the restart. */
+/* Sets the deadline of `m`, a request for a rewind point, unless it has one; see MARK_WAIT_NS.
+ * Discards the request in two cases:
+ *   - The deadline passed more than one interval (normally a minute) ago.
+ *   - The request came with the managers' first command after a restart, and asks for a time at
+ *     least one interval ago. It was presumably carried out before the restart. */
 static void watch_mark(struct replica *r, struct mark_request *m)
 {
     const int64_t interval = point_log_interval(r->cfg.points);

@@ -27,9 +27,9 @@
  * timeout for a disk command. */
 #define REQUEST_NS (30 * NS_PER_S)
 
-/* The number of parts into which a background read of an extent (a fixed-size range of the disk
- * image) is split. This applies while the application uses the disk. The application's requests can
- * then run between the parts. */
+/* While the application uses the disk, a background read of an extent (a fixed-size range of the
+ * disk image) is split into this many parts. That lets the application's requests run between the
+ * parts. */
 #define YIELDING_PARTS 8
 
 /* A disk request counts as slow if it takes this long. A slow request halves `queue.window`, the

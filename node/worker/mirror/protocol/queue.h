@@ -49,9 +49,9 @@ struct buffer {
     uint64_t offset; /* in the image */
     size_t len;
     size_t blockers; /* how many earlier, conflicting buffers must finish first */
-    /* Identifies the sync of the undo log that this write must wait for; see point_log_hold(). The
-     * undo log keeps overwritten data for rewinds. The old data must be durable there before the
-     * write starts. */
+    /* Before a write starts, the data that it overwrites must be durable in the undo log, which
+     * keeps old data for rewinds. This field identifies the sync of that log to wait for, or is 0
+     * if there is none; see point_log_hold(). */
     uint64_t hold;
     bool is_before_sync; /* the pending sync covers this write */
     bool has_failed;     /* a part of the read has failed */
@@ -88,7 +88,8 @@ struct queue {
     mono_ns narrowed_at;
 
     /* Counts the completed disk requests that are progress towards a flush; see
-     * brings_flush_nearer(). */
+     * brings_flush_nearer(). The count stands still while any request has been running for
+     * REQUEST_NS or longer. */
     uint64_t progress;
     bool has_ended_any;
     mono_ns ended_at; /* when an operation was last seen to end */

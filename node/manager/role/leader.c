@@ -11,9 +11,9 @@
 #define SYNC_RETRY_NS   (1 * NS_PER_S)
 #define QUEUES_POLL_NS  (5 * NS_PER_MS)
 #define MEMORY_RETRY_NS (1 * NS_PER_S)
-/* A leader whose node is drained hands the leadership to another manager, but only after this
- * delay. It may have just been elected because a node was lost. A second election right away would
- * slow the recovery from that loss. */
+/* A leader whose node is drained waits this long before it hands the leadership to another manager.
+ * It waits because it may have just been elected after the loss of a node, and a second election
+ * right away would slow the recovery. */
 #define RELIEF_WAIT_NS (30 * NS_PER_S)
 
 /* --- Gaining and losing leadership */

@@ -40,7 +40,7 @@ struct manager {
     bool is_demoted;   /* says its assignment */
     struct id served_by;
     mono_ns change_retry_at;
-    /* The time at which this leader will step down because its node is drained, or 0. */
+    /* When this leader will next try to step down because its node is drained, or 0. */
     mono_ns relief_at;
 
     struct map routes; /* raft id -> struct id *, learned from messages */

@@ -113,8 +113,9 @@ static const char *refusal_of_volume(const struct deletion *d)
         return d->cause == DELETION_EXPIRED
                    ? NULL
                    : "it holds the data of a removed volume, in case you want that data back";
-    /* Set-aside data, such as NAME.moved-ID, is normally unused even if it is the last copy. So
-     * being unused is not enough to delete it: the volume's holder must also have newer data. */
+    /* Containers normally do not mount set-aside data such as NAME.moved-ID, so it looks unused
+     * even if it is the last copy. Such data is therefore deleted only if the holder of NAME has
+     * newer data. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

@@ -19,7 +19,7 @@
     X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                        \
     X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                        \
     X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                         \
-    /* For a mirrored volume: the ID of the disk image that stores it on this node. */     \
+    /* The ID of the disk image that stores a mirrored volume. Set only for the holder. */ \
     X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                \
     /* Keeps the volume from being pruned or expiring. It is set in two cases: */          \
     /*   - This node is not the volume's holder. Its local volume of that name then has */ \

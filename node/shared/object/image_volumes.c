@@ -149,9 +149,9 @@ static int name_mount(const struct naming *n, struct mount *m)
 
 /* Mounts a named volume at `path`. If the service already has one there, that volume is reused.
  *
- * With `survive: false`, a new volume has no mirror, and would tie the service to one node. The
- * volume therefore gets LABEL_VOLUME_CACHE, which lets a task move to another node without the
- * data. */
+ * If the service has `survive: false`, a new volume is labelled as a cache, so that a task may
+ * leave the data behind and move to another node. Without that label, an unmirrored volume would
+ * tie the task to one node. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));

@@ -156,10 +156,10 @@ FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
     /* standalone containers on attachable networks; see claim.h. */                              \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
     X(S, 60, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                  \
-    /* Lists the container images that the cluster needs and can pull from a registry, so that */ \
-    /* no node has to keep them. Each entry is an image_registry_key(). The list is not about */  \
-    /* this node: the leader stores it in the first manager's object, and leaves it empty in */   \
-    /* all others. */                                                                             \
+    /* Lists the container images that the cluster needs and can pull from a registry. No node */ \
+    /* has to keep a copy of these images. Each entry is an image_registry_key(). The list */     \
+    /* applies to the whole cluster, so it is stored only once, in the first manager's node */    \
+    /* object. */                                                                                 \
     X(S, 61, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)
 
 /* The node's address on an ingress network: it forwards connections to published ports from there. */

@@ -79,13 +79,13 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                                    \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                            \
-    /* If true, the node also gives the image the tag in `reference`, unless one of its images */  \
-    /* already has that tag. The leader sets this when the tag would otherwise be lost with the */ \
-    /* removal of a drained node. */                                                               \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                  \
-    /* For a base (FROM) image, this is the image_key() of the image built on top of it. */        \
+#define KEPT_IMAGE_FIELDS(X, S)                                                                   \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                           \
+    /* If true, the node also gives the image the tag in `reference`, unless one of its images */ \
+    /* already has that tag. The leader sets this to save a tag from a drained node, because */   \
+    /* that node may soon be removed from the cluster. */                                         \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                 \
+    /* For a base (FROM) image, this is the image_key() of the image built on top of it. */       \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

@@ -31,8 +31,8 @@ enum source_state {
     X(S, 3, STR, LEN(64), server, NULL, OPTIONAL)
 FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
 
-/* The shortest round-trip time that counts as distant. A node reports round-trip times only for
- * distant managers. */
+/* A node reports its round-trip time to a manager only if the time is at least this long. Such a
+ * manager is called distant. */
 #define DISTANT_FROM_MS 10
 #define DISTANCE_FIELDS(X, S)                 \
     X(S, 1, ID, ANY, node_id, NULL, OPTIONAL) \

@@ -121,10 +121,10 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* The holder may just have been upgraded from a version that did not confirm requests for
-     * rewind points. With that version, a deploy or restore went ahead without a confirmation. So
-     * cancel a request whose time has passed: a point saved now could include the changes that it
-     * was meant to precede. */
+    /* Handle a holder that was just upgraded from a version that did not confirm rewind points.
+     * Deploys and restores do not wait for such a holder, so they may already have changed the
+     * data. A point saved now would include those changes, although it was meant to precede them.
+     * Therefore cancel a request whose time has passed. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

@@ -40,9 +40,9 @@ FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
     X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                                \
     /* The size of the volume's initial contents, rounded down to a multiple of 1 MiB. */         \
     X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                                   \
-    /* True if `path` contained files when it was uploaded. If a later deploy finds the folder */ \
-    /* empty, as in a fresh Git checkout, it keeps the uploaded files. Hidden files such as */    \
-    /* .gitkeep, and files in hidden folders, do not count. */                                    \
+    /* True if `path` contained files when it was uploaded. Hidden files such as .gitkeep, and */ \
+    /* files in hidden folders, do not count. If this is true and a later deploy finds the */     \
+    /* folder empty, as in a fresh Git checkout, the services keep the uploaded files. */         \
     X(S, 7, BOOL, ANY, has_files, "HasFiles", OPTIONAL)
 FIELDS_STRUCT(project_file, PROJECT_FILE_FIELDS);
 

@@ -130,22 +130,23 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
  * - A rollback rewinds each volume to the time given in `points`.
  * - A clone copies the files that each volume had at the time given in `points`.
  * - A restore downloads the volumes listed in `fetch` from a backup. */
-#define STACK_DATA_FIELDS(X, S)                                                                   \
-    /* The ID of this rollback, clone or restore. The affected volumes store this ID in */        \
-    /* point_pin.owner and volume_rewind.id. */                                                   \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
-    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                           \
-    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)             \
-    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                        \
-    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                              \
-    /* A rollback first reverts the services and then rewinds the volumes. If the rewind fails */ \
-    /* and this is true, the services get their newer specs back, to match the data. It is */     \
-    /* false if the stack was only partly deployed when the rollback began. */                    \
-    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                  \
-    /* A service still had its newer spec when the volumes were rewound. The user is warned */    \
-    /* that this service may have changed the rewound data. */                                    \
-    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                 \
-    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                        \
+#define STACK_DATA_FIELDS(X, S)                                                                    \
+    /* The ID of this rollback, clone or restore. The affected volumes store this ID in */         \
+    /* point_pin.owner and volume_rewind.id. */                                                    \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                           \
+    X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                            \
+    X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)              \
+    X(S, 4, TIME, ANY, blocked_since, NULL, OPTIONAL) /* 0: not blocked */                         \
+    X(S, 5, BOOL, ANY, is_cancelled, NULL, OPTIONAL)                                               \
+    /* A rollback first reverts the services and then rewinds the volumes. If the rewind fails, */ \
+    /* old services would run on new data. With this flag set, the services then get their */      \
+    /* newer specs back. The flag is not set if the stack was only partly deployed when the */     \
+    /* rollback began. */                                                                          \
+    X(S, 6, BOOL, ANY, can_undo, NULL, OPTIONAL)                                                   \
+    /* True if a rollback rewound the volumes although it had failed to revert a service. The */   \
+    /* user is then warned that the service's newer version may have changed the rewound data. */  \
+    X(S, 7, BOOL, ANY, was_early, NULL, OPTIONAL)                                                  \
+    X(S, 9, STRUCT, stack_fetch, fetch, "Fetch", OPTIONAL)                                         \
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* if set, a clone may reach outside hosts */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 

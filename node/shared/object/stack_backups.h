@@ -49,21 +49,21 @@ FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
 
 /* The backup in progress. */
-#define STACK_SAVING_FIELDS(X, S)                                                                 \
-    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                          \
-    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                         \
-    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                       \
-    /* True if a user, not the schedule, started this backup. This matters after a volume has */  \
-    /* lost its data and is probably empty. Scheduled backups then fail, so that empty backups */ \
-    /* do not displace the good ones. A user's request overrides that check. */                   \
-    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                  \
-    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                           \
-    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                   \
-    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */    \
-    /* deploy has begun and the list may be outdated. */                                          \
-    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                   \
-    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */               \
-    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */            \
+#define STACK_SAVING_FIELDS(X, S)                                                                \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                         \
+    X(S, 2, ENUM, saving_phase, phase, "Phase", OPTIONAL)                                        \
+    X(S, 3, TIME, ANY, since, "Since", OPTIONAL) /* when the phase began */                      \
+    /* True if a user, not the schedule, started this backup. Only such a backup may save a */   \
+    /* volume whose data was lost or abandoned. A scheduled backup fails instead, because the */ \
+    /* volume is probably empty, and empty backups would in time displace the good ones. */      \
+    X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                 \
+    X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                          \
+    X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                  \
+    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */   \
+    /* deploy has begun and the list may be outdated. */                                         \
+    X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                  \
+    X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */              \
+    /* The ID of the stack_content that holds the services' specs as of `taken_at`. */           \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 

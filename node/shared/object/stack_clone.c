@@ -1,8 +1,9 @@
-/* Derives the specs for a clone of a stack. The cloned data contains the original stack's passwords
- * and addresses. With those, the clone could send mail or call other servers in the original's
- * name. To prevent that, the clone gets its own networks, which have no route to the outside unless
- * the user gives --egress. Of Shoal's labels, it keeps those that control how a container runs, and
- * with --schedules also the schedules of jobs. */
+/* Derives the specs for a clone of a stack.
+ *
+ * The cloned data contains the original stack's passwords and addresses, so the clone could send
+ * mail or call other servers in the original's name. To prevent that, the clone gets its own
+ * networks, which have no route to the outside unless the user gives --egress. The clone also loses
+ * most of Shoal's labels; see is_kept(). */
 #include "node/shared/object/stack_clone.h"
 
 #include <errno.h>

@@ -27,9 +27,10 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
-/* Tracks the test of changed backup keys (password and credentials). If the repository stays the
- * same, Shoal tries the new keys on it before switching to them. `accepted` is the hash of the keys
- * in use; see backup_keys_hash(). */
+/* Tracks the test of changed backup keys (password and credentials). The old keys stay in use until
+ * the new ones have opened the repository. If the repository changes too, there are no old keys to
+ * fall back on, so the test is skipped. `accepted` is the hash of the keys in use; see
+ * backup_keys_hash(). */
 #define KEYS_TEST_FIELDS(X, S)                                                                \
     X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                               \
     /* The hash of the new keys that have to be tested, or 0 if the keys have not changed. */ \
@@ -45,12 +46,13 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                   \
     X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                              \
     X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                                  \
-    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL) /* the job that looks for earlier backups */      \
+    /* The job that lists the repository, to find earlier backups or to test changed keys. */      \
+    X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL)                                                   \
     X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                  \
     X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                             \
-    /* The repository that is known to hold backups of this volume's data. `own_epoch` is the */   \
-    /* volume's `epoch` at the time when this was recorded. If the two differ, the volume has */   \
-    /* since switched to another copy of its data, as in a failover, and this field is ignored. */ \
+    /* The repository that is known to hold backups of this volume's data. This field is valid */  \
+    /* only while `own_epoch` equals the volume's `epoch`, a counter that rises when the volume */ \
+    /* gets a new holder. */                                                                       \
     X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                             \
     X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                              \
     X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                           \

@@ -64,17 +64,17 @@ FIELDS_ENUM(barrier, BARRIER_LIST);
 
 /* Extra parameters for a volume's job when a whole stack is backed up or restored. Each volume of
  * the stack has its own job. Requires CAPABILITY_STACK_BACKUPS. */
-#define BACKUP_PART_FIELDS(X, S)                                                                  \
-    /* The ID of the stack's backup or restore. Unset if the job is not part of one. */           \
-    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                          \
-    /* The last barrier that all nodes have reached. The leader updates this field while the */   \
-    /* job runs. The node then lets the job continue past that barrier, without restarting it. */ \
-    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                                \
-    /* In a restore: the volume's name in the repository. */                                      \
-    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                                \
-    /* In a restore: the time of the backup. */                                                   \
-    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                  \
-    /* In a restore: the stack that receives the volume. */                                       \
+#define BACKUP_PART_FIELDS(X, S)                                                              \
+    /* The ID of the stack's backup or restore. Unset if the job is not part of one. */       \
+    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                      \
+    /* The last barrier that all nodes have reached. A job waits at each barrier until the */ \
+    /* leader names that barrier here. A change of this field does not restart the job. */    \
+    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                            \
+    /* In a restore: the volume's name in the repository. */                                  \
+    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                            \
+    /* In a restore: the time of the backup. */                                               \
+    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                              \
+    /* In a restore: the stack that receives the volume. */                                   \
     X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 
@@ -116,7 +116,8 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 /* The state of an installation, which is the step that puts new files into a volume. Both an
  * in-place restore and `shoal volume adopt` have this step. Requires CAPABILITY_UNDO. */
 #define INSTALLATION_FIELDS(X, S)                                                                  \
-    /* The volume may be enlarged, because its size is chosen automatically. */                    \
+    /* If true, Shoal may enlarge the mirrored volume to fit the new files. This is set only if */ \
+    /* Shoal, not the user, chooses the volume's size. */                                          \
     X(S, 1, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                   \
     /* The size that a mirrored volume needs to hold the new files. The node reports it only if */ \
     /* the volume is too small. */                                                                 \

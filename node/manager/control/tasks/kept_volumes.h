@@ -6,8 +6,8 @@
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/store/store.h"
 
-/* Gives names to the anonymous volumes of `spec`; see image_volumes_name(). A new volume gets no
- * name that an existing service with Compose semantics already uses. `in.taken` is ignored. */
+/* Gives names to the anonymous volumes of `spec`; see image_volumes_name(). To avoid clashes,
+ * `in.taken` is replaced with the volume names of all existing services with Compose semantics. */
 NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes in,
                                 struct service_spec *spec, struct errmsg *why);
 

@@ -315,10 +315,10 @@ int one_off_make(const struct store *store, const struct service *s,
 /* --- The end */
 
 /* Returns whether a one-off command delays a node's drain or an operation on a volume. The caller
- * then ends the command instead of waiting, because it may be a shell that never exits.
+ * then ends the command instead of waiting, because the command may be a shell that never exits.
  *
- * If a volume has to stay on the drained node, the tasks that mount it stay too. A command that
- * mounts such a volume therefore does not delay the drain. */
+ * A drain leaves a task running if the task mounts a volume that has to stay on the node
+ * (HANDOVER_STAY). A command with such a volume therefore does not delay the drain. */
 static bool is_in_the_way(struct plan *p, const struct service *job)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, &job->id);

@@ -291,8 +291,8 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
 }
 
 /* Task `t` on node B replaces a task on the lost node A. Returns whether B was away too, and has
- * just come back: after the replacement began, and less than NODES_RETURN_WAIT_NS ago. If so, A may
- * be about to come back as well. */
+ * just come back: after the replacement began, and less than NODES_RETURN_WAIT_NS ago. If so, one
+ * outage may have hit both nodes, and A may be about to come back as well. */
 static bool has_just_got_node_back(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);

@@ -214,7 +214,8 @@ static int explain(const struct store *s, const struct volume *v, enum activity 
 
     if (blocker == ACTIVITY_COUNT)
         return 0;
-    /* `blocker` is below ACTIVITY_LASTING_COUNT here, so it is a valid index into names[]. */
+    /* The cppcheck warning below is a false alarm: find_blocker() returns either ACTIVITY_COUNT or
+     * a valid index into names[]. */
     if (blocker >= ACTIVITY_OPERATION_COUNT)
         return errmsg_set(
             why, ERR_CONFLICT,

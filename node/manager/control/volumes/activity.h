@@ -99,8 +99,8 @@ bool volume_may_begin(const struct store *s, const struct volume *v, enum activi
 NODISCARD int volume_check_begin(const struct store *s, const struct volume *v,
                                  enum activity wanted, struct errmsg *why);
 
-/* Checks whether the activity `own`, which has already begun, may continue. Fails with ERR_CONFLICT
- * if another activity in progress would keep `own` from beginning now. */
+/* Like volume_check_begin(), but for an activity `own` that is already in progress. Only the other
+ * activities can cause ERR_CONFLICT; `own` does not conflict with itself. */
 NODISCARD int volume_check_continue(const struct store *s, const struct volume *v,
                                     enum activity own, struct errmsg *why);
 

@@ -17,8 +17,8 @@
 #define USED_SHARE  16
 #define EMPTY_SHARE 64
 #define IMPORT_ROOM (512 * (uint64_t)MIB)
-/* Once a new volume is fuller than this, it grows to about 1/USED_SHARE of the free disk space. The
- * threshold is low, to leave room for writes during the resize. */
+/* Once a new volume is fuller than this, it grows to about 1/USED_SHARE of the free disk space, up
+ * to EMPTY_SIZE_MAX. The threshold is low, to leave room for writes during the resize. */
 #define USED_AT_PERCENT 15
 /* Up to this size, a volume grows by doubling. A larger volume grows by this many bytes or by a
  * quarter of its size, whichever is more. */
@@ -49,9 +49,9 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* Returns whether the node must unmount a volume to grow it. Unmounting restarts the volume's
- * tasks, which could interrupt a database's initialization. On such a node, new volumes start
- * larger, so that they need not grow that early. */
+/* Returns whether the node must unmount a volume to grow it, which restarts the volume's tasks. On
+ * such a node, new volumes start larger, because an early restart could interrupt a database's
+ * initialization. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;
@@ -91,8 +91,9 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
         const uint64_t files = MIN(MAX(copy == NULL ? 0 : copy->size, expected), MIRROR_SIZE_MAX);
 
         sized.mirror_size = MAX(size_when_empty(holder), size_for_files(files, room_of(holder)));
-        /* A restored volume gets at least the size recorded in its backup, if the disk has room.
-         * That size is known to suffice, even for many small files. */
+        /* A restored volume gets at least the size recorded in its backup, because the files are
+         * known to fit into that size. This is skipped if it would take more than half of the free
+         * disk space. */
         if (v != NULL && v->clone.size <= MIN(room_of(holder) / 2, MIRROR_SIZE_MAX))
             sized.mirror_size = MAX(sized.mirror_size, v->clone.size);
     }

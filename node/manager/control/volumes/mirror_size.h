@@ -26,7 +26,7 @@ uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint6
 /* Whether the mirrored volume needs to grow, but node `n` lacks the disk space for even the
  * smallest step. `n` may be NULL. */
 bool mirror_size_is_blocked_by(const struct volume *v, const struct node *n);
-/* Mirrored volumes grow in steps. This much free space on a node is always enough for one step. */
+/* This much free space on a node lets a mirrored volume grow by at least the smallest step. */
 #define MIRROR_SIZE_SPARE (256 * (uint64_t)MIB)
 
 /* If the mirrored volume needs to grow but cannot, returns whichever of its two nodes has less free

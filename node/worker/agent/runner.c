@@ -52,9 +52,9 @@ bool runner_waits_for(const struct runner *tr, const struct runner *other)
 
     if (other == tr)
         return false;
-    /* Wait for `other` to release any host port that this task needs. A task's sandbox (its network
-     * namespace) keeps the ports bound until it is destroyed. The leader reassigns them earlier, as
-     * soon as the task has ended.
+    /* Wait for `other` to release any host port that this task needs. The leader reassigns a port
+     * as soon as its task has ended. But the port stays bound until that task's sandbox (its
+     * network namespace) is destroyed.
      *
      * Wait only for a task that is shutting down. Such a task never waits for another, so this
      * cannot deadlock. */
@@ -375,10 +375,12 @@ void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now,
     status_update(tr, wall);
 }
 
-/* Returns whether a starting container gets extra time after it fails its health check. Docker
- * Compose leaves unhealthy containers running, and applications that start slowly rely on that. So
- * the extra time is for stacks that were deployed with Compose semantics. Only a restarted task
- * gets the extra time, so that a bad update still fails quickly on its first attempt. */
+/* Returns whether a starting container gets extra time after it fails its health check. Two
+ * conditions must hold:
+ *   - Its stack was deployed with Compose semantics. Docker Compose leaves unhealthy containers
+ *     running, so slow applications written for Compose may need the time.
+ *   - Its task has been restarted. The first attempt gets no extra time, so that a bad update still
+ *     fails quickly. */
 static bool may_start_slowly(const struct runner *tr, const struct runner_container *c)
 {
     return c->awaits_health && tr->status.state <= TASK_STARTING && tr->task != NULL &&

@@ -32,9 +32,9 @@
 /* The most dirty bytes that a volume may have in the page cache at any moment. One syncfs() may
  * send twice this amount to the mirror, because programs refill the cache while it runs. */
 #define DIRTY_BYTES "16777216"
-/* The seconds added to a volume's write delay to get the journal's commit interval. The write delay
- * is how long unsynced writes may stay in memory. A delay of one second gives commit=5, the default
- * of ext4. */
+/* The journal's commit interval is the volume's write delay plus this many seconds. The write delay
+ * is how long unsynced writes may stay in memory. With this margin, a delay of one second gives
+ * commit=5, the default of ext4. */
 #define COMMIT_MARGIN_S 4
 #define TOOL_MS         (UINT64_C(6) * 3600 * 1000)
 
@@ -234,10 +234,9 @@ bool ext4_limit_dirty_data(const char *target)
 
 /* Remounts with or without the option `sync`, and undoes ext4_throttle().
  *
- * A throttled mount has `sync`, plus `nodiratime` as a marker that the user did not choose `sync`.
- * The marker must therefore stay until `sync` is gone. One mount() call makes both changes in that
- * order: it updates `sync`, and then MS_RELATIME replaces all atime options, including the
- * marker. */
+ * ext4_throttle() sets `sync`, and adds `nodiratime` as a marker. If the marker were removed first,
+ * the remaining `sync` would look like the user's choice. This mount() call has the safe order: the
+ * kernel first updates `sync`, and then applies MS_RELATIME, which clears `nodiratime`. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),

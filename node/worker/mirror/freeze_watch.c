@@ -87,8 +87,9 @@ void freeze_watch_release(int image, const char *target)
     if (stat(target, &volume) < 0)
         return;
     s.volume = volume.st_dev;
-    /* If the image's file system is not frozen, FITHAW fails and nothing is logged. The message
-     * goes to syslog, because this process outlives the daemon and has no other log. */
+    /* Thaw the host file system that stores the disk image. If it was not frozen, FITHAW fails and
+     * there is nothing to report. A successful thaw is reported to syslog, because this process
+     * outlives the daemon and has no other log. */
     if (dir_each("/proc", visit_process, &s) == 0 && s.has_found && ioctl(image, FITHAW, 0) == 0)
         syslog(LOG_DAEMON | LOG_WARNING,
                "Shoal unfroze the host file system that stores the volume mounted at %s. Another "

@@ -73,9 +73,9 @@ NODISCARD int mirror_image_extend_checksums(const struct mirror_image *m, uint64
 /* Opens the volume copy in `dir` for reading. No lock is taken, so this works even while another
  * process serves the copy. The files stay open until the calling process exits. */
 NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *out);
-/* Reads up to 64 sectors, and sets a bit in `*out_damaged` for each checksum mismatch. Checksums
- * that may be outdated are ignored. If another process is writing a sector, that sector may wrongly
- * be reported as damaged. */
+/* Reads up to 64 sectors, and sets a bit in `*out_damaged` for each checksum mismatch. If any of
+ * their checksums may be outdated, none of the sectors is checked. If another process is writing a
+ * sector, that sector may wrongly be reported as damaged. */
 NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                         size_t count, uint64_t *out_damaged);
 
@@ -86,9 +86,10 @@ void mirror_image_bypass_cache(struct mirror_image *m);
  * nothing if the image already bypasses the cache (`is_direct`). */
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* The first function tests whether checksums are in the page cache, and the second loads them. Both
- * act on the checksums for `len` bytes of the image at `offset`. If the file system does not
- * support the test, the first function returns true. */
+/* These functions act on the checksums for `len` bytes of the disk image at `offset`:
+ *   - mirror_image_has_cached_checksums() returns whether they are in the page cache. It also
+ *     returns true if the file system cannot tell.
+ *   - mirror_image_cache_checksums() loads them into the page cache. */
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 

@@ -29,9 +29,9 @@ NODISCARD int point_files_sync(int dir_fd, struct point_sync which);
 /* Lists the points of the copy in `dir`. The caller frees out->items, also after an error. */
 NODISCARD int point_files_list(const char *dir, struct point_list *out);
 
-/* Deletes all rewind points of the volume copy in `dir`. First clear `has_recorded_writes` in the
- * copy's header, which marks the points as invalid. The files are deleted in no particular order,
- * so an interruption can leave incomplete points behind. */
+/* Deletes all rewind points of the volume copy in `dir`. The files are deleted in no particular
+ * order, so an interruption can leave incomplete points behind. The caller must therefore first
+ * mark all points as invalid, by clearing `has_recorded_writes` in the copy's header. */
 NODISCARD int point_files_remove(const char *dir);
 
 /* Sets `*out` to the rewind point for `time`, or returns ERR_NOT_FOUND. Either way, sets

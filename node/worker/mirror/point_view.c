@@ -18,8 +18,8 @@
 #define MARGIN_MAX   ((uint64_t)64 << 20)
 
 /* Returns the size limit for the view's temporary file: the free disk space, `room`, minus a margin
- * for other writers. The disk must not fill up, because Shoal then deletes the oldest rewind
- * points. The view might still be reading those. */
+ * for other writers. The margin is needed because a full disk makes Shoal delete the oldest rewind
+ * points, which the view may still be reading. */
 static uint64_t without_margin(uint64_t room)
 {
     return room - MIN(room / 2, MARGIN_MAX);

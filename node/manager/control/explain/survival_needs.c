@@ -47,9 +47,10 @@ static const char *shown_name(const struct source *source)
 
 /* --- On another node */
 
-/* To judge a task's new node, the caller compares `source` (such as a host path) on the old and the
- * new node. A job has no old node between its runs, so this function picks a stand-in. It prefers a
- * node where the path has content. Returns NULL if no node has reported on `source`. */
+/* Picks a node that shows what `source`, such as a host path, should look like on a task's new
+ * node. Normally the task's current node serves for that comparison, but a job has no node between
+ * its runs. Prefers a node where the path has content. Returns NULL if no node has reported on
+ * `source`. */
 static const struct node *find_model(const struct store *s, const struct source *source)
 {
     const struct node *best = NULL;
@@ -208,8 +209,8 @@ bool needs_differ_by_node(struct rehearsal *r, const struct service *s)
 /* --- Shares that the lost node serves */
 
 /* Returns whether `source`, something that a service mounts, is a network share served by the lost
- * node. Every node's report is consulted, because any node may run the service later. Sets
- * *out_is_known if at least one node has reported on `source`. */
+ * node. Every node's report is consulted, because any node may run the service later. If the result
+ * is false, *out_is_known says whether any node has reported on `source`. */
 static bool is_served_by_lost(const struct rehearsal *r, const struct source *source,
                               bool *out_is_known)
 {

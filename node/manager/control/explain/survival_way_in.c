@@ -280,13 +280,13 @@ void way_in_describe(struct plan *p, const struct service *s, struct stack_survi
         add_narrow_entrance(&d, "the host's network", "uses the network of its host");
 }
 
-/* Applies `v`, the verdict for the floating address `a`, to service `s`. The verdict matters only
- * if the service's clients use `a`. Shoal assumes so in two cases:
- * - A port of the service is bound to `a`.
- * - The service listens on all addresses, and `a` is the cluster's first working floating address.
- *
- * A service that listens on all addresses may also have clients on the other floating addresses. An
- * outage of one of those addresses is reported as "not known". */
+/* Returns what `v`, the verdict for the floating address `a`, means for service `s`. That depends
+ * on whether the service's clients use `a`:
+ *   - If a port of the service is bound to `a`, they do. The result is `v`.
+ *   - If the service listens only on other IP addresses, they do not. The result is COST_NOTHING.
+ *   - Otherwise they are assumed to use the cluster's first working floating address. If that is
+ *     `a`, the result is `v`. If `a` is a later address, it may have no clients. The result is
+ *     still `v`, except that an outage becomes "not known". */
 struct verdict way_in_by_address(const struct rehearsal *r, const struct service *s,
                                  const struct floating_address *a, struct verdict v)
 {

@@ -73,11 +73,11 @@ bool claim_is_in_use(const struct store *s, const struct volume *v)
 
 struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now)
 {
-    /* Estimate when the data was created. The data may be older than either of two known times, so
-     * take the earlier one:
+    /* Estimate when the data was created. Both of these times can be later than the true one, so
+     * take the earlier:
      *   - v->created_at is when the managers first recorded the volume.
      *   - v->made_at is when the volume's present directory was created; a move creates a new one.
-     *     The values 0 and 1 mean that this time is unknown. */
+     *     v->made_at is 0 or 1 if it is unknown. */
     const wall_ns made_at = v->made_at <= 1 ? v->created_at : MIN(v->made_at, v->created_at);
     struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
     const size_t len = strlen(facts.text);

@@ -20,15 +20,18 @@ struct followed_tag {
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;
-    /* When the latest extra registry check that a webhook requested became due. Each check copies
-     * this time to `refreshed_for` as it begins, so a request is pending while the two differ. */
+    /* A webhook can request an extra check of the tag. This is the time at which the latest such
+     * request became due. Each check copies it to `refreshed_for` as it begins, so a request is
+     * pending while the two fields differ. */
     wall_ns refresh_at;
 
     /* The state of the last check at the registry */
     bool is_being_checked;
     bool is_news; /* the result has not been applied to the services yet */
-    /* Set if the service update to the new image was rejected. An update normally triggers an early
-     * registry check if the last answer is too old. This flag suppresses that early check. */
+    /* Set if the managers have refused the update to the image that the last check found. A pending
+     * update normally brings the next check forward, because it needs a recent answer from the
+     * registry. This flag prevents that, or an update that keeps being refused would cause constant
+     * checks. */
     bool is_refused;
     uint64_t index;        /* the store's index when the check began */
     wall_ns refreshed_for; /* `refresh_at` when the check began */

@@ -149,9 +149,10 @@ int admit_operation_cancel(struct admit *a, const char *id, enum outcome_state *
     const struct stack *st = rc < 0 ? NULL : stack_awaiting_data(a->store, &op);
     struct plan p;
 
-    /* Cancelling `shoal stack rollback` returns the stack to its state before that command.
-     * OUTCOME_ROLLED_BACK says so: it means "this operation was undone". OUTCOME_FAILED would
-     * wrongly suggest that the stack was left half changed. */
+    /* A cancelled operation normally ends as OUTCOME_FAILED. For `shoal stack rollback`, that would
+     * wrongly suggest a half-changed stack: cancelling it leaves the stack as it was before the
+     * command. So it ends as OUTCOME_ROLLED_BACK, which means "this operation was undone", not "the
+     * rollback succeeded". */
     *out_end = st != NULL && stack_last(st)->cause == STACK_ROLLBACK ? OUTCOME_ROLLED_BACK
                                                                      : OUTCOME_FAILED;
     if (rc == 0 && (op.kind == OPERATION_STACK_BACKUP || op.kind == OPERATION_STACK_TRIAL)) {

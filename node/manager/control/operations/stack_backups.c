@@ -19,8 +19,9 @@ struct series {
 
 enum turn { TURN_UNKNOWN, TURN_NEXT, TURN_RUNNING, TURN_ENDED };
 
-/* Determines which backup or trial restore `op` refers to, and stores its number in `op`. Returns
- * an `enum turn` that says whether it is queued, running or finished, or -ENOMEM. */
+/* Determines which backup or trial restore `op` refers to, and stores its sequence number in `op`.
+ * Returns whether it is queued (TURN_NEXT), running, or the last one that has ended. Returns
+ * TURN_UNKNOWN for any other number, or -ENOMEM. */
 static int find_turn(struct operation *op, struct series s)
 {
     uint64_t number = s.number + (s.is_asked && !s.is_running);

@@ -1,6 +1,6 @@
-/* Chooses a new leader when the current leader's node is drained. The successor must be an active,
- * healthy manager with a direct link to every running node; any other might soon have to be
- * replaced in turn. It must also run the same version of Shoal as the current leader. */
+/* Chooses a new leader when the current leader's node is drained. The successor must run the same
+ * version of Shoal as the current leader. It must also be an active, healthy manager with a direct
+ * link to every running node, so that the leadership need not move again soon. */
 #include "node/manager/control/plan/successor.h"
 
 #include <string.h>

@@ -32,10 +32,12 @@ bool two_machines_await_worker(const struct plan *p, const struct volume *v);
  * without ever having reported to this manager process. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
 
-/* Records that `node` was already down at the manager's start, and so may have continued alone as a
- * new cluster. Acts only if two_machines_worker() returns `node` for some volume:
+/* Records that `node` was already down when the manager started. Acts only on the worker of a
+ * two-node cluster that has a copy of a mirrored volume, because that worker may have continued
+ * alone as a new cluster:
  *   - Sets the worker's `is_absent` flag, which stays set until the node's state changes.
- *   - Marks the worker's copy as in doubt for each mirrored volume that the worker holds. */
+ *   - Marks the worker's copy as in doubt for each volume whose holder is the worker. For volumes
+ *     whose mirror is on the worker, see two_machines_doubt_mirror(). */
 void two_machines_note_absence(struct plan *p, const struct id *node);
 
 /* Marks the mirror of `v` as in doubt if it is on a worker that has been down since the manager's

@@ -189,9 +189,9 @@ void control_doubt_unlinked(struct control *c, const struct store *s)
 {
     liveness_doubt_until(c->liveness, store_applied(s));
     c->nodes_due = 0;
-    /* Make the first reconcile pass skip the nodes' reports. In a two-node cluster, that pass
-     * records whether the worker is down, and so may have continued alone as a new cluster. The
-     * code that handles reports needs to know that; see two_machines.h. */
+    /* Postpone the nodes' reports to the second reconcile pass, for the sake of two-node clusters.
+     * There, a worker that seems down may have continued alone as a new cluster. The first pass
+     * must record that suspicion before any report is acted on; see two_machines.h. */
     c->reports_went_last = true;
 }
 

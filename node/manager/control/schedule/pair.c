@@ -16,8 +16,8 @@
 #include "node/shared/object/stack.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* is_small() accepts a disk with AMPLE_ROOM free, and memory of AMPLE_MEMORY, however much more the
- * other nodes have. It judges disk and memory separately. */
+/* A disk with at least AMPLE_ROOM free never counts as small, however large the other nodes' disks
+ * are. AMPLE_MEMORY is the same threshold for memory. See is_small(). */
 #define AMPLE_ROOM   (64 * (uint64_t)GIB)
 #define AMPLE_MEMORY (7 * (uint64_t)GIB) /* the usable memory of a machine with 8 GiB */
 #define FAR_FROM_MS  40
@@ -30,7 +30,7 @@ struct site {
     /* The total size of the volume copies that are assigned to the node but not created yet. The
      * node's reported free space does not account for them. */
     uint64_t unmade;
-    /* How many bytes of the volumes being placed are already stored on this node. */
+    /* The total size of the volumes being placed that already have a copy assigned to this node. */
     uint64_t of_group;
     size_t held, copies, held_of_stack, copies_of_stack;
     bool holds_quorum, has_relayed_copy;

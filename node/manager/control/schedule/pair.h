@@ -26,8 +26,8 @@ struct pair_needs {
     bool is_spread;
 };
 
-/* The drawbacks of two nodes as holder and mirror. pair_compare() weighs them in the order of the
- * fields. */
+/* The drawbacks of two nodes as holder and mirror, the most serious first. pair_compare() decides
+ * by the first drawback that differs. It ignores `held` and `copies`. */
 struct pair_rating {
     bool holder_lacks_room;
     /* Set if losing the holder's node would cost the managers their quorum. They could then not

@@ -429,10 +429,10 @@ static int note_own(struct survey *s, UNUSED const struct service_spec *spec,
  * service of another owner, may already use such a name for private data. This function bars the
  * client from those names, by adding them to sc->taken.
  *
- * An image is not barred if `spec` pins it by digest, so that the client's builds cannot change
- * what `spec` runs, and if one of these shows that the image is the client's own:
- *   - One of the client's services uses the same image repository.
- *   - `spec` is a clone of one of the client's services. */
+ * An image stays allowed if both of these conditions hold:
+ *   - `spec` pins the image by digest, so the client's builds cannot change what `spec` runs.
+ *   - The image is evidently the client's own: a service of the client uses the same repository, or
+ *     `spec` is a clone of a service of the client. */
 static int note_other(struct survey *s, const struct service_spec *spec,
                       const struct task_container *c)
 {

@@ -25,10 +25,10 @@ struct point_clock {
 
 void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now);
 
-/* Returns whether the wall clock has jumped, and this clock should now adopt the new time. One of
- * these conditions is enough:
- *   - The new setting has lasted for the duration `patience`.
- *   - The new setting has lasted as long as the old one did.
+/* Returns whether the wall clock has jumped, and the point clock should now follow it. One of these
+ * conditions is enough:
+ *   - The jump happened at least `patience` ago.
+ *   - The two clocks have now disagreed for as long as they had agreed before the jump.
  *   - The jump reverts the previous jump. */
 bool point_clock_has_lasting_step(const struct point_clock *c, mono_ns now, mono_ns patience);
 

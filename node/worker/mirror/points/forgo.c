@@ -6,10 +6,12 @@
  *
  * The "target" is the point to which the volume is rewound. A rewind with --no-undo keeps only the
  * target, and the older points whose chain leads through the target. All other points are
- * discarded: they can no longer be restored, but their files remain in the chain.
+ * discarded: they can no longer be restored. The files in the target's chain stay all the same,
+ * because they are needed to read the target.
  *
- * If the chain from the target onwards already has a sector, no remaining point would read a
- * further version of it. So that sector need not be saved. A background job finds those sectors.
+ * Suppose that a file in the target's chain already has a version of some sector. A reader of any
+ * kept point then stops at that version or sooner, so the rewind need not save the sector again. A
+ * background job finds those sectors.
  *
  * Invariants:
  *   - When a point is discarded, `is_confirmed` is cleared in its header. Writes to the volume wait

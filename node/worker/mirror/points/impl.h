@@ -17,8 +17,9 @@ struct record_writer {
     } * saved; /* the cache; may be NULL */
 };
 
-/* Tracks the syncs of the point files. These syncs are numbered consecutively, and only one runs at
- * a time. A background job syncs its output separately; see struct job. */
+/* Tracks the syncs that put saved sectors and point headers on disk. They are numbered
+ * consecutively, and run one after another. The syncs of a background job are not among them; see
+ * struct job. */
 struct files_syncs {
     uint64_t begun, ended, awaited;
     uint64_t first_file; /* the lowest file number in the running sync; 0: no sync is running */
@@ -70,16 +71,17 @@ struct forgoing {
 
 struct survey {
     bool is_valid;
-    /* The value of `recorded` in struct point_log when the survey began. */
+    /* How many bytes had been added to the point files when the survey began (`recorded` in struct
+     * point_log). The survey becomes outdated once much more has been added. */
     uint64_t recorded;
     int64_t span; /* the age of the oldest point when the survey began */
     uint64_t len; /* the length that the files read so far would have if merged */
 };
 
-/* Two samples from which retention.c estimates how fast the point files grow. `len` is the size
- * that the files would have if fully merged. `later` covers at least twice as much history as
- * `earlier`. Both samples measure from the point numbered `oldest`, so they are valid only while
- * that point is the first in the list. */
+/* Two samples from which retention.c estimates how fast the point files grow. Each sample says that
+ * the history of duration `span` would take `len` bytes if fully merged. The span of `later` is at
+ * least twice that of `earlier`. Both spans begin at the point numbered `oldest`, so the samples
+ * are valid only while that point is the first in the list. */
 struct growth {
     uint64_t oldest;
     struct growth_sample {
@@ -99,7 +101,8 @@ struct fetching {
     /* The name of a fetched point that turned out to be on this node already, or all zeros. The
      * next request asks for an older point than the one named here. */
     struct point_name passed;
-    /* How often the other copy has refused a request because no common point was found. */
+    /* How often the other node has rejected a base when there was no later one to propose. Each
+     * such refusal doubles the delay before the next request. Stops at REFUSALS_MAX. */
     unsigned refusals;
     bool shares_none;
     mono_ns retry_at;
@@ -115,8 +118,9 @@ struct shortage {
 
 struct sending {
     struct point_reader reader;
-    uint64_t last;    /* the number of the last file that `reader` needs */
-    bool is_outdated; /* a file up to `last` has been removed */
+    uint64_t last; /* the number of the last file that `reader` needs */
+    /* Set if a file that `reader` still needs has been removed. */
+    bool is_outdated;
 };
 
 struct point_log {
@@ -139,9 +143,9 @@ struct point_log {
     uint64_t first_unsynced; /* the oldest file that has changed since a sync began; 0: none */
     bool has_unsynced_names, has_unsynced_removals;
     struct files_syncs syncs;
-    /* Each field records which point was the newest when a sync of the volume's disk image began:
-     * the running sync, and the last completed one. All writes before the point numbered
-     * `newest_on_image` are thus on disk, which is required to confirm that point. */
+    /* `newest_in_image_sync` is the number of the point that was newest when the latest sync of the
+     * volume's disk image began. When that sync ends, the number is copied to `newest_on_image`.
+     * All writes made before that point are then on disk. */
     uint64_t newest_in_image_sync, newest_on_image;
 
     mono_ns now; /* the time passed to the last point_log_step() or point_log_take() */
@@ -149,7 +153,9 @@ struct point_log {
      * first point_log_step(). */
     mono_ns newest_at;
     bool has_now, has_taken, was_absent;
-    uint64_t recorded; /* bytes of records that this process has written */
+    /* The bytes that this process has added to the point files by saving sectors or fetching
+     * points. Records copied by a merge do not count. */
+    uint64_t recorded;
 
     bool needs_review;
     /* The earliest times at which retention.c next reviews the points, and next begins a merge. */

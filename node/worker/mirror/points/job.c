@@ -92,8 +92,8 @@ void job_cancel(struct point_log *l)
     l->needs_review = true;
 }
 
-/* Cancels a job that has run out of disk space or memory, and suspends merging for `cfg.interval`.
- * Meanwhile the log makes room by dropping points. */
+/* Cancels a job after a failed write, sync or allocation, and suspends merging for `cfg.interval`.
+ * If the points exceed their space limit meanwhile, the oldest ones are dropped instead. */
 void job_give_up(struct point_log *l)
 {
     job_cancel(l);
@@ -102,9 +102,8 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Handles damage that the background job has found in file `number`. Cancels the job, and drops the
- * affected points unless a rewind is running. Dropping the points would cancel the job too, but the
- * job must also stop when nothing is dropped. */
+/* Handles damage that the background job has found in file `number`. Always cancels the job. Also
+ * drops the points that need the file, unless a rewind may be running. */
 static void note_damage(struct point_log *l, uint64_t number)
 {
     job_cancel(l);

@@ -20,7 +20,8 @@ enum stack_work { STACK_WORK_BACKUP, STACK_WORK_TRIAL };
 /* Requests a backup or trial of the stack. If one is in progress, the new one runs after it. */
 NODISCARD int admit_stack_work(struct admit *a, const char *stack, enum stack_work work,
                                uint64_t *out_number);
-/* Cancels the backup or trial with this number, or whichever is in progress if `number` is 0. */
+/* Cancels the running backup or trial restore. `number` must be its sequence number, or 0 for any.
+ * A request that is still queued cannot be cancelled. */
 NODISCARD int admit_stack_work_cancel(struct admit *a, const char *stack, enum stack_work work,
                                       uint64_t number);
 
@@ -57,8 +58,9 @@ struct catalog_result {
 NODISCARD int admit_catalog_result(struct admit *a, const struct stack *st,
                                    const struct catalog_result *result);
 
-/* Copies the repository's address from `settings` into the request `r`. Also adds the repository's
- * password and credentials, from the secrets that `settings` names. ERR_NOT_FOUND */
+/* Copies the repository's address and host key from `settings` into the request `r`. Also adds the
+ * password and credentials, from the secrets that `settings` names. Returns ERR_NOT_FOUND if such a
+ * secret is missing. */
 NODISCARD int catalog_request_take_keys(const struct store *s,
                                         const struct backup_settings *settings,
                                         struct catalog_request *r, struct errmsg *why);

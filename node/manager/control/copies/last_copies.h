@@ -15,7 +15,9 @@ enum last_copy_kind {
 
 struct last_copy {
     enum last_copy_kind kind;
-    const char *name;    /* the volume's name, or the image as a spec names it */
+    /* The name of a volume, the mount path of an anonymous volume, or a container image as the
+     * service's spec names it. */
+    const char *name;
     const char *service; /* a service that needs the volume or image */
     bool is_being_copied;
     struct errmsg text; /* names the copy, and says what happens next or what a user can do */

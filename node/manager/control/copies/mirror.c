@@ -214,8 +214,8 @@ static int request_verification(struct volume *v, const struct mirror_request *r
 }
 
 /* Handles `shoal volume points --free`, which deletes excess rewind points early. Points become
- * excess when a user lowers their time or space limit. They are normally kept for a grace period,
- * which messages call "set aside". */
+ * excess when a user lowers the retention time or the space limit. Such points are normally kept
+ * for a grace period, during which they are said to be "set aside". */
 static int request_free_points(const struct plan *p, struct volume *v,
                                const struct mirror_request *r, struct errmsg *why)
 {
@@ -535,10 +535,9 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     }
     rewind_reconcile(p, v);
-    /* step_phase() may resize the holder's disk image or convert it to plain files, so that image
-     * must have the newest data. After a restore of the cluster, for example, the managers do not
-     * know whether it has. Wait until both nodes have reported. A volume without a disk image need
-     * not wait. */
+    /* Skip step_phase() while the managers do not know which node has the newest data, as after a
+     * restore of the cluster. Otherwise it could resize an outdated disk image, or convert that
+     * image to plain files. There is no such risk if the holder has no disk image yet. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
     /* When a mirror is replaced, the old mirror's data (`former`) is kept as a fallback.

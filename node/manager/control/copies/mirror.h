@@ -20,7 +20,8 @@ void mirror_place_group(struct plan *p, const struct group *g, struct id node);
 void mirror_follow_fitness(struct plan *p, struct volume *v);
 /* Moves volumes to their mirrors for tasks that their holders cannot run. */
 void mirrors_follow_waiting_tasks(struct plan *p);
-/* Moves the volumes that cannot grow because their holder's disk is too full. */
+/* Moves volumes that cannot grow because their holder's disk is too full. A volume is moved only
+ * once its own usage has reached HOLDER_LEAVES_AT_PERCENT. */
 void mirrors_leave_full_holders(struct plan *p);
 /* Whether the volume could move to node `to` now, without copying anything. */
 bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const struct id *to);

@@ -700,9 +700,10 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
 
 /* Handles the result of converting a mirrored volume's disk image back to plain files.
  *
- * A nonzero `size` means that a user has cancelled the conversion in order to keep the mirror. The
- * holder cannot obey if it has already deleted the disk image, or runs a version before 0.15.0. The
- * conversion then succeeds anyway, and this function requests a new mirror. */
+ * The conversion was requested by setting the mirror's `size` to 0. If `size` is nonzero again, a
+ * user has cancelled the conversion in order to keep the mirror. The holder finishes the conversion
+ * anyway if it has already deleted the disk image, or runs a version before 0.15.0. This function
+ * then requests a new mirror. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     const uint64_t size = v->mirror->size;

@@ -440,9 +440,9 @@ static void leave_unfit_holder(struct plan *p, const struct volume *v)
         swap(p, &g, v);
 }
 
-/* Swaps holder and mirror if the holder's disk is too full for the volume to grow. Both copies must
- * grow, so the copy on the full disk has to move afterwards. The swap therefore requires a third
- * node with room for that copy. */
+/* Swaps holder and mirror if the holder's disk is too full for the volume to grow. After the swap,
+ * the full disk has the mirror, which must grow too. So the swap is made only if a third node has
+ * room to take over that mirror. */
 static void leave_cramped_holder(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id),

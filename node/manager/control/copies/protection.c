@@ -239,8 +239,8 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
     bool changes;
 
     /* Test a changed password, credentials or host key before backups use them. A volume that is
-     * backed up with its stack needs no test here. The leader has already tested the new values for
-     * each volume of the stack. */
+     * backed up with its stack needs no test here, because the leader has already tested the new
+     * values for each volume of the stack. */
     if (own->backups == ORIGIN_LABELS && w->backups.service != NULL && !w->backups.is_unclear &&
         !(own->is_saved_with_stack && w->is_saved_with_stack))
         backup_keys_follow(p, v, &w->settings);
@@ -331,9 +331,9 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    /* Apply the size from the volume's label during a restore or `volume adopt`. Either may be
-     * waiting for the user to raise that size. The scheduler cannot apply it, because no task is
-     * placed during those operations. */
+    /* A restore or `volume adopt` may be waiting because its files do not fit into the volume. The
+     * user then raises the size in the volume's label. That label is normally applied when a task
+     * is placed, but no task is placed until the files are in. So apply the label here. */
     if (is_filled(v) && holder != NULL && !w->mirror.is_sized_by_shoal)
         volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
@@ -381,8 +381,8 @@ static void end_mirror(struct plan *p, struct volume *v, struct wish *w)
 }
 
 /* Returns whether both the holder and the mirror have deleted their excess rewind points. Points
- * become excess when a user lowers their time or space limit. A node keeps them for a grace period,
- * unless its disk is full. */
+ * become excess when a user lowers the retention time or the space limit. A node keeps such points
+ * for a grace period, but deletes them sooner if its disk is full. */
 static bool has_dropped_points_aside(const struct volume_mirror *m)
 {
     const wall_ns since = m->points.aside.since;

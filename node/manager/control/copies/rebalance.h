@@ -32,8 +32,8 @@ NODISCARD int rebalance_request(struct plan *p, struct begun_move_list *out);
 
 /* Validates the cluster label that sets the time window for automatic rebalancing. ERR_INVALID */
 NODISCARD int rebalance_check_window(const struct str_map *labels, struct errmsg *why);
-/* Starts automatic rebalancing if its time window is open. Otherwise sets a timer for the next
- * window. */
+/* Starts automatic rebalancing if its time window is open, or else sets a timer for the next
+ * window. Does nothing if no window is set, or if LABEL_REBALANCE turns rebalancing off. */
 void rebalance_in_window(struct plan *p);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_REBALANCE_H */

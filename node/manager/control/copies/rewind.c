@@ -32,9 +32,9 @@
  * A user may try several rewinds to find the right moment. Shoal remembers the state before the
  * first attempt (in volume_points.present), so that the user can return to it.
  *
- * Suppose that the volume was rewound at 10:00, and is later rewound to 14:00. The user is keeping
- * hours of work that build on the first rewind, so this is not another attempt. If that gap exceeds
- * KEPT_AFTER_NS, Shoal remembers the state before the new rewind instead. */
+ * Suppose that a user runs rewind A at 10:00, and at 15:00 runs rewind B with the target 14:00. B
+ * keeps four hours of work done after A, so it is not another attempt. If the time from running A
+ * to the target of B exceeds KEPT_AFTER_NS, Shoal remembers the state before B instead. */
 #define KEPT_AFTER_NS (60 * POINTS_INTERVAL_NS)
 
 static struct volume_rewind *rewind_of(const struct volume *v)
@@ -116,9 +116,9 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
         volume_check_begin(p->store, seen, ACTIVITY_REWIND, why) < 0 ||
         check_at_rest(p, seen, why) < 0)
         return ERR_CONFLICT;
-    /* Refuse a time in the future, which would only select the volume's current state. An undo is
-     * exempt. It returns to a state that the holder saved before an earlier rewind. The holder's
-     * clock dated that state, and may be ahead of ours. */
+    /* Refuse a time in the future, which would only select the volume's current state. The undo of
+     * an earlier rewind is exempt, because its target time comes from the holder's clock, which may
+     * be ahead of this manager's. */
     if (target <= 0 ||
         (target > p->now.wall + POINTS_INTERVAL_NS && target != seen->mirror->points.undo_to &&
          target != seen->mirror->points.present))

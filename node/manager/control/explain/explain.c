@@ -270,8 +270,8 @@ static void explain_allocation(struct explainer *e, struct why_reason *r, const 
                  EXPLAIN_ERR(t->status.err));
 }
 
-/* Explains why task `t` has no node yet. If several replicas wait for the same reason, the nodes
- * are checked only once for all of them. */
+/* Explains why task `t` is still pending. Checking the nodes is skipped if the previous unplaced
+ * replica has the same version of the spec; the explanation for that replica is reused. */
 static void explain_pending(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct why_reason *like = NULL;

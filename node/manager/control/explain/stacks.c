@@ -17,7 +17,8 @@ static bool is_stuck(const struct store *s, const struct stack *st, wall_ns now)
 
 /* Reports a deploy that is stuck while it rewinds, clones or restores volumes. The report advises
  * the user to fix the cause or cancel the deploy. It must not suggest another deploy or a plain
- * rollback. Either could start one version of the services on the data of another version. */
+ * rollback, because those could start one version of the services on the data of another
+ * version. */
 static void add_stuck_data(const struct stack *st, struct cluster_health *out)
 {
     const char *reason = stack_last(st)->reason;

@@ -71,7 +71,8 @@ NODISCARD int survival_lose(const struct store *s, wall_ns now, const struct nod
  * that runs the service now, or NULL. */
 struct verdict needs_on_node(struct rehearsal *r, const struct service *s, const struct node *from,
                              const struct node *to);
-/* Whether the service needs anything from its node besides images. */
+/* Whether the service's spec names something that may differ between nodes, such as a host path, a
+ * device or a network share. Container images do not count. */
 bool needs_differ_by_node(struct rehearsal *r, const struct service *s);
 /* Judges whether the service depends on a network share that the lost node exports. The service's
  * tasks on all nodes would lose such a share. */

@@ -495,8 +495,9 @@ static struct verdict lose_schedule(struct rehearsal *r, const struct service *s
                                                : start_elsewhere(r, s, NULL);
 }
 
-/* Whether the simulation must run the scheduler. Scheduling is costly, because it walks all tasks.
- * Only periodic jobs and services with no ready task left require it. */
+/* Whether the simulation must run the scheduler. That is so if there is a scheduled job, or if the
+ * loss leaves a service without a ready task. In other cases the scheduler is skipped, because
+ * walking all tasks is costly. */
 static bool needs_scheduler(const struct rehearsal *r, struct objects_view gone)
 {
     const struct service *s;

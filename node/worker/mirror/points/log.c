@@ -4,9 +4,9 @@
  * Invariants:
  *   - Reading a point needs its own file and the newer files. So only the oldest file may simply be
  *     deleted. Any other point is removed by a merge; see merge.c.
- *   - Recovery starts from the newest confirmed (usable) point on disk, which must not be a deleted
- *     one. A crash can undo a deletion, so a deletion is synced unless a later point is already
- *     confirmed on disk.
+ *   - A crash can bring back a deleted file. Recovery starts from the newest confirmed (usable)
+ *     point, and must not start from such a file. So a deletion is synced unless a later point is
+ *     already confirmed on disk.
  *   - If the old content of a sector cannot be saved, all points are durably dropped before the
  *     sector is overwritten. Otherwise the points would return wrong data for that sector.
  *   - After a sector is saved, or after log_rewrite_header(), writes to the volume wait until the
@@ -96,8 +96,8 @@ void log_note_change(struct point_log *l)
 }
 
 /* Flags the time span from `p` to the next point as unreliable, because the wall clock may have
- * jumped in between. The flag only affects when points expire, so writes need not wait for the
- * header to be synced. */
+ * jumped in between. The flag affects the ages of points and the search by time, but not their
+ * data. So writes need not wait for the header to be synced. */
 void log_set_unmeasured(struct point_log *l, struct point *p)
 {
     p->is_unmeasured = true;

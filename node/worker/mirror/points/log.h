@@ -34,8 +34,9 @@ struct point_log_config {
 struct point_policy {
     int64_t keep;    /* how long points are kept, in nanoseconds; 0 disables points */
     uint64_t budget; /* the bytes that the points may use */
-    /* If not 0, this time protects points that are in use. No points are merged, and those that end
-     * at or after this time are not dropped for their age or size. */
+    /* The earliest time that a running operation, such as a rewind, needs to read; or 0. While it
+     * is set, no points are merged. Points that end at or after this time are also not dropped for
+     * their age or size. */
     wall_ns pin;
     /* Set while a rewind has partly rewritten the disk image. Normally, if the log cannot write its
      * files, it drops all points and lets the volume continue. A rewind needs the points to finish
@@ -63,7 +64,7 @@ NODISCARD int point_log_open(const struct point_log_config *cfg, bool is_trusted
                              struct point_log **out);
 void point_log_free(struct point_log *l); /* accepts NULL */
 
-/* Sets the retention limits. No point is dropped before the first call. */
+/* Sets the retention limits. Until the first call, no point is dropped for its age or size. */
 void point_log_set_policy(struct point_log *l, const struct point_policy *policy);
 /* Tells the log whether disk space is low. Each call with `is_low` set asks the log to shrink by an
  * eighth. point_log_step() does the shrinking. */
@@ -85,7 +86,8 @@ uint32_t point_log_take_damage_count(struct point_log *l);
 /* --- Points. The pointers are valid until the next call that changes the log. */
 
 const struct point_list *point_log_points(const struct point_log *l);
-/* Returns the newest point if nothing has been written since it was taken, or else NULL. */
+/* Returns the newest point if nothing has been written since it was taken, or else NULL. Also
+ * returns NULL if a crash has left that point unconfirmed, because it may then lack writes. */
 const struct point *point_log_current(const struct point_log *l);
 int64_t point_log_interval(const struct point_log *l);
 
@@ -102,10 +104,12 @@ NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t ste
 /* Prepares for a rewind with --no-undo to the point at `time`, the target. Keeps the target, and
  * the older points whose chain of files leads through the target's file. Discards all other points.
  *
- * The kept points need no second record of a sector that is already saved in the target's file or a
- * later one. So until the next point is taken, such sectors are overwritten without being saved;
- * see forgo.c. point_log_step() first has to find them, and point_log_is_learning() returns true
- * meanwhile. The caller must delay writes until it returns false. */
+ * Reading a point follows its chain of files, and uses the first record of each sector. If the
+ * target's file or a later one already has a sector, a further record would never be read. So until
+ * the next point is taken, such sectors are overwritten without being saved; see forgo.c.
+ *
+ * point_log_step() first has to find those sectors. The caller must delay writes until
+ * point_log_is_learning() returns false. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 

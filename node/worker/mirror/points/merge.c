@@ -20,9 +20,12 @@ static const struct point *first_that_skips(const struct point_log *l, const str
     return p;
 }
 
-/* Starts the job that merges the point `victim` into its predecessor. The predecessor is the file
- * whose `next` field refers to `victim`; there must be at most one. The two need not be adjacent in
- * the list, because points fetched from the other copy may lie between them. */
+/* Starts the job that removes the point `victim`. Its records are merged into the file whose `next`
+ * field links to `victim`. At most one file may do so; if none does, `victim` is simply deleted.
+ *
+ * In the code, `first` is the point that receives the records, and `before` is the point just
+ * before `victim` in the list. They differ if a point fetched from the other node lies between
+ * `first` and `victim`. */
 void merge_begin(struct point_log *l, const struct point *victim)
 {
     struct point *before = log_find_number(l, victim[-1].number);
@@ -42,9 +45,10 @@ void merge_begin(struct point_log *l, const struct point *victim)
     j->draft.synced_len = j->draft.len;
     j->draft.is_packed = first->is_packed || victim->is_packed;
     if (victim->predecessors == 0) {
-        /* No file links to `victim`, so no records need to be copied. An earlier process may have
-         * merged `victim` already, and been killed before it synced the older file's new header. On
-         * disk, that header could still link to `victim`, so sync it before the deletion. */
+        /* No file links to `victim`, so no records need to be copied. But an earlier process may
+         * have merged `victim` into an older file, A, and been killed before it synced A's new
+         * header. On disk, A would then still link to `victim`. So sync A before deleting
+         * `victim`. */
         j->syncs_from = first_that_skips(l, victim)->number;
         j->stage = STAGE_SYNCING_HEADER;
     } else if (l->seen.of_file == first->number) {

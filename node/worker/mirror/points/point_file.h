@@ -63,9 +63,9 @@ struct point {
     enum point_purpose purpose; /* only valid with `is_marked` */
 
     /* The members below are not stored in the file. */
-    /* Set if no merge may remove this point. That protects the points taken for rewinds and recent
-     * deploys. It also protects a point that may be the oldest, in case a wrong clock has put the
-     * list out of order. */
+    /* Set if no merge may remove this point. Such points are:
+     * - those taken for rewinds and for recent deploys;
+     * - those that may be the oldest, although a wrong clock has put them later in the list. */
     bool is_precious;
     size_t predecessors;  /* how many files have this one as their `next` */
     uint64_t predecessor; /* the number of one of those files */
@@ -81,7 +81,7 @@ struct point {
     /* The point's age. Periods in which the wall clock may have jumped are not counted. */
     int64_t age;
     /* The size that this file and all later ones would have if merged, as last measured by
-     * survey.c. */
+     * survey.c. Files that are kept to undo a rewind are not counted. */
     uint64_t least_len;
 };
 

@@ -42,8 +42,9 @@ static const struct tier {
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
 /* The points of the last hour (LAST_HOUR intervals) are merged last: merit_of_merging() multiplies
- * their weight by WORTH_OF_LAST_HOUR. Large points do not get this protection. A point is large if
- * LAST_HOUR times the space that its merge would free exceeds half of the budget. */
+ * their weight by WORTH_OF_LAST_HOUR. A point does not get this protection if an hour of such
+ * points would take more than half of the budget. The size of a point here is the space that
+ * merging it would free. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -110,10 +111,10 @@ static void assess(struct point_log *l)
     }
 }
 
-/* Protects the oldest point from merges, which would shorten the history. Merges never remove the
- * first point in the list, and that is normally enough. But after a clock was wrong, a newer point
- * fetched from the other node may be first. So this sets `is_precious` on later entries that could
- * be the oldest. */
+/* Keeps merges from removing the oldest point, because that would shorten the history. The oldest
+ * point is normally first in the list, and the first entry is never merged away. But a wrong clock
+ * can cause a newer point, fetched from the other node, to be inserted before it. So this function
+ * sets `is_precious` on later entries that could be the oldest. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
@@ -125,9 +126,10 @@ static void spare_earliest(struct point_log *l)
     }
 }
 
-/* Returns whether the oldest point, A, has expired. A rewind to any time between A and the next
- * point, B, needs A. So A expires only when B's age reaches the retention time, `keep`. If A is the
- * only point, the time since A ended counts instead. */
+/* Returns whether the oldest point, A, has expired. A is the latest saved state until the next
+ * point, B, begins. The history must reach back for the whole retention time (`keep`), so A expires
+ * only when B has reached that age. If there is no B, A expires when the time `keep` has passed
+ * since A's end. */
 static bool has_oldest_expired(const struct point_log *l)
 {
     const struct point *p = l->all.items;

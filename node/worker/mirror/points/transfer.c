@@ -4,9 +4,9 @@
  * Invariants:
  *   - The header of a fetched file is written only after its records and its directory entry are on
  *     disk. Recovery ignores a file without a header, so it never uses a partly fetched file.
- *   - The flag `lacks_past` on a point means that points are missing just before it. When a point
- *     is fetched into that gap, it inherits the flag. The original flag is cleared only after the
- *     fetched point is on disk. */
+ *   - The flag `lacks_past` on a point means that points are missing just before it. If point B has
+ *     the flag and point A is fetched into its gap, A gets the flag too, because more points may be
+ *     missing before A. The flag of B is cleared only after A is on disk. */
 #include "node/worker/mirror/points/transfer.h"
 
 #include "node/worker/mirror/points/impl.h"
@@ -21,8 +21,8 @@
  * file numbers cannot be compared. Epochs are compared first, then timestamps. A volume's epoch
  * rises each time a holder begins to serve, as after a failover or a restart.
  *
- * If the timestamps are further apart than the retention time, a clock may have been wrong. The
- * order is then unknown, and the result is true. */
+ * If the epochs are equal and the timestamps are further apart than the retention time, a clock may
+ * have been wrong. The order is then unknown, and the result is true. */
 bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct point_name b)
 {
     if (a.epoch != b.epoch)
@@ -219,16 +219,16 @@ static bool leads_to(const struct point_log *l, const struct point *p, const str
 /* Prepares to send the newest rewind point between `request->after` and `request->before`. It is
  * sent as its differences from `shared`, a newer point that both nodes have.
  *
- * The two bounds are points of the requesting node. If this node has a bound too, it compares its
- * points with that bound by their position in the list. Otherwise it compares epochs and
- * timestamps; see log_may_be_earlier(). */
+ * `after` and `before` name points of the requesting node, which this node may lack. If a named
+ * point exists here, its position in the list shows which points are older. If it does not,
+ * log_may_be_earlier() decides by epoch and timestamp. */
 static enum point_answer send_up_to(struct point_log *l, const struct point *shared,
                                     const struct point_request *request, struct point *out)
 {
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
-    /* The transfer cannot end at `shared` in these cases:
+    /* `shared` cannot serve as the base for the differences in these cases:
      *   - `shared` is older than `before`, the upper bound of the request.
      *   - A crash has left `shared` unconfirmed, so it may lack some writes. */
     if ((before != NULL && before > shared) ||

@@ -13,8 +13,9 @@
 
 #define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
 
-/* Tells the mounting process that every completed write is durable, so it can turn off flushes. The
- * FUSE server passes this value as the atime of its file. */
+/* The FUSE server reports this value as the atime of its file. It signals that writes are answered
+ * only once they are durable, unless DEVICE_WRITE_BACK is used. The process that mounts the volume
+ * then turns off flushes, because they are not needed. */
 #define DEVICE_WRITES_THROUGH 1
 /* An open() flag for the FUSE file. Writes through such a descriptor are answered at once, and are
  * durable only after fsync(). */

@@ -27,8 +27,8 @@
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* The volume's limit on dirty data drifts: the kernel stores it as a fraction of the machine's
- * limit, which depends on the free memory. So it is set again after a flush, if anything was
- * written or if this much time has passed. */
+ * limit, which depends on the free memory. So the volume's limit is set again after a flush. While
+ * the volume is idle, that is done at most once per LIMIT_LASTS_NS. */
 #define LIMIT_LASTS_NS (10 * NS_PER_S)
 /* If the kernel cannot limit the volume's dirty data, this process has to check the amount itself.
  *   - With fanotify, it waits for a write, pauses for CHECK_MS, and then checks.

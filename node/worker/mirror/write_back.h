@@ -16,8 +16,9 @@
  * flushing that copy. The calling process must exit when this function returns. */
 NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
 
-/* Returns a time T such that every write made before T has been flushed. Returns MONO_NEVER if the
- * copy in `dir` has no write-back process. Never blocks on the volume. */
+/* Returns the time at which the last successful flush began; all earlier writes have been flushed.
+ * Until the first flush, returns the time at which the write-back process started. Returns
+ * MONO_NEVER if the copy in `dir` has no write-back process. Never blocks on the volume. */
 mono_ns write_back_progress(const char *dir);
 
 /* Returns the write delay in effect for the copy in `dir`, in seconds. If the copy's write-back

@@ -47,8 +47,9 @@ static void on_set_aside(void *reply, int err, const char *message, const struct
     peer_reply(reply, 0, &a);
 }
 
-/* Removes a volume, but keeps its data under another name for a day. Different nodes can have
- * volumes of the same name, so the user may have removed the wrong one. */
+/* Removes a volume, but keeps its data under another name for a day. This guards against a mistake:
+ * different nodes can have volumes of the same name, and the user may have picked the wrong
+ * node. */
 static void set_aside(const struct peer_call *call, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];

@@ -3,8 +3,8 @@
  *
  * A barrier is a stage of the backup at which each job waits for the others. A job reports to the
  * leader when it reaches a barrier. Once all jobs have reported, the leader updates their commands
- * to let them continue. There is thus an instant at which all volumes are frozen, even if the
- * nodes' clocks differ. */
+ * to let them continue. Each job keeps its tasks frozen while it waits at BARRIER_FROZEN. There is
+ * thus an instant at which the tasks are frozen on all nodes, even if the nodes' clocks differ. */
 #ifndef NODE_WORKER_VOLUMES_BARRIER_H
 #define NODE_WORKER_VOLUMES_BARRIER_H
 

@@ -204,8 +204,9 @@ static void on_command_done(struct background_job *bg, int err)
     copy_ended(c);
 }
 
-/* Returns this node's replica (disk image) of the mirrored volume that the command of `c` concerns.
- * Returns NULL if this node is not the volume's holder, or if `c` is that replica itself. */
+/* A mirrored volume can have two entries on its holder: A manages the volume's disk image, and B
+ * runs a job on the volume, such as a restore. Given B as `c`, returns A. Returns NULL if this node
+ * has no such entry A, or if `c` is A itself. */
 static const struct copy *image_of(const struct copy *c)
 {
     EACH_COPY(c->copier, copy)

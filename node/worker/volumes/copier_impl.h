@@ -31,7 +31,8 @@ struct copier {
     /* The oldest of the removed volumes whose data is still kept. It is deleted early if the disk
      * is full. */
     struct oldest_removed gives_way;
-    /* The expired volumes that await the leader's confirmation that they may be deleted. */
+    /* The volumes that are due for deletion, and await the leader's confirmation. They have
+     * expired, or have been chosen to free space on a full disk. */
     struct str_list expired;
     /* How many callbacks the copier is waiting for. There is one for each call to the runtime, one
      * for each entry of `readings`, and one while `timer` is being closed. */
@@ -62,9 +63,9 @@ struct copy {
     /* The size that a mirrored volume needs to hold the incoming files. It is 0 until the volume
      * proves too small. */
     uint64_t needed_size;
-    /* If the command concerns a mirrored volume that this node holds, this is the ID of the
-     * volume's replica (disk image) here. It is empty otherwise, and in that replica's own
-     * entry. */
+    /* A job such as a restore may work on a mirrored volume whose holder is this node. Another
+     * struct copy then manages the volume's disk image, and this field is the `id` of that struct.
+     * In all other cases the field is empty. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
@@ -97,11 +98,11 @@ struct copy {
     /* The disk space that the volume's points use, as last reported by the copy's process. */
     uint64_t points_used;
     bool has_reported;
-    /* The disk space in bytes that the volume is waiting for in order to grow, or 0. The node frees
-     * that space by allowing less for rewind points. */
+    /* The disk space in bytes that the volume is waiting for in order to grow, or 0. To free that
+     * space, the node lowers the space limits of its volumes' rewind points. */
     uint64_t awaited_room;
-    /* When to give up on a direct connection to the mirror, and relay the traffic through the
-     * daemons instead. 0 while the mirror is reachable. */
+    /* While direct connections to the mirror fail, this is the time of the next attempt to relay
+     * the traffic through the daemons instead. It is 0 if no attempt is scheduled. */
     mono_ns relay_at;
     bool was_relayed;
     bool may_serve;

@@ -43,8 +43,9 @@ NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerpri
                            struct errmsg *f);
 
 /* Packs the bind-mounted file or folder `path` as a build context, and writes it to `tar_fd`, which
- * must be empty. In the resulting image, `path` appears as PROJECT_FILES_ENTRY. Files keep their
- * owners, and .dockerignore does not apply.
+ * must be empty. If `tar_fd` is -1, only the fingerprint is computed. In the container image built
+ * from that context, `path` appears as PROJECT_FILES_ENTRY. Files keep their owners, and
+ * .dockerignore does not apply.
  *
  * The subfolders in the array `hollow` are packed as empty folders. `hollow` may be NULL. */
 NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,

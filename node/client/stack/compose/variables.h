@@ -9,8 +9,8 @@
 struct compose_scope {
     const struct compose_scope *outer; /* wins over `variables`; may be NULL */
     struct compose_value *variables;   /* a mapping */
-    /* If true, an error about a stray dollar sign does not quote the text that follows the sign.
-     * That text may be part of a password. */
+    /* If true, the warning about an unset $NAME and the error about a malformed ${...} do not quote
+     * the text after the dollar sign, because that text may be part of a password. */
     bool hides_texts;
 };
 

@@ -8,8 +8,8 @@
  *
  * Invariants:
  *   - Once a root has a volume, later deploys keep that volume and the root's use. Only the user
- *     can choose another use, under `paths` in x-shoal. For the exception, see
- *     has_appeared_as_file().
+ *     can choose another use, under `paths` in x-shoal. The exception is a path that was missing at
+ *     first and turns out to be a file; see has_appeared_as_file().
  *   - A volume's name is derived from the stack's name and the path. A deploy can thus find the
  *     volume again after `stack rm`, which keeps the volumes but forgets the roots.
  *   - If a settings root is missing on the client, the cluster keeps the files sent earlier.
@@ -601,14 +601,16 @@ static bool is_folder_of_data(const struct planner *p, const char *source, const
     return facts.kind != PATH_FILE && strcmp(guess_use(bind, &facts), "data") == 0;
 }
 
-/* Returns whether the bind-mounted path `source` gets its own volume.
+/* Returns whether the bind-mounted path `source` gets a new volume of its own. Only a path that is
+ * mounted writable, or is listed under `paths` in x-shoal, is considered.
  *
- * Normally, a folder's volume also stores all paths inside the folder. The exceptions depend on
- * when the outer folder got its volume:
- *   - In this deploy: an inner path gets its own volume if `paths` in x-shoal lists it. So does a
- *     data folder inside a possible settings folder, such as ./data inside ".".
- *   - In an earlier deploy: existing data must stay where it is. An inner path gets its own volume
- *     only if `paths` declares it as "settings". */
+ * A path inside a folder with a volume normally shares that volume. The exceptions are:
+ *   - If the folder's volume is new, the inner path gets its own volume if `paths` lists it. It
+ *     also gets one if it looks like a data folder and the outer folder's name and mount point do
+ *     not suggest data, as with ./data inside ".".
+ *   - If the folder's volume is from an earlier deploy, the inner path gets its own volume only if
+ *     `paths` declares it as "settings". The rule is stricter because a new volume would hide the
+ *     data that is already stored at that path. */
 static bool begins_volume(const struct planner *p, const char *source, const json_t *bind)
 {
     const char *outer = paths_root_of(p->roots, source);
@@ -650,7 +652,8 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
 }
 
 /* Adds the paths that got a volume in an earlier deploy to p->roots. Such a path keeps its volume
- * as long as the Compose files mount the path itself, a folder above it, or something inside it. */
+ * as long as the Compose files mount the path itself, a folder above it, or something inside it. A
+ * path that x-shoal now declares as "bind" is skipped. */
 static void add_recorded_roots(struct planner *p)
 {
     EACH_FIELD (held, p->record) {

@@ -11,11 +11,12 @@
  *   - "Volume": the volume that stores the root; absent if the root is read-only.
  *   - "Name": if the root is a single file, its name in that volume.
  *   - "Sends": true if the client's files must be packed into an image and sent.
- *   - "Hollow": the subfolders that are roots themselves, and so are packed without contents.
+ *   - "Hollow": the subfolders that have their own volumes, and so are packed without contents.
  *   - "Links": some bind mounts reach this root through a symbolic link. This maps their source
  *     paths to the real paths.
  *   - "Image": the image in which the cluster has the root's files, if any.
- *   - "Bytes", "HasFiles": the root's approximate size, and whether it had files when last sent.
+ *   - "Bytes", "HasFiles": the root's approximate size when it got its volume, and whether it had
+ *     files when last sent.
  *   - "IsNew": true if the cluster does not have this root yet.
  *   - "SeenAt": one place where the root is mounted, as "SERVICE:TARGET". */
 #ifndef NODE_CLIENT_STACK_FILE_PATHS_H

@@ -16,8 +16,9 @@ struct rewrite {
 /* Mounts a project file or folder (`root`) at the path `target` in the container. `below` selects a
  * subpath of `root`; pass "" to mount everything.
  *
- * The mount is always recorded in the label LABEL_FILES. Files that are stored in a volume get a
- * volume mount as well. */
+ * The mount is always recorded in the label LABEL_FILES. If `root` has a volume, a volume mount is
+ * added too. A read-only root needs only the label, which names the container image that has its
+ * files. */
 static void mount_root(const struct rewrite *w, const json_t *root, const char *below,
                        const char *target, bool is_read_only)
 {
@@ -31,7 +32,8 @@ static void mount_root(const struct rewrite *w, const json_t *root, const char *
     if (at(root, "Volume") == NULL)
         return;
     /* An empty volume is normally filled with the files that the container's image has at the mount
-     * point. A bind mount is not, so NoCopy turns that off. */
+     * point. NoCopy turns that off, so that the volume behaves like the bind mount that it
+     * replaces. */
     mount = json_pack("{s:s, s:s, s:s, s:b, s:{s:b, s:s, s:{s:s}}}", "Type", "volume", "Source",
                       text_at(root, "Volume"), "Target", target, "ReadOnly", is_read_only,
                       "VolumeOptions", "NoCopy", true, "Subpath", subpath, "Labels", STACK_LABEL,

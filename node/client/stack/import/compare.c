@@ -117,9 +117,10 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         { "working_dir", "WorkingDir", "Dir" },
     };
     const json_t *image = at(p->container, "ImageConfig"), *config = at(p->container, "Config");
-    /* Docker's "Cmd" normally corresponds to the spec's "Args". But if the service has an empty
-     * `entrypoint`, the spec has that value in "Command". The first two rows would then report a
-     * false difference, so the loop below skips them. */
+    /* Docker stores a service's `command` in "Cmd", and the spec normally stores it in "Args". But
+     * if `entrypoint` is empty, the spec stores `command` in "Command" instead. Detect that case,
+     * so that the loop below can skip the rows for `entrypoint` and `command`, which do not apply
+     * to it. */
     const bool runs_command = !is_set(at(config, "Entrypoint")) && !is_set(at(p->spec, "Args")) &&
                               json_equal(at(config, "Cmd"), at(p->spec, "Command"));
 

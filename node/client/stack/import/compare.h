@@ -22,8 +22,9 @@ struct import_pair {
     const json_t *spec;      /* the part of `service` that describes this container */
 };
 
-/* Returns ERR_CONFLICT if the container and the spec differ in an essential setting: environment,
- * command, user, working directory, host name or ports. */
+/* Returns ERR_CONFLICT if the spec would change or drop an essential setting of the container:
+ * environment, entrypoint, command, user, working directory, host name or ports. A setting that
+ * only the spec has is accepted, unless it is an environment variable. */
 NODISCARD int import_compare_essentials(const struct import_pair *pair, struct errmsg *why);
 
 /* Lists non-essential settings that the container has and the service would lack. It checks labels,

@@ -136,7 +136,8 @@ static json_t *network_keys_of(const json_t *container, const json_t *networks)
 }
 
 /* Asks Docker for the options of the container's volumes and for the settings of its image, and
- * adds them to `container`. The Compose files do not reliably show either. */
+ * adds them to `container`. Docker must be asked because the Compose files may lack this
+ * information, or may have changed since. */
 static bool add_origins(struct client *docker, json_t *container)
 {
     json_auto_t *image = NULL;

@@ -192,9 +192,10 @@ static bool list_mapped_ids(const char *path, const char *format, const char *co
                         path);
 }
 
-/* Checks that the containers will still have access to files that the import leaves in place. With
- * userns-remap or rootless Docker, user 999 in a container may be user 100999 on the host. Shoal
- * does not remap IDs, so that user would no longer own its files.
+/* Checks that the containers will still have access to files that the import does not copy into a
+ * volume. Such files keep their present owners. With userns-remap or rootless Docker, user 999 in a
+ * container may be user 100999 on the host. Shoal does not remap IDs, so that user would no longer
+ * own its files.
  *
  * That is harmless for files of the container's root user, because root may use any file. It is
  * also harmless for world-readable files in a read-only mount. */
@@ -267,12 +268,12 @@ static bool patch(const char *from, const char *to)
 /* Updates one file in the volume by writing only the blocks that have changed. The original file is
  * `source` + `below`, and the destination is `real_copy` + `below`.
  *
- * rsync runs afterwards, and copies the whole file in these cases:
- *   - The update fails. This function removes the destination.
- *   - The destination has several hard links. This function removes it too, because the application
- *     may have replaced the original links with separate files.
- *   - The destination's path has a symbolic link. This function does nothing, because the link
- *     could lead out of the volume. */
+ * In these cases the file is left to rsync, which runs afterwards:
+ *   - The update fails. The destination is removed, so that rsync copies the whole file.
+ *   - The destination has several hard links. It is removed too, because an update would change it
+ *     under all its names, which may be separate files in the source by now.
+ *   - The destination is missing or is not a regular file.
+ *   - The destination's path has a symbolic link, which could lead out of the volume. */
 static bool patch_or_remove(const char *source, const char *real_copy, const char *below)
 {
     const struct path from = path_of("%s%s", source, below), to = path_of("%s%s", real_copy, below);

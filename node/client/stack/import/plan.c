@@ -218,8 +218,8 @@ static void keep_name(const struct planner *p, const json_t *c, const json_t *se
 }
 
 /* Returns whether the service can keep the host name of its Docker container. Programs such as
- * RabbitMQ find their data by the host name. Only a service with one replica can keep it, because a
- * spec gives all replicas the same host name. */
+ * RabbitMQ find their data by the host name. A service with several replicas cannot keep the name,
+ * because each container had its own, and a spec has room for only one. */
 static bool can_keep_host_name(const json_t *service)
 {
     return !has_replicas(service) && at(service, "Mode.Global") == NULL;
@@ -292,7 +292,8 @@ static int copy_volume(const struct planner *p, const json_t *has, json_t *what,
 
 /* Records in the plan that an anonymous volume must be copied.
  *   - `has`: the volume's mount as Docker reports it.
- *   - `number`: which replica of the service owns the volume, counting from 1. */
+ *   - `number`: the position of the volume's container in Docker's list of the service's
+ *     containers, counting from 1. */
 static int copy_unnamed_volume(const struct planner *p, const char *key, const json_t *has,
                                const char *volume, json_int_t number)
 {
@@ -353,7 +354,8 @@ static int check_device(const struct planner *p, const json_t *has, const json_t
                           "Docker's own directory, because Docker created the volume without a "
                           "`device` option. To import that data, remove the volume's `driver_opts`",
                           name, wanted);
-    /* A relative `device` is not compared, because Compose gave Docker its absolute form. */
+    /* If the Compose files give a relative `device`, skip the comparison. Docker has the absolute
+     * form of that path, so the two strings would never match. */
     if (*device != '\0' && (*wanted == '\0' || (*wanted != '.' && !is_same_target(device, wanted))))
         return errmsg_set(p->why, ERR_CONFLICT,
                           "Docker mounts volume %s from %.200s, but the Compose files give the "

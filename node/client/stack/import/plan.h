@@ -24,8 +24,8 @@ struct import_facts {
     const json_t *roots;   /* how each bind-mounted path is stored; see paths.h */
     const char *node;      /* the host name of this machine in the cluster */
     bool survives;
-    /* Returns whether a program may have written to `path`. That is assumed if a file there has
-     * changed after the time `since`, or has a different owner than `compose_file`. */
+    /* Returns whether a program may have written to `path`. That is assumed if a non-empty file
+     * there has changed after the time `since`, or has a different owner than `compose_file`. */
     bool (*seems_written)(const char *path, const char *since, const char *compose_file);
 };
 
@@ -33,7 +33,8 @@ struct import_facts {
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why);
 
 /* Copies two things from Docker's containers to `stack`, because the Compose files may lack them:
- *   - the host name, unless the service is global or has several replicas;
+ *   - the container's host name, unless the service sets its own, is global, or has several
+ *     replicas;
  *   - the VOLUME paths of the image ("ImageVolumes").
  *
  * Only the import has to ask Docker. Later deploys keep a service's host name and volumes. */

@@ -1,6 +1,7 @@
 /* Checks that an imported stack listens on the same ports as the Compose project did.
  *
- * Listening ports are found by reading the containers' socket tables, for two reasons:
+ * Listening ports are found by reading the containers' socket tables. Test connections would not
+ * work, for two reasons:
  *   - Docker's proxy accepts a test connection even if no program listens.
  *   - The stack's published ports stay closed as long as the import can be rolled back.
  *
@@ -71,8 +72,8 @@ static bool is_one_ipv6(const char *address)
 
 /* Records in the key "HasIpv6" of `port` whether the container accepts IPv6 connections there.
  *
- * Warns if an IPv4-only port is published on an IPv6 address. Docker's proxy translates such
- * connections to IPv4, but Shoal does not. */
+ * Warns if an IPv4-only port is published on a specific IPv6 address (not "::"). Docker's proxy
+ * translates such connections to IPv4, but Shoal does not. */
 static void note_ipv6(const json_t *sockets, const json_t *bindings, json_t *port)
 {
     const bool has_ipv6 =

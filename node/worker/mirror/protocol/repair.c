@@ -195,11 +195,10 @@ static bool load_block(struct replica *r)
 }
 
 /* Overwrites the block's damaged sectors with the intact data from the mirror. Does nothing until
- * the local block has been read. Like any write, it must also be recorded in the on-disk bitmaps
- * first.
+ * the local block has been read, and the on-disk bitmaps record that the block will change.
  *
- * The repair bypasses the queue of the application's writes. A queued write may have newer data for
- * the same sector, so the repair must not be applied after it. */
+ * The repair is applied ahead of the application's queued writes. If it waited behind them, it
+ * could overwrite their new data with the sector's old content. */
 static void use_answer(struct replica *r)
 {
     const uint64_t block = r->repair.block;
@@ -255,8 +254,9 @@ static bool mirror_may_connect(const struct replica *r)
 /* Fetches the mirror's version of the damaged block, and repairs the block with it.
  *
  * Each repaired sector stays in a table in memory until it reads back correctly from the disk (see
- * substitutes.c). The fetch waits for room in that table. If all sectors of a full table have read
- * back wrong, waiting would not help, and the disk is treated as failed. */
+ * substitutes.c). The fetch waits for room in that table. A sector that reads back wrong stays in
+ * the table. If such sectors alone use up the room, waiting would not help, so the disk is treated
+ * as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;

@@ -348,8 +348,9 @@ static void abandon_session(struct replica *r)
 void replica_disconnect(struct replica *r)
 {
     r->cfg.io->disconnect(r->cfg.ctx);
-    /* A mirror discards the messages that it has received but not yet processed. The effect is
-     * the same as if they had been lost with the connection. */
+    /* A mirror discards the messages that it has received but not yet processed. This is safe,
+     * because they could just as well have been lost with the connection. A holder that has stopped
+     * serving discards its queued writes here. */
     if (!r->is_serving)
         backlog_clear(r);
     abandon_session(r);
@@ -385,9 +386,9 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 {
     begin_session(r, protocol, salt);
     memset(r->to_compare, 0, bitmap_used(r));
-    /* A holder that is not yet serving connects only to learn the peer's state. The peer includes
-     * that state whenever it refuses a connection. So provoke a refusal by sending the invalid
-     * epoch UINT64_MAX. */
+    /* A holder that is not yet serving connects only to learn whether its own data is outdated. The
+     * peer sends the necessary numbers (an epoch and a generation) whenever it refuses a
+     * connection. So such a holder provokes a refusal by sending the invalid epoch UINT64_MAX. */
     memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
            REPLICA_SALT_LEN);
 }

@@ -71,7 +71,8 @@ struct replica_io {
      *   - The mirror calls it for a block that differs from the holder's, if no checksum shows
      *     which version is correct.
      *   - The holder calls it for a sector that it fetched from the mirror for a repair, but cannot
-     *     use because the sector may be outdated. */
+     *     use because the sector may be outdated. The sector then counts as lost, and will be
+     *     replaced with a "data lost" pattern on the mirror. */
     void (*keep)(void *ctx, uint64_t offset, struct slice data);
 
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
@@ -92,8 +93,9 @@ struct replica_config {
     size_t sector_len;    /* the unit of reads, writes and checksums; a multiple of 4 */
     size_t block_sectors; /* the unit of comparison; at most 64, and REPLICA_DATA_LEN_MAX bytes */
     size_t extent_blocks; /* the unit of the bitmaps; at most 64 */
-    /* A flush is forced each time this many bytes have been written. At most 2 * `sync_every` bytes
-     * are ever unsynced. */
+    /* A flush is forced each time this many bytes have been written. Before that, writers wait for
+     * the previous forced flush to finish. This limits the unsynced data to about 2 * `sync_every`
+     * bytes. */
     size_t sync_every;
     /* The maximum length of one read or write, and of the data of a message. */
     size_t write_len_max;
@@ -104,7 +106,7 @@ struct replica_config {
     /* Whether to submit a single write and the sync after it as one synchronous write. */
     bool joins_syncs;
     bool has_no_checksums; /* the disk has no room for checksums, so `io` discards them */
-    /* The undo log, which keeps past states of the image. It is borrowed, and may be NULL. If
+    /* The undo log, which keeps past states of the volume. It is borrowed, and may be NULL. If
      * there is a log, `block_sectors` must divide POINT_RECORD_SECTORS evenly. */
     struct point_log *points;
     struct replica_state state;

@@ -1,8 +1,9 @@
 /* Decides when the dirty data of a mounted volume is flushed. Each such flush is called a round.
  *
- * A write that just misses one round must wait for that round and the next one to finish. The goal
- * is to flush every write within a second, so a round may take at most half a second. To keep
- * rounds that short, the amount of dirty data is limited. */
+ * A write that is made just after round A begins is flushed only by the next round, B. It thus
+ * waits for the duration of both A and B. By default, every write should be flushed within a
+ * second, so a round may take at most half a second. To keep rounds that short, the amount of dirty
+ * data is limited. */
 #include "node/worker/mirror/protocol/rounds.h"
 
 #include "base/attr.h"

@@ -80,8 +80,9 @@ static uint64_t first_unsaved(const struct replica *r, uint64_t offset, uint64_t
 }
 
 /* Returns whether the checksums show that the range is all zeros. A sector with data has a 1 in
- * 2^32 chance of having the checksum of zeros. To make a false match less likely, at least a
- * block's worth of sectors is tested, even if the range is shorter. */
+ * 2^32 chance of having the checksum of zeros. To guard against that, a range shorter than a block
+ * is extended to a block's length. A false match then goes unnoticed only if the neighbouring
+ * sectors look blank too. */
 static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
 {
     const uint64_t len = MAX(end - offset, block_len(r));
@@ -157,8 +158,9 @@ bool points_save(struct replica *r, const struct entry *e)
         points_follow_marker(r, data);
     if (!has_points(r))
         return true;
-    /* Record that the volume now differs from its newest rewind point. This matters on the mirror.
-     * The holder has already recorded it in points_note_write(), with the time of the write. */
+    /* Record that the volume now differs from its newest rewind point. Only the mirror needs this
+     * call, because the holder has already recorded the change in points_note_write(), with the
+     * time of the write. */
     if (!replica_check(r, point_log_end_current(r->cfg.points, 0)))
         return false;
     if (e->load == NULL && (from = first_unsaved(r, offset, end)) < end) {

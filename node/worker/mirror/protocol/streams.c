@@ -1,11 +1,13 @@
 /* Detects streams (runs of sequential writes), and speeds up those with frequent syncs. A
  * database's write-ahead log is the typical case.
  *
- * The image file is preallocated. Even so, the first write to each part of it changes metadata in
- * the host's file system. The next sync then waits for the host's journal, and takes three times as
- * long. To make such syncs rare, one large write fills the blank space ahead of a stream with
- * zeros. The image's content stays the same, so the bitmaps, the undo log and the checksums need no
- * update. */
+ * The volume's disk image is a preallocated file. Even so, the first write to each part of it
+ * changes metadata in the host's file system. The next sync then waits for the host's journal, and
+ * takes three times as long.
+ *
+ * To pay that cost once instead of at every sync, one large write fills the blank space ahead of a
+ * stream with zeros. Blank space already reads as zeros, so the bitmaps, the undo log and the
+ * checksums need no update. */
 #include "node/worker/mirror/protocol/impl.h"
 
 #define FILL_BLOCKS 16
@@ -47,9 +49,10 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
 
 /* Resets the length of each stream to 0. Call this after saving a rewind point.
  *
- * The longer a stream is, the more sectors ahead of it are copied to the undo log (see saving.c).
- * Each rewind point needs its own copy of them. Without the reset, a long but slow stream would
- * have the maximum copied for each point, and overwrite little of it before the next point. */
+ * The longer a stream is, the more sectors ahead of it are saved to the undo log in advance (see
+ * saving.c). That saving starts over after each rewind point. Without the reset, a long but slow
+ * stream would waste space: each point would save many sectors that the stream does not reach
+ * before the next point. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)
@@ -85,8 +88,9 @@ void streams_sync_has_begun(struct replica *r)
 /* Writes zeros to the unused range ahead of a stream. That changes no data, but makes the stream's
  * later syncs faster (see the top of this file).
  *
- * The range has been read first, because checksums alone do not prove that it holds no data. That
- * read is cheap: space that was never written needs no disk I/O. */
+ * begin_fill() has started a read of the range. The zeros are written only if that read confirms
+ * that the range is blank, because a checksum can match by chance. That read is cheap: space that
+ * was never written needs no disk I/O. */
 void streams_step(struct replica *r)
 {
     struct buffer *fill = r->streams.fill;

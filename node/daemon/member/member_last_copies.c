@@ -11,10 +11,9 @@
 #define WAIT_MS    5000
 #define LEAVING_NS (90 * NS_PER_S) /* longer than a node takes to stop its tasks */
 
-/* Records that a node was allowed to leave. When the next node asks to leave, the leader then
- * disregards the data on the first, which still appears to be up while it stops its tasks. Without
- * this record, both nodes of a mirrored volume could leave at once, each relying on the other's
- * copy. */
+/* Records that a node, A, was allowed to leave. A still appears to be up while it stops its tasks.
+ * If node B asks to leave meanwhile, the leader must not count on A's data. Otherwise both nodes of
+ * a mirrored volume could leave at once, each relying on the other's copy. */
 static void note_leaving(struct permitted_leaves *p, const struct id *node)
 {
     p->nodes[p->count % ARRAY_LEN(p->nodes)] = *node;

@@ -193,8 +193,8 @@ static bool needs_relay(const struct member *m)
 /* --- A takeover by the other of two machines: node/manager/control/plan/two_machines.h */
 
 /* How long to wait before dialing again after a refused connection, so that refusals do not flood
- * the log. `shoal doctor` shows only the refusals of the last 30 s. With a longer pause than that,
- * it would sometimes miss the problem. */
+ * the log. The pause must stay below 30 s, because `shoal doctor` shows only the refusals of the
+ * last 30 s. */
 #define REFUSED_PAUSE_NS (20 * NS_PER_S)
 
 static bool was_just_refused(const struct member *m, const struct id *node)

@@ -190,9 +190,9 @@ static void on_tagged(void *owner, int err, const char *message,
     on_fetched(owner, err, message);
 }
 
-/* Tags the fetched image. If a tag names different images on different nodes, the cluster uses the
- * image that was tagged last. This automatic tag must not win over one that a user has set, so it
- * is stored without a timestamp. */
+/* Tags the fetched image, without recording when. If a tag names different images on different
+ * nodes, the cluster uses the image that was tagged last. With a timestamp, this automatic tag
+ * could therefore win over one that a user has set. */
 static void tag(struct member *m, struct image_call *c)
 {
     const char *digest = strchr(c->reference, '@');

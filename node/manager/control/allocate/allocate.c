@@ -375,13 +375,11 @@ static struct ip_prefix subnet_avoiding(struct allocator *a, struct plan *p,
     return found;
 }
 
-/* Chooses a subnet for network `n`, preferably far from the hosts' addresses. For example, if a
- * host has the address 10.0.1.5, all of 10.0.0.0/16 is avoided. The hosts' private network often
- * has more subnets in that range. A host reaches them by its default route, so its routing table
- * does not reveal them.
- *
- * If no other subnet is free, the risk of an overlap is accepted. `shoal doctor` reports
- * overlaps. */
+/* Chooses a subnet for network `n`. For a host with the address 10.0.1.5, it tries in turn:
+ * - A subnet outside 10.0.0.0/16. The host's private network often has more subnets in that range,
+ *   which its routing table does not show because they lie behind the default route.
+ * - A subnet that avoids just the addresses and networks that the hosts have reported.
+ * - Any free subnet, even if it overlaps them. `shoal doctor` reports overlaps. */
 static struct ip_prefix choose_subnet(struct allocator *a, struct plan *p, const struct network *n)
 {
     struct ip_prefix found = subnet_avoiding(a, p, n, 16);

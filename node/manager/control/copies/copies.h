@@ -44,8 +44,9 @@ bool mirror_rehearse_going_alone(const struct volume *v);
 
 /* --- Drains */
 
-/* Whether a drain should move the stored copies off node `n`: mirrors, standby copies, and data
- * that no other node has. `n` may be NULL. */
+/* Whether node `n` is drained, and not merely for a reboot. Only such a drain moves the stored
+ * copies off the node: mirrors, standby copies, and data that no other node has. `n` may be
+ * NULL. */
 bool drain_moves_copies(const struct store *s, const struct node *n);
 
 /* Tells whether the drain of `n` still has to replace a mirror or standby copy of `v`. Unless the answer is

@@ -74,9 +74,9 @@ static void take_result(struct plan *p, struct volume *v)
     v->protection.listed_at = p->now.wall;
     copy_set_error(p, &v->protection.listing_error,
                    has_failed ? backup_error_outline(error, outline) : "");
-    /* After a failed listing, postpone the next backup until the retry. The repository may hold
-     * backups of lost data, and a new backup would hide them: by default, a restore takes the
-     * newest one. */
+    /* After a failed listing, postpone the next backup until the listing is retried. The volume may
+     * be an empty replacement for lost data whose backups are in the repository. A backup of the
+     * empty volume would hide them, because a restore takes the newest backup by default. */
     if (has_failed && b->next_at != 0)
         b->next_at = MAX(b->next_at, p->now.wall + COPY_RETRY_NS);
     if (error[0] == '\0' && b->snapshots.count > 0)

@@ -79,8 +79,8 @@ static bool ranks_before(const struct keeper *a, const struct keeper *b)
 {
     if (b->node == NULL || a->claim != b->claim)
         return b->node == NULL || a->claim < b->claim;
-    /* Compare free space only between new candidates. It fluctuates, and would otherwise cause
-     * existing keepers to be replaced. */
+    /* Break a tie only between nodes that have not started to fetch the image. Free space
+     * fluctuates, so ranking existing keepers by it would keep changing the choice. */
     if (a->claim != COULD_FETCH_IT)
         return false;
     if (a->node->spec.availability != b->node->spec.availability)
@@ -276,10 +276,10 @@ static void write_node(struct plan *p, const struct id *id, const struct kept_im
 
 /* Writes into each node's record which images the node must keep.
  *
- * Also stores the list of images that a registry is known to have. The node that reported such an
- * image may later forget it, or leave the cluster. The list is kept in the first manager's record.
- * It survives that manager's removal, because a manager is demoted first, and the list then moves
- * to the next manager. */
+ * Also stores which images a registry is known to have, because the node that reported this may
+ * forget it or leave the cluster. That list goes into the first manager's record. Removing this
+ * manager does not lose the list: a manager must be demoted first, and the list then moves to the
+ * next manager. */
 static void write_nodes(const struct pass *w)
 {
     bool has_manager = false;

@@ -1,5 +1,5 @@
-/* Collects the needed images from all service specs in the store. A spec that cannot be parsed is
- * skipped, because no task can run from it. */
+/* Collects the needed images from all service specs in the store. An old revision that cannot be
+ * decoded is skipped, because no task can run from it. */
 #include "node/manager/control/copies/image_needs.h"
 
 #include <errno.h>

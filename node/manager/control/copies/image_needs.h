@@ -16,7 +16,7 @@
 
 struct needed_image {
     uint64_t key; /* image_key() of `reference` */
-    /* the key of an image that was built from this image, or 0 */
+    /* If this image is needed only as a base, the key of an image built from it; otherwise 0. */
     uint64_t base_of;
     char service[OBJECT_NAME_LEN_MAX + 1]; /* a service that needs the image */
     char reference[];

@@ -147,7 +147,8 @@ void backup_keys_forget(struct volume *v);
 /* Whether the volume's data has been lost or replaced since its backups were made. */
 bool backup_has_other_data(const struct volume *v);
 /* Returns the volumes to back up together, starting with `v`. Another volume is included if it
- * shares tasks with `v` and can be backed up. */
+ * shares tasks with `v` and can be backed up. If the holder or a manager is too old for that,
+ * the result is `v` alone. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,

@@ -88,8 +88,8 @@ bool installation_may_remount(const struct plan *p, const struct volume *v)
            check_undoes(p, &v->node_id, &(struct errmsg){ "" }) == 0;
 }
 
-/* Clears the "too small" error of the volume, and of the volumes that are restored together with
- * it. */
+/* Clears the volume's "too small" error. If volumes that are restored together with it show the
+ * same error, clears theirs too. */
 static void forget_obstacle(struct plan *p, struct volume *v)
 {
     struct volume *each;

@@ -126,8 +126,9 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
 /* Returns whether the task's anonymous volumes hold data that must not be lost. Only replicated
  * services with `survive: true` are considered. The data matters in two cases:
  * - The task is running.
- * - A drain has stopped the task, and the service's container spec has not changed since. Such a
- *   change would have given the service new, empty anonymous volumes anyway. */
+ * - The task has stopped on a drained node, and is still up to date. It is outdated after a forced
+ *   update or a change of the container spec, which would have replaced its anonymous volumes even
+ *   without the drain. */
 static bool has_present_data(const struct node *n, const struct service *s, const struct task *t)
 {
     if (s == NULL || s->pending_delete || !service_is_to_survive(&s->spec) ||
@@ -148,9 +149,9 @@ static bool is_cache_at(const struct mount_list *mounts, const char *path)
     return false;
 }
 
-/* Returns the mount path of one of the task's anonymous volumes, ignoring caches, or NULL if there
- * is none. If the node has not reported the path (older versions do not), returns a description to
- * print in its place. */
+/* Returns the mount path of one of the task's anonymous volumes, or NULL if there is none. Caches
+ * and read-only mounts are ignored. The path is unknown for a sidecar's volume, and on a node with
+ * an older Shoal. The result is then a description to print in place of the path. */
 static const char *unnamed_path(const struct task *t)
 {
     const struct container_status *status = t->status.container;
@@ -234,9 +235,9 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
         return;
     describe_image(s, n, need, &copy);
-    /* Reporting a last copy blocks the node's drain or removal. An image is worth any wait, because
-     * tasks need it. They can run without its tag, so a tag is reported only if the wait will be
-     * short: when another node is about to fetch it. */
+    /* Reporting a last copy blocks the node's drain or removal. The last copy of an image is always
+     * reported, because tasks need the image. They do not need its tag. So if only the tag would be
+     * lost, report it only if waiting helps: when another node is about to take over the tag. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

@@ -201,9 +201,9 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
 
 /* Returns how many bytes a rewind may use to save the data that it overwrites.
  *
- * `room` is the free disk space minus a reserve. The rewind may borrow from that reserve, up to the
- * size of the existing rewind points. They are deleted when the disk runs low, which refills the
- * reserve. The result never exceeds the space that is free now. */
+ * `room` is the free disk space minus a reserve. The size of the existing rewind points is added,
+ * because old points are deleted when the disk runs low. They are not deleted yet, so the result is
+ * capped at the space that is free now, including the reserve. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -304,8 +304,10 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* Check the disk space, unless this run undoes an unfinished rewind, which must work even if
-     * space is short. Such a run targets the newest point: the state saved before that rewind. */
+    /* Check that there is room to make the rewind undoable. Skip the check if this run itself
+     * undoes an unfinished rewind, because that must work even if space is short. Such a run is
+     * recognised by its target: the newest point, which was saved just before the unfinished
+     * rewind. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
@@ -348,8 +350,8 @@ static int flush_and_unmount(const char *dir, const char *target, const char *na
     return rc < 0 ? rc : detach_data(target, namespaces, why);
 }
 
-/* Flushes and unmounts the volume. A flush fails only if the device is already dead. The daemon has
- * handled that as a crash, so the error is ignored here. */
+/* Flushes and unmounts the volume. A failed flush is ignored, so that a volume whose device has
+ * died can still be unmounted. The daemon handles a dead device as a crash. */
 int unmount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
 {
     int ignored;

@@ -32,8 +32,8 @@
 /* The delay before a redial grows by this much with each attempt, up to a second. */
 #define REDIAL_NS (20 * NS_PER_MS)
 #define NONCE_LEN 16
-/* How long the mirror waits for the holder to reconnect before dialling the holder itself. This
- * applies only if the holder had opened the lost connection. */
+/* If a connection that the holder dialled is lost, the holder gets this long to dial again. After
+ * that, the mirror starts to dial too. */
 #define MIRROR_WAIT_NS NS_PER_S
 /* If holder and mirror cannot connect directly, the Shoal daemons relay their traffic. Attempts to
  * connect directly continue meanwhile. The interval between attempts doubles, up to this limit. */
@@ -42,8 +42,8 @@
 /* Writes are accepted while less than half of the send buffer is used. The other half is for the
  * last accepted write, and for small messages. */
 #define OUT_LEN MIB
-/* The limit on unsent bytes in the socket. On a slow link, a flush queued behind megabytes would
- * take so long that the mirror would count as hung. */
+/* The limit on unsent bytes in the socket. Without it, a flush request could wait behind megabytes
+ * of data on a slow link. The answer would be so late that the mirror would count as hung. */
 #define UNSENT_LEN_MAX (int)(128 * KIB)
 #define BATCH_LEN      (128 * KIB)
 

@@ -2,10 +2,10 @@
  * (protocol/replica.h) with FUSE requests, completed disk requests, messages from the other copy,
  * and commands from the daemon.
  *
- * When the kernel reclaims memory, it may wait for the volume's dirty pages to be written, which
- * needs this process. To avoid a deadlock, the process locks its memory, and asks the kernel not to
- * start I/O to satisfy its allocations. Its buffers take physical memory only once they are
- * used. */
+ * To free memory, the kernel may wait for this process to write the volume's dirty pages. If the
+ * process were itself waiting for memory, that would be a deadlock. So it locks its pages in RAM,
+ * and asks the kernel not to start I/O for its allocations. A buffer's pages are locked on first
+ * use, so unused buffers take no RAM. */
 #include <errno.h>
 #include <malloc.h>
 #include <sched.h>

@@ -37,9 +37,9 @@ int switch_to_point(const char *dir, int file, const struct switch_order *order,
         rc = write_first_sector(file, marker, why);
     if (rc == 0)
         rc = past_copy(&past, file, why);
-    /* past_copy() should have found the old sector 0, with the ext4 superblock, in the undo log.
-     * That log saves the old content of overwritten sectors, and `marker` has overwritten sector 0.
-     * The log omits damaged sectors, so a missing sector 0 means a damaged superblock. */
+    /* Sector 0 holds the ext4 superblock. Writing `marker` over it made the undo log save its old
+     * content, so past_copy() should have found it there. If not, the superblock was damaged,
+     * because the undo log does not save damaged sectors. */
     if (rc == 0 && !past_has(&past, 0))
         rc = errmsg_set(why, ERR_CORRUPT,
                         "the volume's file system has a damaged superblock at the chosen point; "

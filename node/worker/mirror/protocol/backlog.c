@@ -106,8 +106,8 @@ static enum readiness prepare_write(struct replica *r, struct entry *e,
     const bool has_bits = replica_prepare_bits(r, offset, len);
     enum readiness is = entry_load_checksums(r, e, offset, len);
 
-    /* If the preceding write is already reading the old content of this whole range for the undo
-     * log, do not read it a second time. */
+    /* If an earlier write is already reading the old content of this whole range for the undo log,
+     * do not read it a second time. */
     if (is == READY && e->load == NULL && earlier != NULL && earlier->offset <= offset &&
         offset + len <= earlier->offset + earlier->len)
         return NOT_YET_KNOWN;

@@ -118,9 +118,9 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
 /* Adds the sector at `offset` to the list of lost sectors, those that could not be repaired. Does
  * nothing if the list is full. Uses `r->checksums.entries` as scratch space.
  *
- * After a crash, checksums are recomputed from the data. Lost sectors are skipped, or their damage
- * would look valid. The sector's checksum must therefore be on disk before the sector is listed. If
- * that checksum may already be outdated, CHECKSUM_UNKNOWN is stored instead. */
+ * The sector's checksum is saved to disk first, because it cannot be recomputed after a crash: a
+ * checksum of the damaged data would make that data look valid. If the present checksum may already
+ * be outdated, CHECKSUM_UNKNOWN is saved instead. */
 void losses_add(struct replica *r, uint64_t offset)
 {
     const uint64_t sector = offset / r->cfg.sector_len;
@@ -269,7 +269,8 @@ bool checksums_are_blank(struct replica *r, uint64_t offset, size_t len)
     return true;
 }
 
-/* Returns how many consecutive extents from `extent` on are all zeros, up to `most`. */
+/* Counts the consecutive extents, starting at `extent`, whose checksums show that they are all
+ * zeros. Stops counting at `most`. */
 uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
 {
     uint64_t run = 0;
@@ -346,10 +347,10 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* The dirty bits also show which extents were written recently. If the holder's disk is reset
-     * to an earlier state, only the mirror knows that those extents differ. So before clearing the
-     * bits, a mirror that has not caught up copies them to BITMAP_MARKS, its list of extents to
-     * compare with the holder. */
+    /* A mirror that is disconnected or catching up must remember which extents it wrote last. The
+     * holder's disk may have been rolled back and have lost those writes. The dirty bits name these
+     * extents, but are about to be cleared. So copy them to BITMAP_MARKS, the extents to compare
+     * with the holder. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {

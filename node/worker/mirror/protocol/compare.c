@@ -178,9 +178,9 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* Corrects the statistics after an extent has been compared a second time. Each block that was sent
- * to the mirror has been counted as `mended`. If it still differs, it is counted as `unmended`
- * instead, and is not sent again. */
+/* A full comparison sends the differing blocks of an extent to the mirror, counts them as `mended`,
+ * and then compares the extent again. This function recounts the sent blocks that still differ as
+ * `unmended`. They are not sent again. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);
@@ -366,9 +366,9 @@ void compare_step(struct replica *r)
          * the mirror had earlier announced a shutdown (`has_mirror_left`). */
         s->stage = STAGE_CAUGHT_UP;
         r->has_mirror_left = false;
-        /* Save a rewind point now on both nodes, so that the mirror can fetch the points that it
-         * has missed. An old point A is stored as differences from a later point B, so the mirror
-         * can use A only if it has B. The point saved here is the first such B. */
+        /* Save a rewind point now on both nodes, so that the mirror can fetch the older points that
+         * it has missed. Each point is stored as differences from the next newer one, so fetching
+         * must start from a point that both nodes have. */
         if (past_is_exchanged(r))
             points_take_now(r);
         points_send_current(r);

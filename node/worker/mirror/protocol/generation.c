@@ -78,9 +78,11 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Call this before saving the replica's state synchronously. A background save of an older state
- * may still be running. This function keeps that save from overwriting `cfg.state` when it ends. If
- * that save has raised the generation, the raise is repeated later. */
+/* Call this before saving a new state B synchronously. A background save of an older state A may
+ * still be running, and would set `cfg.state` back to A when it ends. This function prevents that.
+ *
+ * If A has a raised generation, discarding A loses the raise. `has_changed` is then set again, so
+ * that with_changes() repeats it. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -137,10 +139,10 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* A restarted holder must not serve merely because `s` has a higher epoch than its disk. If the
-     * disk was restored from a snapshot, even an old epoch would look new. So the holder first
-     * checks its disk with the peer's help, and then asks the managers for a new epoch.
-     * `is_granted` says whether `s` answers that request. */
+    /* `s` may have a higher epoch than the one on disk, yet be old: the disk may have been restored
+     * from an even older snapshot. So a restarted holder first asks its peer whether the disk was
+     * rolled back, and then asks the managers for a new epoch. `is_granted` says whether `s` is the
+     * managers' answer. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 
@@ -205,10 +207,10 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
     return true;
 }
 
-/* Returns whether the mirror accepts a holder with this protocol version. The mirror refuses a
- * holder that has gone back from a later version to version 1. Either Shoal was downgraded on that
- * holder, or its disk was rolled back. Version 1 lacks the generations that would tell these cases
- * apart. A rolled-back holder would overwrite the mirror's newer data. */
+/* Returns whether the mirror accepts a holder with this protocol version. It refuses a holder that
+ * speaks version 1 after having spoken a later version. That holder's disk may have been rolled
+ * back to before an upgrade, and its old data would overwrite the mirror's. A mere downgrade of
+ * Shoal is refused too, because version 1 sends no generations that could rule out a rollback. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
     r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;

@@ -83,10 +83,10 @@ uint64_t holder_request_flush(struct replica *r)
 
 /* Starts to serve as the holder, and requests a first flush.
  *
- * That flush matters when this node, B, has taken over from node A. B may have writes from A that
- * are not on B's disk yet. If a crash loses them, only A's bitmap of changed extents shows where
- * the copies differ. But A clears that bitmap once it has caught up as the new mirror.
- * compare_step() therefore ends A's catch-up only after B has finished this flush. */
+ * The flush matters when this node, B, has taken over from node A. B may have received writes from
+ * A that it has not synced yet, and that a crash of B would lose. A's bitmap of changed extents is
+ * the record of those writes, but A clears it after catching up as the new mirror. The writes must
+ * be durable on B by then, so compare_step() ends the catch-up only after this flush. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;

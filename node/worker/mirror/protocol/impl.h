@@ -30,8 +30,8 @@
  * If the counter ever falls, the disk was rolled back. The "shared generation" is the counter's
  * latest value from a time when the two nodes were connected. See generation.c. */
 enum message_kind {
-    /* A heartbeat. `at`: the sender's shared generation. `value`: its count of completed disk
-     * requests, which shows that its disk is not hung. */
+    /* A heartbeat. `at`: the sender's shared generation. `value`: a counter that rises while the
+     * sender's disk makes progress towards a flush, and so shows that the disk is not hung. */
     MESSAGE_PING = 1,
     /* Refuses a connection. `at`: the sender's epoch. `value`: the newest generation that it has
      * received from the other copy. */
@@ -165,14 +165,14 @@ struct session {
     /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
     uint64_t first_whole; /* the first flush after the mirror was sent all its missing data */
-    /* The flush that covers all writes before the last run of sweep() in holder.c. The next run
-     * waits until both disks have finished this flush. */
+    /* The flush that covers all writes before the last sweep of BITMAP_MARKS. The next sweep clears
+     * the bits of those writes, so it waits until both disks have finished this flush. */
     uint64_t sweep_flush;
     mono_ns sweep_at;
     uint64_t common;        /* the last flush that both replicas have on disk */
-    uint64_t peer_progress; /* the mirror's count of completed disk requests, from its last ping */
-    /* How many requests the slower disk had completed at the last step. The slower disk is the one,
-     * on the holder or on the mirror, that has finished fewer flushes. */
+    uint64_t peer_progress; /* the progress counter of the mirror's disk, from its last ping */
+    /* The slower disk's progress counter (see MESSAGE_PING) at the last step. Of the holder's and
+     * the mirror's disk, the slower is the one that has finished fewer flushes. */
     uint64_t slower_progress;
     /* A stall of the slower disk is measured from this time. It is reset whenever that disk makes
      * progress, or both disks have finished the same flush. */
@@ -193,9 +193,9 @@ struct session {
     /* Used only by the mirror. `requested` is the newest MESSAGE_FLUSH for which no disk sync has
      * started yet. `syncing` is the one for which the disk is being synced. */
     struct message requested, syncing;
-    /* Whether the mirror has received a message from the holder since sending MESSAGE_READY. The
-     * first such message tells the mirror whether its disk was rolled back: MESSAGE_BEHIND means
-     * yes, and any other message means no. */
+    /* Whether the mirror has received a message from the holder since sending MESSAGE_READY. Until
+     * then, the mirror does not report the connection, because the holder may yet answer that the
+     * mirror's disk was rolled back (MESSAGE_BEHIND). */
     bool has_heard_holder;
 };
 
@@ -226,8 +226,9 @@ struct generations {
      * timeout counts as an answer. The flag is cleared when the managers change `cfg.state.set`. */
     bool has_inquired;
     bool has_refused_holder;
-    /* The value of `cfg.state.set.version` when this restarted holder asked the managers for
-     * permission to serve again. Their answer has the next higher version. */
+    /* The managers keep a versioned record of the holder and the mirror (`cfg.state.set`). This is
+     * the record's version when this restarted holder asked for permission to serve again. The
+     * record that grants the permission has the next version. */
     uint64_t wished_restart_in;
     mono_ns inquiry_ends_at, save_at, report_at;
     struct operation save; /* the asynchronous request that writes `saving` to disk */
@@ -242,12 +243,12 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* The start of the running repair, or the last time since then that the mirror was connected.
-     * The repair waits for the mirror for at least SILENCE_NS from this time. The value is 0 until
-     * repair_step() has seen the repair. */
+    /* When the running repair began, or when it last had a connection to the mirror, whichever is
+     * later. It is 0 until repair_step() has seen the repair. A repair that a read needs waits at
+     * least SILENCE_NS from this time for a disconnected mirror to return. */
     mono_ns connected_at;
-    /* The last time that the mirror was connected, even if no repair was running. It is 0 at the
-     * start of an epoch, until repair_step() sets it to the current time. */
+    /* When the mirror was last connected, even if no repair was running. If it has not connected in
+     * this epoch, this is the time of the epoch's first repair_step(), and 0 before that. */
     mono_ns mirror_seen_at;
     mono_ns failed_until;
     uint64_t repaired;   /* bytes */
@@ -407,9 +408,9 @@ struct replica {
     size_t paced_len;     /* bytes written since `pace_flush` */
     bool has_written;     /* a write was applied since the last flush was requested */
     bool has_mirror_left; /* the mirror has sent MESSAGE_LEAVE, and has not caught up since */
-    /* The value of `cfg.state.set.version` when the holder last reported the mirror as in sync.
-     * Until that version changes, the holder must assume that the managers have accepted the
-     * report. */
+    /* The version of the managers' record of the two copies (`cfg.state.set`) when the holder last
+     * reported the mirror as in sync. Until a newer record arrives, the holder must assume that the
+     * managers have accepted the report, and might promote the mirror. */
     uint64_t offered_in;
     mono_ns whole_at; /* when the last message arrived from a mirror that had caught up */
     mono_ns dial_at;

@@ -102,10 +102,9 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* The write delay is how long unsynced writes may stay in memory. During a restore, leave it at
-     * 0, which selects the short default. A restore saves the volume's state as a rewind point
-     * before it replaces the files. That point misses the writes that are still in memory, and a
-     * long delay would make it miss more. */
+    /* The write delay is how long unsynced writes may stay in memory. During a restore it stays 0,
+     * which selects the short default. The reason is that a restore saves a rewind point before it
+     * replaces the files, and writes that are still in memory are missing from that point. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

@@ -72,30 +72,31 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
 /* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
  * so not match the command. */
-#define MIRROR_COMMAND_FIELDS(X, S)                                                               \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
-    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
-    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
-    /* The sequence number of a request to compare the two copies in full; 0 means no request. */ \
-    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                 \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
-    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
-    /* A user is waiting for the full comparison of the two copies. */                            \
-    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                      \
-    /* Used when an ordinary volume is converted to a mirrored one: start copying its files */    \
-    /* into the new disk image while the tasks are still running. */                              \
-    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL)                                                 \
-    /* Grow the file system to `set.size`. */                                                     \
-    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                    \
-    /* The sequence number of a request to check the file system; 0 means no request. */          \
-    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                      \
-    /* Allow the file system check to make repairs that may delete files. */                      \
-    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
-    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
-    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */  \
-    /* 1 s. Needs CAPABILITY_WRITE_DELAY. */                                                      \
-    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
-    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
+#define MIRROR_COMMAND_FIELDS(X, S)                                                              \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                             \
+    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */           \
+    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */       \
+    /* A timestamp that identifies a request to compare the two copies in full. 0 means no */    \
+    /* request. */                                                                               \
+    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                \
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                 \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                   \
+    /* A user is waiting for the full comparison of the two copies. */                           \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                     \
+    /* Used when an ordinary volume is converted to a mirrored one: start copying its files */   \
+    /* into the new disk image while the tasks are still running. */                             \
+    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL)                                                \
+    /* Grow the file system to `set.size`. */                                                    \
+    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                   \
+    /* The sequence number of a request to check the file system; 0 means no request. */         \
+    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                     \
+    /* Allow the file system check to make repairs that may delete files. */                     \
+    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                          \
+    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */      \
+    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */ \
+    /* 1 s. Needs CAPABILITY_WRITE_DELAY. */                                                     \
+    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                            \
+    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                     \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
@@ -188,31 +189,31 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                                  \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
-    /* The copy is crash-consistent: it is not in the middle of catching up. */                   \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                               \
-    /* This node has yet to confirm which copies are in sync. The managers require that when */   \
-    /* their own record may be outdated, as after a restore of the cluster. */                    \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                          \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
-    /* A counter that rises as the copy's data changes. If the node later reports a lower */      \
-    /* value, its disk may have been reset; see mirror_view_follow_generation(). */               \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                 \
-    /* The node's disk seems to have been reset to an older state, such as a VM snapshot. */      \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                           \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
-    /* The size of the volume, as this node has recorded it. */                                   \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                      \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
-    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */        \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
-    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
-    /* After a user lowers the limits for rewind points, the existing points are kept for a */    \
-    /* while; see struct points_aside. Once this copy has only newer points, this field is the */ \
-    /* time at which the limits were lowered. Until then it is 0. */                              \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
+#define MIRROR_VIEW_FIELDS(X, S)                                                                \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                 \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                     \
+    /* The copy is crash-consistent: it is not in the middle of catching up. */                 \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                             \
+    /* This node has yet to confirm which copies are in sync. The managers require that when */ \
+    /* their own record may be outdated, as after a restore of the cluster. */                  \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                        \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                     \
+    /* A counter that rises as the copy's data changes. If the node later reports a lower */    \
+    /* value, its disk may have been reset; see mirror_view_follow_generation(). */             \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                               \
+    /* The node's disk seems to have been reset to an older state, such as a VM snapshot. */    \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                         \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                               \
+    /* The size of the volume, as this node has recorded it. */                                 \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                    \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                           \
+    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */      \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                   \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                           \
+    /* If nonzero, this copy has no rewind point from before this time. The time is when a */   \
+    /* user lowered the limits for points. The old limits are needed only while such earlier */ \
+    /* points exist; see struct points_aside. */                                                \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                    \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -348,8 +349,9 @@ static inline bool mirror_is_rewound(const struct volume_mirror *m)
     return m != NULL && m->points.rewind.step != REWIND_NONE;
 }
 
-/* Whether a process of Shoal 0.13.1 still serves the volume. Such a process keeps no rewind points.
- * After an upgrade of the holder, it continues to run until the volume is unmounted. */
+/* Whether a process of Shoal 0.13.1 still serves the volume. Such a process outlives an upgrade of
+ * its node, and runs until the volume is unmounted. It keeps no rewind points. It keeps no
+ * checksums either, which is how this function recognizes it. */
 static inline bool mirror_has_old_process(const struct volume_mirror *m)
 {
     return m->is_mounted && m->of_holder.is_whole && !m->of_holder.has_checksums;

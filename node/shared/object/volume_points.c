@@ -59,8 +59,9 @@ bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint6
     return false;
 }
 
-/* Returns how many bytes a volume's points may use, given the retention period `keep` and the
- * space limit `budget`. */
+/* Returns the space limit for a volume's points, in bytes. `keep` is the retention period, and
+ * `budget` is the user's limit, or 0 if there is none. Without a user's limit, a node may allow
+ * more than the result; see `follows_disk` in struct points_command. */
 static uint64_t space_of(int64_t keep, uint64_t budget, uint64_t volume_size)
 {
     if (keep == 0)
@@ -109,10 +110,11 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;
-    /* `command.target` has two purposes. It protects the point at that time, and all later ones,
-     * from deletion. It also tells a rewind where to go. The field holds only one time, so a
-     * rewind's target replaces the time that a deploy has reserved (`pins`). An earlier reserved
-     * point then loses this protection, but the rewind need not wait for the deploy. */
+    /* `command.target` protects the point at that time, and all later ones, from deletion. During a
+     * rewind it also says where to rewind to, so it must be the rewind's time.
+     *
+     * If a deploy has reserved an earlier point (`pins`), that point is unprotected during the
+     * rewind. This risk is accepted so that a rewind need not wait for a deploy. */
     if (r->step != REWIND_NONE)
         command.target = r->is_returning ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {

@@ -55,8 +55,8 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* True if the rewind point at `mark_at` precedes a job rather than a whole deploy. When */   \
     /* space runs short, the points of recent deploys are kept in preference to such a point. */  \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                             \
-    /* True if the user has set no space limit. The points may then use the volume's share of */  \
-    /* the disk, even if that is more than `budget`. */                                           \
+    /* True if the user has set no space limit. The node then gives the volume's points a */      \
+    /* share of its disk, and `budget` is only the minimum of that share. */                      \
     X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                              \
     X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                               \
     X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
@@ -101,22 +101,22 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                                              \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                        \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */          \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                          \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                      \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                              \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                              \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */           \
-    /* The rewind is being reverted: the volume returns to `undo_point`. */                     \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                     \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                               \
-    /* True if the mirror must take over, because the holder has failed to undo the rewind. */  \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                          \
-    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                        \
-    /* True if the mirror has the rewind point that it needs to take over in REWIND_WRITING. */ \
-    /* That is `undo_point`, or `target` for a rewind with --no-undo. */                        \
+#define VOLUME_REWIND_FIELDS(X, S)                                                             \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                       \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */         \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                         \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                     \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                             \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                             \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */          \
+    /* The rewind is being reverted: the volume returns to `undo_point`. */                    \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                    \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                              \
+    /* True if the mirror must take over, because the holder has failed to undo the rewind. */ \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                         \
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                       \
+    /* True if the mirror could take over during REWIND_WRITING. For that it must have the */  \
+    /* point at `undo_point`. With --no-undo, it must have the point at `target` instead. */   \
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
@@ -203,18 +203,18 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */   \
     /* The holder is new enough to confirm that it has saved a requested point. */                 \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
-    /* The time to return to in order to undo a whole series of rewinds, or 0. Each rewind */      \
-    /* saves the state that it overwrites. This is the state saved by the first of the series. */  \
+    /* The time of the point that was saved just before the first of a series of rewinds, or */    \
+    /* 0. The option --present returns to this point, and so undoes the whole series. */           \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                              \
     /* When the last successful rewind ended. Rewinds with --no-undo do not count. */              \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
     /* New points are compressed. Set only once all nodes can read that format. */                 \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
     /* When all live nodes were first seen to support compressed rewind points. Compression */     \
-    /* starts one `keep` period later, when the points from before the upgrade have expired. */    \
-    /* Those points depend on newer ones, so compressing sooner would make them unreadable */      \
-    /* after a downgrade. If the volume has no points, this stays 0 and compression starts at */   \
-    /* once. */                                                                                    \
+    /* starts one `keep` period later. The wait keeps the points from before the upgrade */        \
+    /* usable after a downgrade: reading an old point needs the newer points too, and an older */  \
+    /* release cannot read compressed ones. A volume without points does not wait, and this */     \
+    /* field stays 0. */                                                                           \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
     /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
     /* since a rewind began to write. */                                                           \
@@ -271,9 +271,11 @@ static inline bool points_are_kept(const struct volume_points *p)
     return p->keep != 0 || p->aside.keep != 0;
 }
 
-/* Sets how long points are kept (`keep`) and how many bytes they may use (`budget`). Lowering a
- * limit does not delete existing points: the previous limits are saved in `p->aside` and still
- * apply to them. `p->aside` is cleared if both limits are raised to at least the saved values. */
+/* Sets how long points are kept (`keep`) and how many bytes they may use (`budget`).
+ *
+ * If a limit is lowered, the previous limits are saved in `p->aside`, so that existing points are
+ * not deleted at once. `p->aside` is cleared if both limits are raised to at least the saved
+ * values. In these comparisons, a `budget` of 0 counts as `volume_size`. */
 void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, uint64_t volume_size,
                        wall_ns now);
 

@@ -3,9 +3,9 @@
  * Each flush runs on a separate thread, because a stalled disk must not block the event loop: the
  * node would no longer answer gossip, and would be declared down.
  *
- * The leader flushes new entries in parallel with its followers. When few requests are pending, it
- * first sends the entries to the followers and then starts its own flush, because waking the flush
- * thread would delay the sending. */
+ * The leader sends new entries to its followers without waiting for its own flush. When few
+ * requests are pending, it even postpones the start of that flush until the entries are sent,
+ * because waking the flush thread would delay the sending. */
 #include "node/transport/driver/raft_priv.h"
 
 #define FEW_REQUESTS 8

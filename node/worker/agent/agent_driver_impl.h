@@ -79,10 +79,10 @@ struct driver_operation {
     struct id container_id;
     struct str_list images; /* the images that the container needs */
     size_t image_index;     /* the image that is being looked up or fetched */
-    /* These times delay a container's stop signal while TCP connections wait in its accept queue.
-     * The kernel would reset them when the server closes its listening socket. The queue is next
-     * polled at `check_at`. At `signal_by`, the signal is sent regardless. `signal_by` is 0 if no
-     * signal is pending. */
+    /* A container's stop signal is delayed while TCP connections wait in its accept queue, because
+     * the kernel resets those connections when the server closes its listening socket. The queue is
+     * next polled at `check_at`. At `signal_by`, the signal is sent even if connections still wait.
+     * `signal_by` is 0 if no signal is pending. */
     mono_ns signal_by, check_at;
 
     struct layer_progress *layers;

@@ -1,6 +1,6 @@
 /* Validates and starts a clone: a deploy whose services and data are those of another stack at a
- * past time. Every failure that can be foreseen is reported here, before anything is copied. data.c
- * then copies the volumes. */
+ * past time. Name conflicts, missing secrets and invalid specs are reported here, before anything
+ * is copied. data.c then copies the volumes. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -103,9 +103,10 @@ static int copy_data(struct cloning *k, unsigned kind, const struct object *kept
  * existing object of that name.
  *
  * The source stack may have had an object A of that name, which was deleted but is still saved in
- * the store. The clone then gets a copy of A, and `*name` is set to the copy's name. If a newer
- * object B has taken A's name, the clone uses B only if B existed at k->time, the time of the
- * cloned data. A later password, for example, might not open the cloned database. */
+ * the store. The clone gets a copy of A, and `*name` is set to the copy's name, in two cases:
+ *   - No object has the name now.
+ *   - An object B has the name, but was created after k->time, the time of the cloned data. B is
+ *     avoided because a later password, for example, might not open the cloned database. */
 static int choose_data(struct cloning *k, const char *service, unsigned kind, char **name)
 {
     const struct object *live = store_find_name(k->a->store, kind, *name),

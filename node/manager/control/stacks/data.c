@@ -20,7 +20,8 @@
  *
  * Invariants:
  *   - A deploy "pins" the rewind points that it needs, from its start. A pinned point is kept
- *     regardless of its age, a lack of space, or a change of labels.
+ *     regardless of its age, a lack of space, or a change of labels. Pins are suspended while the
+ *     volume is being rewound; see points_command_of().
  *   - A rollback changes no service until all volumes have passed `checking`.
  *   - A clone's volumes get their final names only after all of them are copied.
  *   - A phase fails if a node reports an error or a user cancels the deploy. It also fails after

@@ -151,10 +151,11 @@ static int note_failure(struct run *r, const char *text)
 
 /* Returns whether the failed step triggers an automatic rollback.
  *
- * `stack deploy --detach` waits until the managers have accepted all specs, and then exits. A
- * rollback after that would surprise the user. So a detached deploy is rolled back only if the
- * command is still waiting, that is, if some spec has not been accepted. Either that spec has yet
- * to be submitted, or it is the failed step's spec and was refused. */
+ * `stack deploy --detach` exits once the managers have accepted all specs, and a rollback after
+ * that would surprise the user. So a detached deploy is rolled back only in the two cases in which
+ * the command is still waiting:
+ *   - Some step has yet to submit its spec (STEP_BLOCKED).
+ *   - The managers have refused the failed step's spec (its `revision` is 0). */
 static bool may_undo(const struct stack_deploy *d, const struct stack_step *failed)
 {
     return !d->settings.keeps_failure &&

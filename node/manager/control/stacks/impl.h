@@ -185,8 +185,9 @@ NODISCARD int protect_begin(struct admit *a, struct stack *st);
  * if any of them keeps points. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
 /* Checks whether the volumes have saved the rewind point that protect_mark_point() requested.
- * Returns 1 while any volume's node has yet to answer. Volumes that failed to save it are added to
- * `without_point` in the stack's last revision. */
+ * Returns 1 while a node's confirmation is awaited; nodes too old to confirm are not awaited.
+ * Volumes that failed to save the point are added to `without_point` in the stack's last
+ * revision. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 /* Whether any volume of the stack may delay unsynced writes for longer than the default 1 s. */
 bool protect_has_write_delay(const struct store *s, const char *stack);

@@ -2,10 +2,12 @@
  * condition `service_started`.
  *
  * That condition only requires B to be running. Shoal prefers to wait until B is healthy, because
- * many programs fail if they start earlier. But B's health check may itself need A. So A also
- * starts once a task of B has been starting for HEAD_START_NS, in either of these cases:
- *   - An early start is harmless, because A's tasks restart until they work.
- *   - B's task has already been restarted, so more waiting is unlikely to help. */
+ * many programs fail if they start earlier. But if B's health check needs A, each would wait for
+ * the other. To avoid that, A starts early if all of the following hold:
+ *   - B was deployed by Docker Compose's rules, rather than Swarm's.
+ *   - A task of B has been starting for HEAD_START_NS.
+ *   - An early start is harmless, because A's tasks restart until they work. Or B's task has
+ *     already been restarted, so that more waiting is unlikely to help. */
 #include <string.h>
 
 #include "node/manager/control/stacks/impl.h"

@@ -232,9 +232,9 @@ int past_read(const struct store *s, const char *stack, wall_ns time, struct sta
     add_state(&r.states, INT64_MAX, &present);
     while (then + 1 < r.states.count && r.states.items[then + 1].at <= time)
         then++;
-    /* Take the services from two lists: items[then], the last list recorded up to `time`, and the
-     * list after it. A user may have created a service by hand shortly before `time`. Such a
-     * service appears only in the second list. */
+    /* items[then] is the last list of services recorded up to `time`, or the oldest list if all are
+     * later. The list after it is read too, because a user may have created a service by hand
+     * between the recording of items[then] and `time`. */
     for (size_t k = then; k < r.states.count && k <= then + 1; k++)
         for (size_t i = 0; rc == 0 && i < r.states.items[k].content->services.count; i++)
             rc = add_service(&r, &r.states.items[k].content->services.items[i],
@@ -384,8 +384,8 @@ int past_sweep(struct admit *a)
             continue;
         add_record(a->store, record, &all);
         /* The saved specs of a removed stack are useful only while its volumes have a rewind point
-         * to clone from. A new stack of the same name may be writing to those volumes. If there is
-         * one, only points from before the removal count. */
+         * to clone from. If a new stack has the same name, only points from before the removal
+         * count, because later points may hold the new stack's data. */
         if (!has_points_until(a->store, &all,
                               stack_named(a->store, record->removed_stack) == NULL
                                   ? INT64_MAX

@@ -50,10 +50,11 @@ NODISCARD int deploy_fail_refused(struct run *r, struct stack_step *s, int err);
  * simply ends.
  *
  * A rollback from revision B to revision A changes the services first, and the data second. A
- * failure can thus leave A's services with B's data, so the services are returned to B. The
- * revision's `point_at` is then cleared, or clients would offer it as a time to rewind to. If B was
- * only partly deployed, there is no working state to return to, and the rollback simply ends
- * too. */
+ * failure can thus leave A's services with B's data. What happens next depends on B:
+ *   - If B was fully deployed, the services return to B. The time of the rewind point saved before
+ *     the rollback (`point_at`) is cleared, so that clients do not suggest rewinding to it.
+ *   - If B was only partly deployed, there is no working state to return to, so the rollback
+ *     ends. */
 NODISCARD int deploy_fail_data(struct run *r, const char *text);
 
 /* --- sending.c */

@@ -49,8 +49,8 @@ int deploy_remove_services(struct run *r)
 /* Returns whether `spec` is a one-time command that service `s` has already run, although `s` is
  * not declared as a job. A rollback must restart servers, but must not repeat such a command.
  *
- * The restart policy alone cannot tell the two apart. So this looks at the tasks of earlier
- * revisions that have the container settings of `spec`. All of them must have ended, and the last
+ * A server and a one-time command can have the same restart policy. So this looks at how earlier
+ * tasks with the container settings of `spec` have fared. All of them must have ended, and the last
  * one must have succeeded. */
 static bool has_completed(const struct store *store, const struct service *s,
                           const struct service_spec *spec)
@@ -168,9 +168,9 @@ static bool has_image_to_replace(const struct run *r, const char *name)
  * to wait for the service. A deploy never waits for a scheduled job, whose next run may be hours
  * away.
  *
- * Returns 1 if the spec is refused. The step then fails, which discards the whole transaction. If
- * that would lose the specs of other services, the step does not fail yet, and its spec is
- * submitted again in a later transaction. */
+ * Returns 1 if the spec is refused. Failing a step discards the whole transaction, so the step
+ * fails only if the transaction was empty. If the transaction holds changes for other services,
+ * they are kept, and the refused spec is submitted again in a later transaction. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
@@ -265,8 +265,8 @@ size_t deploy_specs_per_entry(const struct stack *st)
 }
 
 /* Returns whether another spec may follow `last` in the same Raft log entry. A spec with a port or
- * other shared resource must end the entry. Validation does not see earlier specs of the same
- * entry, so it could give that resource to a second service. */
+ * other shared resource must end the entry. Otherwise a second service could get the same resource,
+ * because validation does not see the earlier specs of an entry. */
 static bool has_room_after(const struct run *r, const struct service_spec *last)
 {
     const struct change_list *changes = &r->a->out->changes;

@@ -52,9 +52,9 @@ NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct
  *   - A retry of a request whose deploy has already begun. */
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
-/* Redeploys the stack with a new image for some services, and changes nothing else. `images` maps
- * service names to the new image, which must be the same for all of them. `volumes` lists that
- * image's VOLUME paths. */
+/* Redeploys the stack with a new container image for some services. `images` maps service names to
+ * the new image, which must be the same for all of them. `volumes` lists that image's VOLUME paths.
+ * A service with Compose semantics gets named volumes for those paths. Nothing else changes. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 
@@ -109,7 +109,8 @@ uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
 int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
 /* Returns a generous estimate of the time that the deploy needs to copy, fetch or rewind volumes.
- * The deploy does not count as stuck during that time. Returns 0 if no such work is running. */
+ * The deploy does not count as stuck during that time. Returns 0 if no such work is running, or if
+ * any volume is blocked. */
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
 /* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);

@@ -6,7 +6,8 @@
  *
  * An older client also reads every Compose file by Swarm's rules. If the stack was deployed by
  * Docker Compose's rules, the managers put back each service's default host name and restart
- * policy. If a service would lose anything else, such as a mount, they refuse the deploy. */
+ * policy. They refuse the deploy if it adds a service, or if a service would lose a setting that
+ * find_loss() checks, such as a mount. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,8 +96,9 @@ static bool has_alias(const struct task_spec *t, const char *alias)
     return false;
 }
 
-/* Returns whether a task would lose something if its spec changed from `now` to `next`, and
- * describes the first loss in *out. */
+/* Returns whether a change of spec from `now` to `next` would lose project files, sidecar settings,
+ * a mount other than tmpfs, an environment variable or a network alias. Describes the first loss in
+ * *out. */
 static bool find_loss(const struct task_spec *now, const struct task_spec *next, struct errmsg *out)
 {
     const struct task_container *was = now->container, *is = next->container;
@@ -133,10 +135,11 @@ static bool has_compose_service(const struct store *s, const char *stack)
     return false;
 }
 
-/* Keeps the restart policy `on-failure` if the current spec has it and `next` has no policy. A
- * current client adds `on-failure` by default under Compose's rules, so `next` may lack it only
- * because its client is older. Other policies are not kept. They come from the Compose file, so
- * `next` lacks them because the user has removed them. */
+/* Keeps the restart policy `on-failure` if the current spec has it and `next` has no policy. Under
+ * Compose's rules, a current client adds `on-failure` by default, but an older client does not.
+ *
+ * Any other policy was written in the Compose file, and an older client would send it too. If
+ * `next` lacks such a policy, the user has removed it, so it is not kept. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
     if (next->restart != NULL || now->restart == NULL ||

@@ -16,8 +16,8 @@
 #include "node/manager/control/copies/stack_parts.h"
 #include "node/manager/control/stacks/backups/impl.h"
 
-/* If the same restore is requested again within this time, it is treated as a retry by a client
- * that was interrupted. A later request is treated as a new restore. */
+/* For this long after a restore has succeeded, a request for the same restore counts as a retry by
+ * a client that was interrupted. A later request counts as a new restore. */
 #define REPEATED_WITHIN_NS (3600 * (int64_t)NS_PER_S)
 
 /* --- Preparing */
@@ -113,9 +113,9 @@ static int check_part(struct admit *a, struct restore *r, const struct manifest_
 /* Adds a temporary secret to the manifest, and writes its name to `name`. The secret holds the
  * repository's password or credentials, so that the nodes can fetch the volumes.
  *
- * The secret needs no cleanup of its own. It carries the stack's label, but begin_deploy() leaves
- * it out of the deploy's list of secrets. So the deploy prunes it after a success, unless the
- * stack's backup settings use it. */
+ * A successful deploy deletes the stack's secrets that its request does not list. begin_deploy()
+ * does not list this secret, so it needs no other cleanup. The secret stays only if the restored
+ * stack uses it for its own backups; see prefer_given_keys(). */
 static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
                    char name[sizeof(r->password)])
 {
@@ -254,9 +254,9 @@ int admit_restore_begin(struct admit *a, struct restore *r)
 
 /* --- The steps */
 
-/* Begins the deploy of the restored stack, with automatic rollback turned off. The stack had no
- * working services before, so a rollback would remove all restored services because one has failed.
- * The application might then run nowhere. */
+/* Begins the deploy of the restored stack. Automatic rollback is turned off, because the stack has
+ * no earlier services to return to. If one service failed, a rollback would remove all restored
+ * services, including those that work. */
 static int begin_deploy(struct admit *a, struct restore *r)
 {
     const char *name = r->answer->stack;

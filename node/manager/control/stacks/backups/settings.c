@@ -3,7 +3,7 @@
  * Invariants:
  *   - A change of the repository or its keys (the password and credentials) is tested first. The
  *     old settings stay in use until the leader has opened the repository with the new settings.
- *   - The settings do not change during a deploy, because the deploy may still be rolled back. */
+ *   - The labels are not read during a deploy, because the deploy may still be rolled back. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,9 +20,11 @@ static bool has_settings(const struct service *s, const struct stack *st)
     return s != NULL && protection_is_of_stack(&s->spec) && is_of_stack(&s->spec.labels, st->name);
 }
 
-/* Finds a service whose labels hold the stack's backup settings. It looks among the services of the
- * last deploy, because other services of the stack may have outdated labels. Those others count
- * only if the stack already has backup settings, and all services of the last deploy are gone. */
+/* Returns a service whose labels hold the stack's backup settings, or NULL.
+ *
+ * Normally only the services of the last deploy are searched, because a service that it left out
+ * may have outdated labels. The whole stack is searched if all services of the last deploy have
+ * been removed while the stack still has backup settings. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;
@@ -92,9 +94,11 @@ static int forget_repository(struct backup_pass *b)
     return rc;
 }
 
-/* Schedules the stack's first backup. Normally it starts at once, but a restored stack waits for
- * its next scheduled time. The user may have restored an old backup by mistake. An immediate backup
- * would make that old data the newest backup, which the next restore would choose by default. */
+/* Schedules the stack's first backup. Normally it starts at once.
+ *
+ * A restored stack waits for its next scheduled time, because the user may have restored an old
+ * backup by mistake. An immediate backup would make that old data the newest backup, which the next
+ * restore would choose by default. */
 static void plan_first_backup(struct backup_pass *b, const struct backup_settings *wanted)
 {
     const struct backup_settings *source = b->st.deploy.data.fetch.settings;

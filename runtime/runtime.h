@@ -473,8 +473,8 @@ struct distribution_info {
     uint64_t size;
     const char *const *platforms;
     /* The normalized paths of the image's volumes, or NULL if unknown. For a multi-platform image,
-     * the paths are fetched only if the image reference includes a digest. Fetching them takes
-     * extra requests to the registry. */
+     * finding the paths takes extra requests to the registry, so it is done only if the image
+     * reference includes a digest. */
     const struct str_list *volumes;
     uint64_t namer; /* as in image_info; set by images_resolve() */
 };
@@ -608,12 +608,13 @@ void runtime_volume_list(struct runtime *rt,
                          runtime_done done, void *owner);
 /*   ERR_IN_USE: a container, running or not, refers to it */
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner);
-/* Removes the volume `name` like runtime_volume_remove(), but keeps its files in a volume `heir`,
- * which this call creates. `heir` gets the labels of `name`, plus `labels`. It is flagged as a
- * leftover that may be deleted when it expires; see volume/retired.h.
+/* Removes the volume `name` like runtime_volume_remove(), but keeps its files for a while. They
+ * move to a volume named `heir`, which this call creates with the labels of `name` plus `labels`.
+ * `heir` may be deleted automatically when it expires; see volume/retired.h.
  *
- * `done` receives `heir`. It receives NULL if there were no files, or no room to create `heir`. In
- * the latter case, the files are deleted. */
+ * `done` receives the volume `heir`, or NULL in these cases:
+ * - `name` had no files.
+ * - There was no room to create `heir`, so the files were deleted. */
 void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *heir,
                               const struct str_map *labels, runtime_volume_done done, void *owner);
 /* The bytes of each named volume without options. It looks at every file. */

@@ -128,12 +128,12 @@ static void choose_backends(struct choice *c, const struct name_entry *e)
 }
 
 /* Returns whether to answer a query with the address of `asker`, the task that sent it. That is
- * done when a task looks up its own service, and the service has no ready backend. Otherwise a
- * health check that connects to the service's name could never pass, and no task would become
- * ready.
+ * done when a task looks up its own service, and the service has no ready backend. Without this
+ * rule, a health check that connects to the service's name could never pass, so no task would
+ * become ready.
  *
- * Some services send all connections to one primary task. Their other tasks (`replica`) never get
- * this answer, because the name must lead to the primary. */
+ * The exception is a service with primary and replica roles. Its name must lead to the primary, so
+ * a task with the role `replica` does not get its own address. */
 static bool means_asker(const struct choice *c, const struct name_entry *e,
                         const struct backend *asker)
 {

@@ -299,9 +299,9 @@ static int run_set_aside(struct job *job)
         return rc;
     into = j->copies[1].mountpoint.text;
     rc = volume_remove_into(&job->rt->volumes, j->name, into, &job->errmsg);
-    /* The volume `j->heir` only keeps the removed volume's files for a while. Flag it as a leftover
-     * that may be deleted when it expires; see volume/retired.h. If flagging fails, it is merely
-     * not deleted automatically. */
+    /* `j->heir` exists only to keep the removed volume's files for a while, so allow it to be
+     * deleted when it expires; see volume/retired.h. If this call fails, `j->heir` stays until a
+     * user removes it. */
     IGNORE(retired_set(into));
     j->has_heir = dir_check_empty(into) != 0;
     /* If `j->heir` received no files, it has nothing to keep, so remove it. A failure is harmless,

@@ -311,8 +311,9 @@ static int descend(const struct level *l, const char *name)
     return rc;
 }
 
-/* Clears `is_pristine` if the application has changed or added this entry. An added empty file
- * does not count, because it may be a mount point that the runtime created. */
+/* Clears `is_pristine` if the application has changed or added this file. For a folder, checks the
+ * files in it. An added empty file does not count, because it may be a mount point that the runtime
+ * created. */
 static int check_pristine(const struct level *l, const char *name)
 {
     const struct digest sent = sent_digest(l->to, name);
@@ -371,11 +372,11 @@ static int record_version(int volume, const char *version)
 }
 
 /* Prepares a volume for which the deploy has sent no files. The volume gets the owner and mode of
- * the container image's folder at the mount point. If the container's user could not write to it
- * then, that user becomes the owner instead.
+ * the container image's folder at the mount point. If those would keep the container's user from
+ * writing, that user becomes the owner instead.
  *
- * Nothing changes unless the volume belongs to root:root and only root may write to it. Any other
- * owner or mode may be deliberate: an earlier deploy may have sent an empty folder that had it. */
+ * This applies only to a volume that belongs to root:root and that only root may write to. Other
+ * permissions are kept, because they may come from an empty folder that an earlier deploy sent. */
 static int start_empty(struct walk *w, int volume)
 {
     struct stat st;

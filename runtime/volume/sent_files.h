@@ -29,9 +29,9 @@ struct sent_files {
      * A's files are given to `uid` and `gid`, so that the application can change them. */
     uid_t uid;
     gid_t gid;
-    /* The container image's directory at the volume's mount point, or -1. A volume that starts
-     * empty takes this directory's mode and owner. If user `uid` could not write to it then, `uid`
-     * becomes the owner instead. */
+    /* The container image's directory at the volume's mount point, or -1. If there are no files to
+     * copy, a new volume may take this directory's owner and mode. For the conditions, see
+     * start_empty() in sent_files.c. */
     int hidden_dir;
     /* Called for each path that the deploy would have replaced or deleted, but that is left alone
      * to protect the application's data. */

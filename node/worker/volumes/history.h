@@ -9,9 +9,9 @@
 
 /* The beginnings of tags */
 #define TAG_CLUSTER "cluster-"
-/* Volumes that one task mounts are backed up together. If A's backup is due and B's is not, B's
- * snapshot gets this tag instead of TAG_CLUSTER. It then does not count towards limits such as
- * --keep-last. Otherwise hourly backups of A would push out the daily backups of B. */
+/* Volumes that one task mounts are backed up together. Suppose that volume A is due hourly and
+ * volume B daily. B's extra hourly snapshots get this tag instead of TAG_CLUSTER. They do not count
+ * towards limits such as --keep-last, so they cannot push out B's daily snapshots. */
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"

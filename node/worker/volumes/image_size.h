@@ -8,9 +8,9 @@
 
 #include "node/worker/volumes/changes.h"
 
-/* Returns the size in bytes of an ext4 image that can hold `files`. The result is always larger
- * than `too_small`. To grow an existing file system, pass its number of inodes per block group as
- * `inodes_per_group`. For a new file system, pass 0. */
+/* Returns the size in bytes of an ext4 file system that can hold `files`. The result is always
+ * larger than `too_small`. To grow an existing file system, pass its number of inodes per block
+ * group as `inodes_per_group`. For a new file system, pass 0. */
 uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t inodes_per_group);
 
 /* As image_size_for(), for the file system that is mounted on `dir`. `image` is the path of its

@@ -46,13 +46,12 @@ NODISCARD int mirror_discard(struct copy *c);
 
 /* Whether a user has removed the volume while this copy was mounted. */
 bool mirror_is_removed(const struct copy *c);
-/* The data of a removed volume is kept for a day, in case the user wants it back. For a mirrored
- * volume, this function takes the first step: it copies the files from the disk image to `c->dir`.
- * It also creates the marker file MIRROR_REMOVED there, so that the files later become the volume
- * NAME.removed-ID.
+/* Starts to save the data of a removed mirrored volume, which is kept for a day in case the user
+ * wants it back. Copies the files from the disk image to `c->dir`. Also creates the marker file
+ * MIRROR_REMOVED there, so that the files later become the volume NAME.removed-ID.
  *
- * If copying fails, the disk image stays for another attempt, unless the disk is full or the day is
- * over. */
+ * If copying fails, the disk image normally stays for another attempt. But if the day is over, or
+ * the node's free space is down to its reserve, the disk image is deleted. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */

@@ -437,8 +437,9 @@ static int stage_files(struct copy *c, const char *volume)
 }
 
 /* Returns whether the managers have cancelled the conversion of a mirrored volume to plain files.
- * They signal that with a nonzero `command->room`, the space that the disk image is to keep. The
- * signal is ignored once all files have been copied out of the disk image. */
+ * `command->room` is the space to reserve for the volume's disk image, so a nonzero value means
+ * that the managers want to keep the disk image. Once all files have been copied out of the disk
+ * image, it is too late to cancel. */
 static bool is_extraction_cancelled(const struct copy *c)
 {
     const struct mirror_command *command = c->report.command.mirror;

@@ -52,9 +52,9 @@ int names_create(struct background_job *bg, const char *volume)
                                &(struct creation){ volume, &(struct str_map){ 0 } });
 }
 
-/* Creates a volume for old data, with a label that says to delete it in a day. The node obeys that
- * label only if the volume is also flagged as a leftover. The caller sets that flag with
- * retired_set(), after it has moved the data in. */
+/* Creates a volume that will keep old data for a day. A label on the volume gives the expiry time.
+ * The label takes effect only when the caller allows automatic deletion with retired_set(), which
+ * it does after moving the data in. */
 static int create_expiring(struct background_job *bg, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];
@@ -351,11 +351,11 @@ static void inspect_source(struct background_job *bg, void *source)
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
 }
 
-/* Returns whether `volume adopt` accepts its source volume although that is empty. An empty source
- * usually means a mistake, so both of these must be true:
- *   - The source is a saved mirror or standby copy, named NAME.copied-ID. Its original may really
- *     have been empty.
- *   - The destination is empty too, so no data is replaced. */
+/* Returns whether `volume adopt` may accept an empty source volume. An empty source usually means a
+ * mistake, so it is accepted only if both of these are true:
+ * - The source is named NAME.copied-ID. It was then a mirror or standby copy of the volume NAME,
+ *   which may really have had no files.
+ * - The destination volume is empty too, so no data is replaced. */
 static bool may_be_empty(const struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
@@ -538,10 +538,12 @@ static int give_source_back(struct background_job *bg)
 
 /* Undoes a restore or an adoption, by putting the volume's former data back.
  *
- * If the operation has changed the volume, two conditions apply: no container may use the volume,
- * and a mirrored volume must be mounted on the host. If nothing has changed yet, they are not
- * checked. The operation may be stuck on these very conditions, and a user must still be able to
- * cancel it. */
+ * If the operation has already changed the volume, files must be moved back. That is refused while
+ * a container uses the volume. It is also refused if the volume is mirrored and its disk image is
+ * not mounted on this node.
+ *
+ * If the volume is still unchanged, those two checks are skipped. They may be what blocks the
+ * operation itself, and must not block its cancellation as well. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

@@ -7,8 +7,9 @@
 
 struct sharing {
     uint64_t room;
-    /* `budget` is one volume's share of the disk for rewind points, in bytes. Each volume also has
-     * a guaranteed minimum. `surplus` is the total that all volumes use above their minimums. */
+    /* `budget` is how many bytes the calling volume may use for rewind points. `surplus` is how
+     * many bytes could be freed: the total that the volumes sharing the disk use for rewind points
+     * beyond their guaranteed minimums. */
     uint64_t budget, surplus;
 };
 
@@ -19,9 +20,11 @@ static const struct points_command *command_if_sharing(const struct copy *c)
     return m != NULL && m->points.follows_disk ? &m->points : NULL;
 }
 
-/* Computes how many bytes the job's volume may use for rewind points. The budget is unlimited until
- * all volumes have reported their usage to this daemon. A budget based on partial figures could be
- * too low, and rewind points over the budget get deleted. */
+/* Computes how many bytes the job's volume may use for rewind points. The disk is divided among the
+ * volumes that have no fixed limit.
+ *
+ * Until each of those volumes has reported its usage, the budget is unlimited. The reason is that
+ * partial figures could give too low a budget, which would cause rewind points to be deleted. */
 static void share_out(struct background_job *bg, void *sharing)
 {
     const struct copy *own = copy_of(bg);

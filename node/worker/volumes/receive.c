@@ -29,9 +29,9 @@ int run_prepare(struct background_job *bg)
     c->lacks_copy = refusal != NULL;
     if (refusal != NULL)
         return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
-    /* The data of a volume that a user has removed is kept for a day. So in that case, stop serving
-     * the disk image, but do not discard it. copier.c later saves its files as another volume. This
-     * job cannot safely do that itself, because the managers could cancel it halfway. */
+    /* If a user has removed the volume, its data must be kept for a day. So even when told to
+     * discard the disk image, only stop serving it. copier.c later saves its files as another
+     * volume. They are not saved here, because the managers could cancel this job halfway. */
     if (c->report.command.discards && mirror_is_removed(c))
         return mirror_release(c);
     if (c->report.command.discards)

@@ -17,7 +17,7 @@ uint64_t reserve_room(const char *dir, const struct disk_limit *min_free);
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free);
 
 /* Returns the milliseconds until the next check of free space, for use while a program writes to
- * `dir`. Returns 0 if the free space is already down to `min_free`. */
+ * `dir`. Returns 0 if the free space is already down to `min_free`, or if inodes are short. */
 int reserve_wait_ms(const char *dir, const struct disk_limit *min_free);
 
 /* Whether the file system of `dir` accepts a request to allocate space, but allocates none, as ZFS does. */

@@ -89,7 +89,7 @@ static int ssh_key_file(struct slice key)
 }
 
 /* Returns the address of a volume's repository. In an S3 address, repeated slashes after the first
- * "//" are collapsed. restic would create a repository at such a path, but then fail to open it. */
+ * "//" are collapsed, because restic can create a repository at such a path but cannot open it. */
 static struct path repository_of(const char *place, const char *volume)
 {
     struct path joined = path_of("%s/%s", place, volume);

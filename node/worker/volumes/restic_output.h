@@ -15,8 +15,9 @@
 #define RESTIC_PROBE_NS (90 * NS_PER_S)
 /* The shorter time limit for the reachability test, used once restic retries a failed request. */
 #define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
-/* How long an error stays in the status after restic retries the failed request. This is twice
- * restic's longest pause between two attempts. */
+/* When restic retries a failed request, the status shows the error for this long. The time is twice
+ * restic's longest pause between attempts, so the error stays visible while the retries
+ * continue. */
 #define RESTIC_COMPLAINT_NS (180 * NS_PER_S)
 
 enum restic_cause {

@@ -154,12 +154,12 @@ static int fill_volume(const struct container *c, const struct container_mount *
     return rc;
 }
 
-/* Gives an empty, root-owned volume the owner of `image_fd`. That is the empty folder in the
- * container image on which the volume will be mounted.
+/* Gives an empty, root-owned volume the owner and mode of `image_fd`. That is the empty folder in
+ * the container image on which the volume will be mounted.
  *
- * If the volume has another owner, a container that started earlier may have set it with chown, so
- * it stays. The result matches Docker Compose, which sets up all volumes before any container runs,
- * and thus never undoes a chown. */
+ * A volume with another owner is left alone, because a container that started earlier may have run
+ * chown on it. Such a chown also lasts under Docker Compose, which sets up all volumes before any
+ * container runs. */
 static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 {
     const int fd = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

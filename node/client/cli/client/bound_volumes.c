@@ -139,10 +139,11 @@ struct awaited_volume {
     bool is_missing;
 };
 
-/* When the volume a->volume is removed, its data is kept for a while as another volume, a->aside.
- * This function polls until the manager lists a->aside and no longer lists a->volume as
- * "abandoned". From then on, the user can get the data back with `shoal volume adopt`. The wait
- * also ends at the deadline. */
+/* The data of the removed volume a->volume is kept for a while as another volume, a->aside. This
+ * function polls until the user can get that data back with `shoal volume adopt`, or until the
+ * deadline. The manager's list of volumes must show two things:
+ * - a->aside has appeared.
+ * - a->volume no longer lingers in the state "abandoned". */
 static int look_for_aside(struct waiter *w)
 {
     struct awaited_volume *a = w->ctx;

@@ -105,9 +105,9 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
                                          : SHOWS_PROGRESS)) {
-        /* The caller has asked not to print this status line. Still print the details if the caller
-         * waits for the result, or if an attempt has failed. They tell the user what is holding the
-         * operation up. */
+        /* `f->shown` suppresses this status line. But the details tell the user what is holding the
+         * operation up, so still print them with SHOWS_RESULT, or if the operation reports an
+         * error. */
         if (f->shown == SHOWS_RESULT || at(record, "Error") != NULL)
             show_details(f, record, stderr);
         return;

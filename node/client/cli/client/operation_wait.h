@@ -22,13 +22,13 @@ int operation_wait(struct invocation *in, enum operation_shown shown, bool detac
                    const char *format, ...) PRINTF_LIKE(4, 5);
 
 /* Waits until a cancelled operation has undone its work, and returns the exit status. `end` is the
- * final state that the manager announced when it accepted the cancellation. That state counts as
- * success, even if it is OUTCOME_FAILED. */
+ * state in which the manager said that the cancelled operation will end, for example
+ * OUTCOME_FAILED. Reaching `end` means that the cancellation has worked, so it gives EXIT_OK. */
 int operation_await_return(struct invocation *in, const char *id, enum outcome_state end,
                            bool detaches);
 
-/* Fills in the progress of `op` from `json`, the answer to GET /cluster/volumes/NAME. The
- * operation is a volume move, a backup, or an update of a standby copy. */
+/* Fills in the progress of `op` from `json`, the answer to GET /cluster/volumes/NAME. The operation
+ * is a volume move, a failover, a backup, or an update of a standby copy. */
 bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why);
 
 /* Writes "2 of 3 tasks" for a record, or "" if it has no numbers, and returns `out`. */

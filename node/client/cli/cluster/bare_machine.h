@@ -7,9 +7,9 @@
 
 /* The options of `init` that apply to setting up the machine. */
 extern const struct option_def bare_machine_options[];
-/* Call this when the command line names no machine to set up. If the user still gave an
- * installation option such as --package, it prints an error and returns false. It allows
- * --advertise-addr, which `shoal restore` also uses without a new machine. */
+/* Checks the options of a command that names no machine to set up. Prints an error and returns
+ * false if the user gave an installation option such as --package. --advertise-addr is allowed,
+ * because `shoal restore` also uses it without a new machine. */
 bool bare_machine_options_are_unused(const struct invocation *in);
 
 /* Says how to create the cluster on the machine, for example from a backup. If the struct is

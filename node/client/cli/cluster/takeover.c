@@ -68,8 +68,9 @@ static bool has_finding(const json_t *health, const char *code)
     return false;
 }
 
-/* Checks that the other machine is lost, by looking for the problem `code` (such as "node_down") in
- * the cluster's health report. */
+/* Checks that the other machine is lost. The cluster's health report must list the problem `code`,
+ * such as "node_down". The report must also show no rejected connections between the machines,
+ * because those mean that the other machine is still running. */
 static int check_lost(struct invocation *in, const char *code)
 {
     json_auto_t *health = get_json(in, "/health/cluster");

@@ -71,8 +71,8 @@ static bool take_number(const char **at, uint64_t max, size_t len_min, wall_ns *
 }
 
 /* Parses a time zone into its UTC offset: "+01", "+0530", "-03:30", Go's "+0100 CET", or a name.
- * Users may paste times from the log of a server in another zone. The table omits CST and IST,
- * because each names three zones. */
+ * Names of other zones than the user's are accepted, because a time may be pasted from a distant
+ * server's log. The table omits CST and IST, because each names three zones. */
 static bool read_offset(const char *text, wall_ns *out)
 {
     static const struct {

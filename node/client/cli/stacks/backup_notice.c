@@ -31,10 +31,11 @@ static bool differs(const json_t *spec, const char *label, const char *value)
     return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;
 }
 
-/* Returns whether `spec` changes the backup repository, or its password, credentials or host key.
+/* Returns whether `spec` changes the backup repository or its host key, or names another secret for
+ * the password or credentials.
  *
- * The API shows the repository only to admins. For other users, old->repository is empty, and the
- * repository counts as unchanged. Those users are not allowed to change it anyway. */
+ * The API shows the repository only to admins. For other users, old->repository is empty. The
+ * repository then counts as unchanged, because those users are not allowed to change it. */
 static bool has_new_keys(const json_t *spec, const struct backup_settings *old)
 {
     return old == NULL || differs(spec, LABEL_BACKUP_PASSWORD_SECRET, old->password) ||

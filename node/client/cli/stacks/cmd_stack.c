@@ -387,12 +387,12 @@ static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_
     return has_failed;
 }
 
-/* Refuses `stack rollback --with-data` if the target revision may keep fewer rewind points than the
- * current one.
+/* Refuses `stack rollback --with-data` if the target revision's settings may shorten the time for
+ * which rewind points are kept.
  *
- * This check is needed only if a manager is older than 0.15.0. In that case, the client first rolls
- * back the service specs and then rewinds the volumes. An old manager deletes the excess points in
- * the first step, although the second step may need one of them. */
+ * This check is needed only if a manager is older than 0.15.0. The client then rolls back the
+ * service specs first, and rewinds the volumes afterwards. Such a manager applies the shorter time
+ * at once, and could thus delete the point that the rewind needs. */
 static bool check_points_stay(struct invocation *in, const struct stack_status *status,
                               uint64_t revision)
 {

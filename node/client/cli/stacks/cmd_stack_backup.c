@@ -88,8 +88,8 @@ static int run_trial(struct invocation *in)
 
 /* --- Building the request. A function that returns false has printed the error. */
 
-/* Reads the backup repository's password from --password-file or a prompt. The file is used byte
- * for byte, like the secret from which the backups took their password. A trailing newline does no
+/* Reads the backup repository's password from --password-file or a prompt. The file is passed on
+ * unchanged, just as the password secret was when the backups were made. A trailing newline does no
  * harm, because restic, the backup program, trims the password itself. */
 static bool read_password(const struct args *a, struct bytes *out)
 {
@@ -115,9 +115,9 @@ static bool read_password(const struct args *a, struct bytes *out)
            stack_report("the repository's password is empty; give it with --password-file");
 }
 
-/* Reads the backup repository's credentials from `path`, dropping carriage returns and NULs. The
- * file may be an SSH key whose line endings were changed by a password manager. ssh would refuse
- * such a key. */
+/* Reads the backup repository's credentials from `path`. Carriage returns and NULs are dropped,
+ * because ssh would refuse a key whose line endings were changed, for example by a password
+ * manager. */
 static bool read_credentials(const char *path, struct bytes *out)
 {
     enum text_encoding encoding;

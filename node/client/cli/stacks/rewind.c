@@ -271,11 +271,12 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
 }
 
 /* Checks that every volume still has the rewind point that the managers requested at `time`, for
- * example before a deploy.
+ * example just before a deploy.
  *
- * If that point is gone, this function fails instead of choosing an earlier one. `time` is by the
- * managers' clock, while a volume's node stamps its points by its own clock. A point that looks
- * earlier than `time` could thus have been saved after the deploy. */
+ * If that point is gone, it is not safe to use the closest point before `time` instead. The reason
+ * is that `time` comes from the managers' clock, while each node stamps its points by its own
+ * clock. If a node's clock is slow, a point stamped before `time` may have been saved after the
+ * deploy. */
 static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
                        wall_ns time)
 {
@@ -295,10 +296,10 @@ static bool check_mark(const struct rewind_target_list *targets, const struct pa
 /* Returns the time to rewind to, or 0 after printing an error. Normally this is the latest time at
  * or before `asked` for which every volume has a rewind point.
  *
- * There is one exception. Suppose that the managers requested a point for time A, and a volume's
- * node saved it at time B by its own clock. The list of points shows A. If the user asks for that
- * entry, a search back from A could find the wrong point. So this function returns A, after
- * checking that the point at B still exists. */
+ * The exception is a point that the managers requested, because it can have two times. Suppose that
+ * they requested it at 14:00, and the volume's node stamped it 14:02 by its own clock. The user
+ * sees it listed as 14:00, but a search backwards from 14:00 would miss it. So if the user asks for
+ * 14:00, this function only checks that the point still exists, and returns 14:00. */
 static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
                            wall_ns asked)
 {

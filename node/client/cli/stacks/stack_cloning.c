@@ -68,9 +68,9 @@ static bool has_volume(const struct volume_rows *rows, const char *name)
 
 /* Checks that the clone's volume names are all unused.
  *
- * Volumes are copied from their rewind points. A volume without points is not copied, and should
- * start empty in the clone. But if a volume with the new name existed, for example from an earlier
- * clone, the clone would mount it and see its data. */
+ * The check includes volumes that are not copied because they have no rewind points. Such a volume
+ * should start empty in the clone. If its name were taken, for example by a volume of an earlier
+ * clone, the new clone would mount that old data. */
 static bool check_volumes_are_new(struct invocation *in, const struct stack_clone *c)
 {
     const size_t len = strlen(c->from);

@@ -519,9 +519,9 @@ static bool deploy(struct import *m)
     json_auto_t *stack = wanted_stack(m);
     struct stack_settings patient = m->settings;
 
-    /* "ImageVolumes" holds the VOLUME paths of each container image, as Docker reported them.
-     * Remove it, so that this deploy asks the cluster for those paths, as all later deploys
-     * will. */
+    /* "ImageVolumes" lists the VOLUME paths of each container image, as Docker reported them. Later
+     * deploys get those paths from the cluster instead. Remove the list, so that this deploy uses
+     * the same source as they will. */
     spec_put(stack, "ImageVolumes", NULL);
     patient.timeout = MAX(patient.timeout, (int64_t)DEPLOY_WAIT_NS);
     return stack_deploy(&m->api, stack, &patient, NULL);

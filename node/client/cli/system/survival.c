@@ -60,7 +60,8 @@ static void add_losses(struct listing *t, const json_t *stack, const json_t *nod
     }
 }
 
-/* Adds the row for the loss of all machines, unless the manager is too old to report it. */
+/* Adds the row for the loss of all machines. There is no such row if the manager is too old to
+ * report it, or if `stack` describes a standalone service. */
 static void add_total_loss(struct listing *t, const json_t *stack)
 {
     const json_t *all = at(stack, "AllMachines");

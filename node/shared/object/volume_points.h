@@ -195,7 +195,7 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                                \
     X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                    \
     X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                          \
-    X(S, 20, BOOL, ANY, holder_lacks_past, NULL, OPTIONAL)                                         \
+    X(S, 20, BOOL, ANY, holder_lacks_past, "Fetching", OPTIONAL)                                   \
     X(S, 21, BOOL, ANY, mirror_lacks_past, "Copying", OPTIONAL)                                    \
     X(S, 22, U32, ANY, damaged, "Damaged", OPTIONAL)                                               \
     X(S, 23, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)                              \

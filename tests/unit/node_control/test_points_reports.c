@@ -1,6 +1,8 @@
 /* What the managers do about the points that a copy lacks, and about a reach that will fall short. */
+#include <jansson.h>
 #include <stdio.h>
 
+#include "base/fields/answer.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_mirrors.h"
 
@@ -45,6 +47,22 @@ TEST(test_a_mirror_stays_while_the_holder_fetches_its_points)
     t.says[t.holder].points.lacks_past = false;
     run(30);
     assert_int_equal(mirror_node("a"), t.third);
+}
+
+TEST(test_a_client_learns_that_the_holder_fetches_its_points)
+{
+    struct volume_points seen = { 0 };
+    struct errmsg why = { "" };
+    json_t *json = NULL;
+
+    begin_with_points("");
+    t.says[t.holder].points.lacks_past = true;
+    run(2);
+    assert_int_equal(fields_to_json(&volume_points_type, &mirror_of("a")->points, 0, &json), 0);
+    assert_int_equal(fields_from_answer(&volume_points_type, json, &seen, &why), 0);
+    assert_true(seen.holder_lacks_past);
+    fields_deinit(&volume_points_type, &seen);
+    json_decref(json);
 }
 
 TEST(test_the_former_mirror_stays_until_the_new_one_has_the_points)
@@ -137,6 +155,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_a_mirror_stays_while_the_holder_fetches_its_points, end),
+        cmocka_unit_test_teardown(test_a_client_learns_that_the_holder_fetches_its_points, end),
         cmocka_unit_test_teardown(test_the_former_mirror_stays_until_the_new_one_has_the_points,
                                   end),
         cmocka_unit_test_teardown(test_a_move_waits_until_its_target_has_the_points, end),

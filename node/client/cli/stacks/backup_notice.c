@@ -77,7 +77,7 @@ void backup_notice_print(const json_t *wanted, const struct stack_status *before
             credentials);
     if (stack_label(spec, LABEL_BACKUP_REPOSITORY)[0] == '/')
         (void)puts("  - the backups themselves: store them on a machine outside the cluster, and "
-                   "mount that storage at the repository's path");
+                   "mount that storage on every node, at the repository's path");
     printable_printf(
         stdout,
         "  - this command, which brings stack %s back on a new machine:\n\n    shoal stack restore",

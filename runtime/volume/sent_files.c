@@ -268,6 +268,10 @@ static int copy_folder(const struct level *l, const char *name, struct stat st)
     int rc = is_new || errno == EEXIST ? 0 : -errno;
     const int from = open_dir(l->from, name), to = open_dir(l->to, name);
 
+    /* Set the owner and mode now. If this update fails, the next one finds the folder and leaves
+     * its metadata alone. The second call restores the time, which copying changes. */
+    if (is_new && to >= 0)
+        rc = set_metadata(to, &st);
     if (rc == 0 && (to == -ENOTDIR || to == -ELOOP))
         rc = report_kept(l->w,
                          "this path is a folder in the project, but a file or link in the volume");

@@ -1,4 +1,5 @@
 /* Sent files fill a volume, and later replace only what the application has left as it was. */
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -50,7 +51,8 @@ static void on_kept(void *kept, const char *path, UNUSED const char *reason)
     *all = path_of("%.1000s%.1000s;", all->text, path);
 }
 
-static void apply(const struct row *row, const char *version, struct path *kept)
+static int try_apply(const struct row *row, const char *version, struct path *kept,
+                     struct errmsg *why)
 {
     const int top = open(dir, O_RDONLY | O_CLOEXEC),
               volume = openat(top, "v", O_RDONLY | O_CLOEXEC);
@@ -64,13 +66,20 @@ static void apply(const struct row *row, const char *version, struct path *kept)
                                   .hidden_dir = openat(top, "hidden", O_RDONLY | O_CLOEXEC),
                                   .on_kept = on_kept,
                                   .ctx = kept };
-    struct errmsg why = { "" };
+    const int rc = sent_files_apply(&s, volume, why);
 
-    if (sent_files_apply(&s, volume, &why) < 0)
-        fail_msg("%s", why.text);
     fd_close(s.hidden_dir);
     fd_close(volume);
     fd_close(top);
+    return rc;
+}
+
+static void apply(const struct row *row, const char *version, struct path *kept)
+{
+    struct errmsg why = { "" };
+
+    if (try_apply(row, version, kept, &why) < 0)
+        fail_msg("%s", why.text);
 }
 
 static void check(const struct row *rows, size_t count)
@@ -235,12 +244,28 @@ TEST(test_an_interrupted_first_copy_is_completed)
     run("is a 1; is d/b 1; [ $(ls -A v | wc -l) = 2 ]");
 }
 
+TEST(test_a_folder_from_a_failed_update_has_its_owner_and_mode)
+{
+    const struct row row = { 0 };
+    struct path kept = { "" };
+
+    assert_int_equal(dir_clear(dir), 0);
+    run(TWO_FILES "mkdir v");
+    apply(&row, "1", &kept);
+    run("mkdir -p files/new/$(seq -s / 256); chown 70 files/new; chmod 750 files/new");
+    assert_int_equal(try_apply(&row, "2", &kept, &(struct errmsg){ "" }), -ENAMETOOLONG);
+    run("rm -r files/new/1 v/new/1");
+    apply(&row, "3", &kept);
+    run(OWNER("new", "70:750"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_data_is_copied_once),
         cmocka_unit_test(test_settings_replace_only_what_the_application_has_not_written),
         cmocka_unit_test(test_an_interrupted_first_copy_is_completed),
+        cmocka_unit_test(test_a_folder_from_a_failed_update_has_its_owner_and_mode),
     };
     int failed;
 

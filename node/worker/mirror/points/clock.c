@@ -4,7 +4,8 @@
 
 #include "base/attr.h"
 
-/* A jump of the wall clock up to this size is treated as drift, and followed at once. */
+/* If the wall clock jumps by at most this much, the jump counts as drift, and the point clock
+ * adjusts to it at once. */
 #define TOLERANCE_NS (2 * (int64_t)NS_PER_S)
 
 static bool is_near(int64_t a, int64_t b)

@@ -12,10 +12,11 @@
 
 #include "base/units.h"
 
-/* Initialise with zeros. Each offset is a wall time minus the monotonic time:
+/* The clock that timestamps rewind points. Initialise it with zeros. Each offset is a wall time
+ * minus the monotonic time:
  *   - `offset` is in use now.
- *   - `former_offset` was in use before this clock last followed a jump of the wall clock.
- *   - `other_offset` results from a new jump, which this clock has not followed yet. */
+ *   - `former_offset` was in use before this clock last adjusted to a jump of the wall clock.
+ *   - `other_offset` results from a new jump, to which this clock has not adjusted yet. */
 struct point_clock {
     wall_ns now; /* this clock's time; 0 before the first point_clock_advance() */
     int64_t offset, former_offset, other_offset;
@@ -25,14 +26,15 @@ struct point_clock {
 
 void point_clock_advance(struct point_clock *c, wall_ns wall, mono_ns now);
 
-/* Returns whether the wall clock has jumped, and the point clock should now follow it. One of these
- * conditions is enough:
+/* Returns whether the wall clock has jumped, and `c` should now be set to the new time. One of
+ * these conditions is enough:
  *   - The jump happened at least `patience` ago.
  *   - The two clocks have now disagreed for as long as they had agreed before the jump.
  *   - The jump reverts the previous jump. */
 bool point_clock_has_lasting_step(const struct point_clock *c, mono_ns now, mono_ns patience);
 
-/* Adopts the wall clock's time after a step. Returns whether this reverts the previous step. */
+/* Sets `c` to the wall clock's new time after a jump. Returns true if this jump has reverted the
+ * previous one. */
 bool point_clock_follow(struct point_clock *c, mono_ns now);
 
 #endif /* NODE_WORKER_MIRROR_POINTS_CLOCK_H */

@@ -63,8 +63,9 @@ struct seen_sectors {
 };
 
 struct forgoing {
-    /* The number of the first file for a pending JOB_FORGO to read, or 0 if none is pending. The
-     * file belongs to the target point of the rewind. */
+    /* A rewind with --no-undo starts a job (JOB_FORGO) to find the sectors that are already saved.
+     * While that job waits to start, this is the file number of the point being restored. The job
+     * reads that file first. 0 if no such job is waiting. */
     uint64_t to_learn;
     struct seen_sectors covered;
 };
@@ -78,10 +79,12 @@ struct survey {
     uint64_t len; /* the length that the files read so far would have if merged */
 };
 
-/* Two samples from which retention.c estimates how fast the point files grow. Each sample says that
- * the history of duration `span` would take `len` bytes if fully merged. The span of `later` is at
- * least twice that of `earlier`. Both spans begin at the point numbered `oldest`, so the samples
- * are valid only while that point is the first in the list. */
+/* Two samples from which retention.c estimates how fast the point files grow. A sample records how
+ * far back the rewind points reached (`span`), and how many bytes their files would take if fully
+ * merged (`len`). The span of `later` is at least twice that of `earlier`.
+ *
+ * `oldest` is the file number of the point at which both spans begin. The samples are valid only
+ * while that point is the first in the list. */
 struct growth {
     uint64_t oldest;
     struct growth_sample {
@@ -91,18 +94,19 @@ struct growth {
 };
 
 struct fetching {
-    /* The file number of the first local point after the missing points that are being fetched. 0
-     * if there is nothing to fetch. */
+    /* Identifies the gap in the history that is being filled from the other node. This is the file
+     * number of the first local rewind point after the gap, or 0 if there is nothing to fetch. */
     uint64_t lacking;
-    /* A point is fetched as differences from a newer point that both nodes have, the base. This is
-     * the lowest file number to propose as the base. If the other node rejects a base, the number
-     * is raised to try a later one. */
+    /* A rewind point is fetched as differences from a "base", which is a newer point that both
+     * nodes have. This is the lowest file number to propose as the base. If the other node rejects
+     * a base, the number is raised to try a later one. */
     uint64_t least_shared;
     /* The name of a fetched point that turned out to be on this node already, or all zeros. The
      * next request asks for an older point than the one named here. */
     struct point_name passed;
-    /* How often the other node has rejected a base when there was no later one to propose. Each
-     * such refusal doubles the delay before the next request. Stops at REFUSALS_MAX. */
+    /* A fetch needs a rewind point that both nodes have. This counts how often the other node has
+     * rejected the proposed point when there was no later one to try. Each such refusal doubles the
+     * delay before the next request. The count stops at REFUSALS_MAX. */
     unsigned refusals;
     bool shares_none;
     mono_ns retry_at;
@@ -158,7 +162,8 @@ struct point_log {
     uint64_t recorded;
 
     bool needs_review;
-    /* The earliest times at which retention.c next reviews the points, and next begins a merge. */
+    /* `review_at` is the earliest time at which retention.c next decides which rewind points to
+     * keep. It starts no merge before `merge_at`. */
     mono_ns review_at, merge_at;
     struct point_summary summary;
     struct job job;

@@ -92,8 +92,9 @@ void job_cancel(struct point_log *l)
     l->needs_review = true;
 }
 
-/* Cancels a job after a failed write, sync or allocation, and suspends merging for `cfg.interval`.
- * If the points exceed their space limit meanwhile, the oldest ones are dropped instead. */
+/* Cancels the background job after a failed write, sync or allocation. No merge then starts for
+ * `cfg.interval` (normally a minute). If the rewind points exceed their space limit during that
+ * pause, space is freed by dropping the oldest ones. */
 void job_give_up(struct point_log *l)
 {
     job_cancel(l);

@@ -15,8 +15,8 @@
 
 #define WAITS_PER_INTERVAL 6
 #define RELAPSES_MAX       10u
-/* If disk space runs short within RELAPSE_INTERVALS * `cfg.interval` after a point was fetched, the
- * fetch probably caused the shortage. Such a shortage is called a relapse. */
+/* A "relapse" is a shortage of disk space soon after a rewind point was fetched, so that the fetch
+ * probably caused it. "Soon" means within this many intervals (normally minutes). */
 #define RELAPSE_INTERVALS 10
 /* A node drain normally waits until the missing points are fetched. It stops waiting after more
  * than this many relapses in a row, because the points evidently do not fit. */

@@ -297,10 +297,11 @@ static void remove_padding(struct point_log *l)
         l->writer.padded_len = 0;
 }
 
-/* Returns whether `since - previous->since` can be trusted as the time between two points. It
- * cannot in these cases:
- *   - An earlier process took `previous`, so there is no monotonic time to compare with.
- *   - The wall clock has gained more than two intervals on the monotonic clock. */
+/* Returns whether `since - previous->since` can be trusted as the time between two rewind points.
+ * It cannot be trusted in these cases:
+ *   - An earlier process created `previous`, so there is no monotonic time to compare with.
+ *   - The difference exceeds the elapsed monotonic time by more than 2 * `cfg.interval`. That
+ *     suggests that the wall clock has jumped ahead. */
 static bool is_measured(const struct point_log *l, const struct point *previous, wall_ns since)
 {
     return l->has_taken &&
@@ -377,7 +378,8 @@ int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
 
     if (p == NULL)
         return l->error;
-    /* Cancel a running fetch, because the fetched point would keep its uncorrected time. */
+    /* If a rewind point is being fetched from the other node, cancel the fetch. That point would
+     * otherwise miss this correction of the timestamps. */
     if (l->job.kind == JOB_FETCH)
         job_cancel(l);
     p->since = redated(p->since, step);

@@ -58,8 +58,9 @@ struct point_summary {
 
 struct point_log;
 
-/* Opens the log, and recovers it after a crash. Pass false for `is_trusted` if the image may have
- * been changed by a program that does not record points. All points are then dropped. */
+/* Opens the log of rewind points, and recovers it after a crash. Pass false for `is_trusted` if a
+ * program may have changed the volume's disk image without updating the log. All points are then
+ * dropped. */
 NODISCARD int point_log_open(const struct point_log_config *cfg, bool is_trusted,
                              struct point_log **out);
 void point_log_free(struct point_log *l); /* accepts NULL */
@@ -86,34 +87,38 @@ uint32_t point_log_take_damage_count(struct point_log *l);
 /* --- Points. The pointers are valid until the next call that changes the log. */
 
 const struct point_list *point_log_points(const struct point_log *l);
-/* Returns the newest point if nothing has been written since it was taken, or else NULL. Also
- * returns NULL if a crash has left that point unconfirmed, because it may then lack writes. */
+/* Returns the newest rewind point if the volume has not been written since, or else NULL. Also
+ * returns NULL if a crash happened before the writes preceding that point were confirmed to be on
+ * disk. Some of those writes may be lost. */
 const struct point *point_log_current(const struct point_log *l);
 int64_t point_log_interval(const struct point_log *l);
 
-/* Takes a point of the image's present state. Returns false if there is no room for the point. */
+/* Creates a rewind point that represents the current contents of the volume's disk image. `since`
+ * becomes its timestamp. Returns false if there is no room for the point. */
 bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now);
 /* These two functions update the rewind point returned by point_log_current(), if there is one.
  *   - point_log_mark() records that it was explicitly requested, for example by a deploy.
  *   - point_log_end_current() records that the volume stayed in that state up to `until`. */
 NODISCARD int point_log_mark(struct point_log *l, enum point_purpose purpose);
 NODISCARD int point_log_end_current(struct point_log *l, wall_ns until);
-/* Adds `step` to the times of a point that was taken while the clock was wrong. */
+/* Corrects a rewind point that was created while the clock was wrong. Adds `step` nanoseconds to
+ * the timestamps in the point file `number`. */
 NODISCARD int point_log_redate(struct point_log *l, uint64_t number, int64_t step);
 
-/* Prepares for a rewind with --no-undo to the point at `time`, the target. Keeps the target, and
- * the older points whose chain of files leads through the target's file. Discards all other points.
+/* Prepares for a rewind with --no-undo. The point at `time` is called the target.
  *
- * Reading a point follows its chain of files, and uses the first record of each sector. If the
- * target's file or a later one already has a sector, a further record would never be read. So until
- * the next point is taken, such sectors are overwritten without being saved; see forgo.c.
+ * Each point's file links to a newer one. A point is read by following that chain, and using the
+ * first record found for each sector. This function keeps the target, and the older points whose
+ * chain leads through the target's file. It discards all other points.
  *
+ * If the target's file or a later one already has a sector, a further record would never be read.
+ * So until the next point is taken, such sectors are overwritten without being saved; see forgo.c.
  * point_log_step() first has to find those sectors. The caller must delay writes until
  * point_log_is_learning() returns false. */
 NODISCARD int point_log_forgo_after(struct point_log *l, wall_ns time);
 bool point_log_is_learning(const struct point_log *l);
 
-/* --- The image. Before a write, end the current point and save the sectors that need it. A range of
+/* --- The disk image. Before a write, end the current point and save the sectors that need it. A range of
  * sectors stays within an aligned group of POINT_RECORD_SECTORS, and a mask has a bit for each. */
 
 uint64_t point_log_unsaved(const struct point_log *l, uint64_t sector, size_t count);
@@ -140,9 +145,9 @@ bool point_log_has_synced(const struct point_log *l, uint64_t hold);
 bool point_log_next_sync(struct point_log *l, struct point_sync *out);
 NODISCARD int point_log_synced(struct point_log *l, struct point_sync which, int err);
 
-/* When point_log_wants_image_sync() returns true, the caller syncs the volume's image, and reports
- * the start and end of that sync with the other two functions. The sync must cover all writes
- * issued before it began. Only one image sync may run at a time. */
+/* When point_log_wants_image_sync() returns true, the caller syncs the volume's disk image. It
+ * reports the start and end of that sync with the other two functions. The sync must cover all
+ * writes issued before it began. Only one such sync may run at a time. */
 bool point_log_wants_image_sync(const struct point_log *l);
 void point_log_image_sync_begins(struct point_log *l);
 NODISCARD int point_log_image_synced(struct point_log *l);

@@ -89,8 +89,8 @@ void merge_commit_header(struct point_log *l)
     first->added += victim->added;
     first->is_packed = l->job.draft.is_packed;
     l->seen.of_file = first->number;
-    /* A crash during this write is harmless: as long as the victim's file exists, both the old and
-     * the new header of the predecessor are valid. */
+    /* A crash during this write is harmless. The old header links to the file of `victim`, and the
+     * new header bypasses that file. Both are valid as long as the file exists. */
     if (point_header_write(&l->cfg.store, first) < 0)
         job_give_up(l);
 }

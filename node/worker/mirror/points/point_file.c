@@ -32,7 +32,8 @@ enum {
     FLAG_REDATED = 64,
 };
 
-/* The upper 24 bits of the flags hold the point's `added`, in units of ADDED_UNIT. */
+/* The upper 24 bits of the flags store how much data was written into all-zero sectors (`added` in
+ * struct point). The unit is ADDED_UNIT bytes. */
 #define ADDED_SHIFT 8
 #define ADDED_UNIT  (UINT64_C(64) * 1024)
 
@@ -278,8 +279,9 @@ static int read_record(struct point_reader *r, struct point_record *out)
     data_len = form == FORM_PLAIN ? plain_len : form == FORM_ZEROS ? 0 : form;
     if (data_len > plain_len)
         return ERR_CORRUPT;
-    /* In the newest file, which is still being appended to, read the data even with `skips_data`.
-     * Only the data tells a complete record from a half-written one or from padding. */
+    /* `skips_data` asks to read only the head of each record. Ignore it for the newest file, which
+     * is still being appended to. There, the data is needed to distinguish a complete record from a
+     * half-written one or from padding. */
     if (!r->skips_data || r->point.next == 0) {
         if (data_len > 0 && (rc = read_whole(r, POINT_RECORD_HEAD_LEN, data_len)) <= 0)
             return rc;

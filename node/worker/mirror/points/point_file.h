@@ -39,8 +39,8 @@ struct point {
      * been written since, and the point is called current. */
     wall_ns since, until;
     /* The volume's epoch when the point was taken. The epoch is a counter that rises whenever a
-     * holder begins to serve the volume. `epoch` and `since` together identify the point in both
-     * copies. */
+     * node begins to serve the volume. `epoch` and `since` together identify the point on both
+     * nodes that store the volume. */
     uint64_t epoch;
     uint64_t next;       /* the number of the next file in the chain; 0: this file is still open */
     uint64_t len;        /* the file's length; stored in the header only once the file is closed */
@@ -115,8 +115,8 @@ uint32_t point_flags(const struct point *p);
 void point_set_flags(struct point *p, uint32_t flags);
 
 NODISCARD int point_header_write(const struct point_store *s, const struct point *p);
-/* Reads a file's header. Returns -ENOENT if the file or its header is missing, as after a crash, or
- * ERR_CORRUPT. */
+/* Reads the header of a point file. Returns -ENOENT if the file or its header is missing, which can
+ * happen after a crash. Returns ERR_CORRUPT if the header is damaged. */
 NODISCARD int point_header_read(const struct point_store *s, uint64_t number, struct point *out);
 
 bool point_covers(const struct point *p, wall_ns time);

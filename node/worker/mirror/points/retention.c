@@ -41,10 +41,12 @@ static const struct tier {
     double worth; /* the weight of such a point when space is short; an ordinary point has 1 */
 } tiers[] = { { 360, 60, 8 }, { 60, 10, 3 } };
 #define WORTH_OF_MARK 16.0
-/* The points of the last hour (LAST_HOUR intervals) are merged last: merit_of_merging() multiplies
- * their weight by WORTH_OF_LAST_HOUR. A point does not get this protection if an hour of such
- * points would take more than half of the budget. The size of a point here is the space that
- * merging it would free. */
+/* When space is short, the rewind points of the last hour are the last to be merged away. LAST_HOUR
+ * is that period in intervals (normally minutes). merit_of_merging() multiplies the importance of
+ * these points by WORTH_OF_LAST_HOUR.
+ *
+ * Large points do not get this protection. A point is large if merging it would free more than
+ * budget / 2 / LAST_HOUR bytes: an hour of such points would fill over half of the space budget. */
 #define LAST_HOUR          61
 #define WORTH_OF_LAST_HOUR 1e6
 
@@ -195,10 +197,12 @@ static double mean_rate(uint64_t len, int64_t span)
 }
 
 /* Estimates how fast the point files would grow if they were fully merged, in bytes per nanosecond.
- * Returns the mean rate, `len` bytes in the time `span`, or the recent rate if that is lower.
+ * Returns the lower of two rates:
+ *   - the average over the whole history (`len` / `span`);
+ *   - the rate since an earlier measurement, if a usable one exists.
  *
- * A merged file stores each sector only once. Growth therefore slows down when an application keeps
- * rewriting the same sectors. */
+ * The second rate can be lower because a merged file stores each sector only once. Growth therefore
+ * slows down when an application keeps rewriting the same sectors. */
 static double surveyed_rate(const struct point_log *l, uint64_t len, int64_t span)
 {
     const struct growth_sample *s = &l->growth.earlier;
@@ -287,9 +291,9 @@ static bool is_ripe(const struct point_log *l, const struct point *p)
            p[1].age >= l->cfg.interval / READERS_PER_INTERVAL;
 }
 
-/* Returns the oldest point that the thinning rule `t` removes, or NULL. For example, a rule may
- * keep the points of 9:00 and 10:00. The points in between are then removed, but only once the
- * point of 10:00 is older than `t->age` intervals. */
+/* Returns the oldest rewind point that the retention rule `t` removes, or NULL. For example, an
+ * hourly rule keeps the points of 9:00 and 10:00. The points in between are removed, but only once
+ * the point of 10:00 is older than the rule's minimum age. */
 static const struct point *find_surplus(const struct point_log *l, const struct tier *t)
 {
     const struct point *items = l->all.items, *first = NULL;
@@ -356,9 +360,9 @@ static const struct point *find_victim(const struct point_log *l, bool *out_wait
     return best != NULL && unripe_len / 8 > MIN(best->len, best[-1].len) ? NULL : best;
 }
 
-/* Returns whether the oldest point takes enough space to be worth dropping. Its cost is its size
- * divided by the time that it covers. That cost must be at least half the average for the whole
- * log. Always returns false for a point with `is_precious`. */
+/* Returns whether the oldest rewind point takes enough space to be worth dropping. That is the case
+ * if it uses at least half as many bytes per second of history as the log does on average. Always
+ * returns false for a point that is protected from merging (`is_precious`). */
 static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 {
     const struct point *p = l->all.items;
@@ -369,8 +373,11 @@ static bool is_oldest_costly(const struct point_log *l, const struct space *s)
 
 /* --- Steps */
 
-/* Drops the oldest rewind point if that is allowed, and returns whether it was. The history before
- * the next point is now given up on purpose, so it is no longer flagged as missing. */
+/* Deletes the oldest rewind point and returns true. Returns false if the point may not be deleted
+ * yet.
+ *
+ * Also clears `lacks_past` on the new oldest point. That flag requests earlier points from the
+ * other node, but those are no longer wanted. */
 static bool drop_oldest(struct point_log *l)
 {
     if (!log_may_drop_oldest(l))
@@ -406,9 +413,10 @@ static void merge_for_space(struct point_log *l, const struct space *s, const st
 
 /* Chooses a rewind point to merge as a last resort, or returns NULL.
  *
- * The candidates are the points with `lacks_past`. Other merges spare them, because the flag shows
- * where missed points still have to be fetched. But each disconnection from the other node can add
- * such a point, so they can pile up. The flag of the chosen point passes to its successor.
+ * The candidates are the points that follow a gap in the history (`lacks_past`). They are normally
+ * kept, because they show where points must still be fetched from the other node. But each
+ * disconnection can add such a point, so they can pile up. The gap stays marked: this function sets
+ * `lacks_past` on the point after the chosen one.
  *
  * A point just fetched from the other node is chosen only if disk space is low. This avoids an
  * endless cycle of removing and fetching it. */
@@ -427,10 +435,12 @@ static const struct point *find_lacking_victim(struct point_log *l)
     return NULL;
 }
 
-/* Frees space, normally by merging one point. Drops the oldest point instead in these cases:
+/* Frees space, normally by merging one rewind point into an older one. Drops the oldest point
+ * instead in these cases:
  *   - No point can be merged, now or soon.
- *   - Even the fully merged log would exceed its limit.
- *   - The fully merged log would exceed 3/4 of the limit, and is_oldest_costly() is true.
+ *   - The files would exceed their space limit even if fully merged.
+ *   - The fully merged files would exceed 3/4 of the limit, and the oldest point is large enough to
+ *     be worth dropping; see is_oldest_costly().
  *
  * The last case is typical of steady writes. Merging would then free little and produce one huge
  * point. Dropping that point later would lose the whole history at once. */

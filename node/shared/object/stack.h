@@ -45,10 +45,11 @@ FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
     /* The desired spec. If absent, the service is left unchanged. */                             \
     X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                            \
     X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                        \
-    /* The services in `after` that only have to be running, not healthy. */                      \
+    /* This service starts after its dependencies, which `after` lists. The dependencies that */  \
+    /* are also listed here only have to be running, not healthy. */                              \
     X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)             \
-    /* The next two fields say when the service got `spec`: the service's revision number, and */ \
-    /* the time. Both are 0 if unknown. */                                                        \
+    /* `revision` is the service's revision number at which `spec` was applied, and `since` is */ \
+    /* the time at which that happened. Both are 0 if unknown. */                                 \
     X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                  \
     X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
@@ -131,8 +132,9 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
  * - A clone copies the files that each volume had at the time given in `points`.
  * - A restore downloads the volumes listed in `fetch` from a backup. */
 #define STACK_DATA_FIELDS(X, S)                                                                    \
-    /* The ID of this rollback, clone or restore. The affected volumes store this ID in */         \
-    /* point_pin.owner and volume_rewind.id. */                                                    \
+    /* The ID of this rollback, clone or restore. A volume stores the ID to show which */          \
+    /* operation is keeping one of its rewind points from deletion (point_pin.owner), or is */     \
+    /* rewinding it (volume_rewind.id). */                                                         \
     X(S, 1, ID, ANY, id, NULL, OPTIONAL)                                                           \
     X(S, 2, ENUM, data_phase, phase, "Phase", OPTIONAL)                                            \
     X(S, 3, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), points, "Volumes", OPTIONAL)              \
@@ -180,31 +182,32 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     E(STACK_UNPROTECTED, 2, "unprotected")
 FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
 
-#define STACK_REVISION_FIELDS(X, S)                                                                \
-    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                  \
-    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                               \
-    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                              \
-    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                         \
-    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                             \
-    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                              \
-    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                           \
-    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                            \
-    /* The ID of this revision's stack_content. That object holds the desired specs during the */  \
-    /* deploy, and the resulting specs afterwards. Cleared if the deploy does not succeed. */      \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                      \
-    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                  \
-    /* The time of the rewind point that was saved before this deploy updated any service. */      \
-    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                             \
-    /* The past time whose data this deploy puts into the volumes. It is set only if the deploy */ \
-    /* rewinds, clones or restores volumes. */                                                     \
-    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                               \
-    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                         \
-    /* For a restore: the stack whose backup is restored. */                                       \
-    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                       \
-    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                               \
-    /* The volumes whose holder could not save a rewind point for this deploy, or did not */       \
-    /* answer in time. */                                                                          \
-    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)         \
+#define STACK_REVISION_FIELDS(X, S)                                                              \
+    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                                \
+    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                             \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                            \
+    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                       \
+    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                           \
+    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                            \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                         \
+    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                          \
+    /* The ID of the stack_content object that stores this revision's service specs. During */   \
+    /* the deploy these are the desired specs; afterwards they are the resulting ones. The ID */ \
+    /* is cleared if the deploy does not succeed. */                                             \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                    \
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                                \
+    /* The time of the rewind point that was saved before this deploy updated any service. */    \
+    X(S, 12, TIME, ANY, point_at, "PointAt", OPTIONAL)                                           \
+    /* Set only if the deploy rewinds, clones or restores volumes. The volumes then get the */   \
+    /* data as it was at this time. */                                                           \
+    X(S, 60, TIME, ANY, data_at, "DataAt", OPTIONAL)                                             \
+    X(S, 61, STR, LEN(OBJECT_NAME_LEN_MAX), clone_of, "CloneOf", OPTIONAL)                       \
+    /* For a restore: the stack whose backup is restored. */                                     \
+    X(S, 62, STR, LEN(OBJECT_NAME_LEN_MAX), backup_of, "BackupOf", OPTIONAL)                     \
+    X(S, 63, BOOL, ANY, is_trial, "Trial", OPTIONAL)                                             \
+    /* The volumes whose holder could not save a rewind point for this deploy, or did not */     \
+    /* answer in time. */                                                                        \
+    X(S, 70, LIST_STR, COUNT(STACK_SERVICES_MAX), without_point, "WithoutPoint", OPTIONAL)       \
     X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 

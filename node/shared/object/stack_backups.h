@@ -1,5 +1,6 @@
 /* node/shared/object/stack_backups.h - Declares the records that track the backup and restore of a
- * whole stack; see docs/formats/stack-backups.md. They require CAPABILITY_STACK_BACKUPS.
+ * whole stack; see docs/formats/stack-backups.md. Only nodes that announce
+ * CAPABILITY_STACK_BACKUPS understand these records.
  *
  * The files of each volume are saved by a separate job. The leader saves the rest of the stack,
  * such as the service specs, in a backup repository called the catalog. */
@@ -28,12 +29,13 @@ FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
 /* Holds changed backup settings until they have passed a test. The test opens the backup repository
  * with the new password and credentials, which are called "keys" here. */
-#define STACK_KEYS_FIELDS(X, S)                                      \
-    X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)          \
-    X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* backup_keys_hash() */ \
-    /* The leader's job that is testing the keys, if any. */         \
-    X(S, 3, ID, ANY, job, NULL, OPTIONAL)                            \
-    X(S, 4, TIME, ANY, failed_at, NULL, OPTIONAL)                    \
+#define STACK_KEYS_FIELDS(X, S)                                                               \
+    X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)                                   \
+    X(S, 2, U64, ANY, hash, NULL, OPTIONAL) /* backup_keys_hash() */                          \
+    /* The ID of the job that is testing the new password and credentials, if any. The job */ \
+    /* runs on the leader. */                                                                 \
+    X(S, 3, ID, ANY, job, NULL, OPTIONAL)                                                     \
+    X(S, 4, TIME, ANY, failed_at, NULL, OPTIONAL)                                             \
     X(S, 5, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(stack_keys, STACK_KEYS_FIELDS);
 
@@ -59,8 +61,8 @@ FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
     X(S, 4, BOOL, ANY, is_asked, NULL, OPTIONAL)                                                 \
     X(S, 5, STR, LEN(BACKUP_ERROR_MAX), obstacle, "Obstacle", OPTIONAL)                          \
     X(S, 6, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, NULL, OPTIONAL)                  \
-    /* The value of stack.sequence when `volumes` was filled in. If that counter changes, a */   \
-    /* deploy has begun and the list may be outdated. */                                         \
+    /* The value of the stack's deploy counter (stack.sequence) when `volumes` was filled in. */ \
+    /* If the counter has changed since, a deploy has begun and `volumes` may be outdated. */    \
     X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                  \
     X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */              \
     /* The ID of the stack_content that holds the services' specs as of `taken_at`. */           \
@@ -80,7 +82,7 @@ FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
     X(S, 5, STR, LEN(64), snapshot, NULL, OPTIONAL)                                                \
     X(S, 6, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                              \
     X(S, 7, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                       \
-    /* The last snapshot that passed a trial. */                                                   \
+    /* The snapshot ID of the last backup that passed a trial restore. */                          \
     X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                                        \
     /* When the next scheduled trial is due; 0 means as soon as a backup exists. Ignored if the */ \
     /* settings have no schedule for trials. */                                                    \

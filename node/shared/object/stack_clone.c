@@ -285,9 +285,10 @@ static void clone_spec(struct cloning *k, struct service_spec *spec, struct errm
     clone_networks(k, spec);
 }
 
-/* Whether the clone omits this service. A scheduled job is omitted unless `keeps_schedules` is set.
- * Other jobs are always omitted, because they would run again in the clone. For example, a faulty
- * database migration would damage the clone's data as it damaged the original's. */
+/* Returns whether the clone omits this service. A scheduled job is omitted unless the user asked to
+ * keep such jobs (--schedules). Other jobs are always omitted, because they would run again in the
+ * clone. For example, a faulty database migration would damage the clone's data as it damaged the
+ * original's. */
 static bool is_left_out(const struct stack_clone *c, const struct service_spec *spec)
 {
     return str_is_empty(str_map_get(&spec->labels, LABEL_SCHEDULE)) ? service_is_job(spec)

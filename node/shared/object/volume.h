@@ -27,10 +27,10 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
 FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
 
-/* Tracks the test of changed backup keys (password and credentials). The old keys stay in use until
- * the new ones have opened the repository. If the repository changes too, there are no old keys to
- * fall back on, so the test is skipped. `accepted` is the hash of the keys in use; see
- * backup_keys_hash(). */
+/* Tracks the test that follows a change of the backup password or credentials, together called
+ * "keys". The test opens the backup repository with the new keys. Until it passes, the old keys
+ * stay in use. If the user also switches to another repository, the old keys are no fallback, so
+ * the test is skipped. `accepted` is the hash of the keys in use; see backup_keys_hash(). */
 #define KEYS_TEST_FIELDS(X, S)                                                                \
     X(S, 1, U64, ANY, accepted, NULL, OPTIONAL)                                               \
     /* The hash of the new keys that have to be tested, or 0 if the keys have not changed. */ \
@@ -46,7 +46,8 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                                   \
     X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                              \
     X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                                  \
-    /* The job that lists the repository, to find earlier backups or to test changed keys. */      \
+    /* The ID of the job that lists the backups in the repository. It runs to find earlier */      \
+    /* backups, or to test a changed password or changed credentials. */                           \
     X(S, 6, ID, ANY, listing_id, NULL, OPTIONAL)                                                   \
     X(S, 7, TIME, ANY, listed_at, NULL, OPTIONAL)                                                  \
     X(S, 8, STR, LEN(BACKUP_ERROR_MAX), listing_error, NULL, OPTIONAL)                             \
@@ -101,9 +102,9 @@ FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
  * counts as leftover if the managers have sent no command for it since the node joined or started.
  * The node tries to turn it into an ordinary local volume, and reports this record until it
  * succeeds. */
-#define PENDING_COPY_FIELDS(X, S)                                                        \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */ \
-    /* Why the last attempt to turn the copy into a volume failed. */                    \
+#define PENDING_COPY_FIELDS(X, S)                                                            \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED) /* NAME.copied-ID */     \
+    /* Why the node's last attempt to turn this leftover data into a local volume failed. */ \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
 

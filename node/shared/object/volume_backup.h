@@ -62,19 +62,21 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
     E(BARRIER_FROZEN, 2, "frozen")
 FIELDS_ENUM(barrier, BARRIER_LIST);
 
-/* Extra parameters for a volume's job when a whole stack is backed up or restored. Each volume of
- * the stack has its own job. Requires CAPABILITY_STACK_BACKUPS. */
-#define BACKUP_PART_FIELDS(X, S)                                                              \
-    /* The ID of the stack's backup or restore. Unset if the job is not part of one. */       \
-    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                      \
-    /* The last barrier that all nodes have reached. A job waits at each barrier until the */ \
-    /* leader names that barrier here. A change of this field does not restart the job. */    \
-    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                            \
-    /* In a restore: the volume's name in the repository. */                                  \
-    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                            \
-    /* In a restore: the time of the backup. */                                               \
-    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                              \
-    /* In a restore: the stack that receives the volume. */                                   \
+/* When a whole stack is backed up or restored, each of its volumes gets a separate job. These are
+ * the extra parameters of such a job. Only nodes that announce CAPABILITY_STACK_BACKUPS understand
+ * them. */
+#define BACKUP_PART_FIELDS(X, S)                                                                  \
+    /* The ID of the stack's backup or restore. Unset if the job is not part of one. */           \
+    X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                          \
+    /* The last barrier (a stage of the backup) that all nodes have reached. A job pauses at */   \
+    /* each barrier until the leader sets this field to that barrier. Changing this field does */ \
+    /* not restart the job. */                                                                    \
+    X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                                \
+    /* In a restore: the volume's name in the repository. */                                      \
+    X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                                \
+    /* In a restore: the time of the backup. */                                                   \
+    X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                  \
+    /* In a restore: the stack that receives the volume. */                                       \
     X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 
@@ -113,8 +115,9 @@ static inline bool backup_is_part(const struct backup_command *c)
     E(BACKUP_TRYING, 6, "trying")
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
-/* The state of an installation, which is the step that puts new files into a volume. Both an
- * in-place restore and `shoal volume adopt` have this step. Requires CAPABILITY_UNDO. */
+/* Tracks an "installation": the step that puts new files into a volume. The step is part of an
+ * in-place restore and of `shoal volume adopt`. Only nodes that can undo the step (CAPABILITY_UNDO)
+ * understand these fields. */
 #define INSTALLATION_FIELDS(X, S)                                                                  \
     /* If true, Shoal may enlarge the mirrored volume to fit the new files. This is set only if */ \
     /* Shoal, not the user, chooses the volume's size. */                                          \

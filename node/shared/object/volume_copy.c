@@ -54,9 +54,10 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
-/* Emits `command` for `node`, as a step of a backup job or of `shoal volume adopt`. A restore or an
- * adoption replaces the volume's files, and `i` tracks that replacement. If the replacement was
- * cancelled, the action becomes COPY_UNINSTALL, which brings the old files back. */
+/* Passes `command`, which is meant for `node`, to the callback `at->each`. The command belongs to a
+ * backup job or to `shoal volume adopt`. If that operation replaces the volume's files, `i` is the
+ * state of the replacement. If the replacement was cancelled, the command's action is changed to
+ * COPY_UNINSTALL, which brings the old files back. */
 static void visit_installation(const struct visit *at, const struct id *node,
                                const struct installation *i, struct copy_command command)
 {
@@ -102,9 +103,9 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
-    /* The write delay is how long unsynced writes may stay in memory. During a restore it stays 0,
-     * which selects the short default. The reason is that a restore saves a rewind point before it
-     * replaces the files, and writes that are still in memory are missing from that point. */
+    /* The write delay is how long unsynced writes may stay in memory. During a restore, ignore the
+     * user's setting, so that the short default applies. A restore saves a rewind point before it
+     * replaces the files, and that point would lack any writes that are still in memory. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.precopies = m->is_precopying;

@@ -22,28 +22,29 @@
     E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
 FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
 
-#define COPY_ACTION_LIST(E)                                                                       \
-    E(COPY_KEEP, 0, "keep")       /* keep the copy and its state unchanged */                     \
-    E(COPY_RECEIVE, 1, "receive") /* admit the peer */                                            \
-    /* Copy the volume in a few rounds while its tasks run. Each round sends what changed */      \
-    /* during the previous one. Stop early once a round is short, or not much shorter than the */ \
-    /* last. */                                                                                   \
-    E(COPY_SEND_LIVE, 2, "send live")                                                             \
-    /* Send the final round, while nothing uses the volume. */                                    \
-    E(COPY_SEND_LAST, 3, "send last")                                                             \
-    /* Send changes in rounds, and freeze the tasks for the last round. */                        \
-    E(COPY_SEND_FROZEN, 4, "send frozen")                                                         \
-    E(COPY_INSTALL, 5, "install")                                                                 \
-    E(COPY_UNINSTALL, 6, "uninstall")                                                             \
-    E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */                    \
-    E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */                 \
-    /* These three actions work on a backup repository. */                                        \
-    E(COPY_SAVE, 16, "save")                                                                      \
-    E(COPY_LIST, 17, "list")                                                                      \
-    E(COPY_FETCH, 18, "fetch")                                                                    \
-    /* Act as the holder or as the mirror of a mirrored volume. */                                \
-    E(COPY_MIRROR, 24, "mirror")                                                                  \
-    /* Copy the files that a volume had at a rewind point. Requires CAPABILITY_PINS. */           \
+#define COPY_ACTION_LIST(E)                                                                  \
+    E(COPY_KEEP, 0, "keep")       /* keep the copy and its state unchanged */                \
+    E(COPY_RECEIVE, 1, "receive") /* admit the peer */                                       \
+    /* Copy the volume in a few rounds while its tasks run. Each round sends what changed */ \
+    /* during the previous one. Stop early if a round was short, or if the rounds are no */  \
+    /* longer getting much shorter. */                                                       \
+    E(COPY_SEND_LIVE, 2, "send live")                                                        \
+    /* Send the final round, while nothing uses the volume. */                               \
+    E(COPY_SEND_LAST, 3, "send last")                                                        \
+    /* Send changes in rounds, and freeze the tasks for the last round. */                   \
+    E(COPY_SEND_FROZEN, 4, "send frozen")                                                    \
+    E(COPY_INSTALL, 5, "install")                                                            \
+    E(COPY_UNINSTALL, 6, "uninstall")                                                        \
+    E(COPY_RETIRE, 7, "retire")   /* rename the data, and keep it for a day */               \
+    E(COPY_DIVERGE, 8, "diverge") /* rename the data, and keep it indefinitely */            \
+    /* These three actions work on a backup repository. */                                   \
+    E(COPY_SAVE, 16, "save")                                                                 \
+    E(COPY_LIST, 17, "list")                                                                 \
+    E(COPY_FETCH, 18, "fetch")                                                               \
+    /* Act as the holder or as the mirror of a mirrored volume. */                           \
+    E(COPY_MIRROR, 24, "mirror")                                                             \
+    /* Copy the files that a volume had at a rewind point. Only nodes that announce */       \
+    /* CAPABILITY_PINS support this action. */                                               \
     E(COPY_POINT, 60, "point")
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
@@ -120,8 +121,7 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* The error of a node that keeps failing to rename or delete a leftover. A leftover is volume data
- * that the node no longer needs. */
+/* Records why a node keeps failing to rename or delete volume data that it no longer needs. */
 #define LEFTOVER_OBSTACLE_FIELDS(X, S)        \
     X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL) \
     X(S, 2, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL)
@@ -161,28 +161,29 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                                  \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                      \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                              \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                             \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                        \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                         \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */        \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                   \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                               \
-    /* The name of another volume on the node, from which COPY_INSTALL takes the files. If the */  \
-    /* name is empty, COPY_INSTALL uses the files that the node has received. */                   \
-    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                                \
-    /* The volume's epoch, or 0. The epoch is a counter that rises whenever the volume switches */ \
-    /* to another copy of its data. With COPY_KEEP, a nonzero epoch tells the node to check */     \
-    /* that its copy still exists. */                                                              \
-    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                      \
-    /* The managers may enlarge the volume if the files do not fit; see struct installation. */    \
-    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                  \
-    /* Tells COPY_UNINSTALL to keep the volume even if the volume ends up empty. */                \
-    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                               \
-    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                          \
-    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                          \
+#define COPY_COMMAND_FIELDS(X, S)                                                                 \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                     \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                             \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                            \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                       \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                        \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */       \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                                  \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                              \
+    /* The name of another volume on the node, from which COPY_INSTALL takes the files. If the */ \
+    /* name is empty, COPY_INSTALL uses the files that the node has received. */                  \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL)                                               \
+    /* The volume's epoch, or 0. The epoch is a counter that rises whenever the volume */         \
+    /* switches to another copy of its data. If the command is to keep a copy (COPY_KEEP) and */  \
+    /* this field is nonzero, the node also checks that the copy still exists. */                 \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL)                                                     \
+    /* The managers may enlarge the volume if the files do not fit; see struct installation. */   \
+    X(S, 50, BOOL, ANY, may_grow, NULL, OPTIONAL)                                                 \
+    /* When a node puts a volume's old files back (COPY_UNINSTALL), it normally removes the */    \
+    /* volume if the result is empty. If this flag is set, the node keeps the volume. */          \
+    X(S, 51, BOOL, ANY, keeps_empty, NULL, OPTIONAL)                                              \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                         \
+    X(S, 60, STRUCT, point_source, point, NULL, OPTIONAL)                                         \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 

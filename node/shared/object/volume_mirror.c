@@ -12,7 +12,8 @@
  *
  * Invariants:
  *   - Every change raises the version, and a wish is granted only for the version that the holder
- *     has seen. So of two competing changes, such as a drop and a promotion, only one takes effect.
+ *     has seen. So if two changes compete, only one takes effect. For example, the mirror is
+ *     either dropped from the list or promoted to holder, but not both.
  *   - Only a mirror in the in-sync list is promoted.
  *   - Every epoch begins with the holder alone in the in-sync list. The copies may differ in writes
  *     that were never acknowledged, so the mirror has to catch up before it is added again. */
@@ -41,11 +42,11 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
-    /* The mirror's node must also confirm which copies are in sync, but only if it is known to have
-     * created its copy. */
+    /* The managers wait for the holder to confirm which copies are in sync. They also wait for the
+     * mirror's node, but only if they know that this node has created its copy. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
-    /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
-     * stay below a size that the images have reached. */
+    /* Raise the requested size to at least the size that the disk images have reached. This also
+     * cancels a pending conversion to an unmirrored volume, which is requested as size 0. */
     m->size = MAX(m->size, m->set.size);
     m->phase = MIRROR_ON;
     /* A pending rewind is cancelled too, because the user requested it for the data as it was

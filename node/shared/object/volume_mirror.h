@@ -94,22 +94,23 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                          \
     X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */      \
     /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */ \
-    /* 1 s. Needs CAPABILITY_WRITE_DELAY. */                                                     \
+    /* one second. Only nodes that announce CAPABILITY_WRITE_DELAY apply this setting. */        \
     X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                            \
     X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                     \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                                                                  \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                      \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                                 \
-    /* Bytes that differed, and were repaired by sending them to the mirror. */                    \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                      \
-    /* Bytes that still differed after being sent to the mirror. `mended` excludes them. */        \
-    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                    \
-    /* Bytes that differed with no checksum to show which copy was right. The holder's data was */ \
-    /* used for them. */                                                                           \
+#define MIRROR_SCRUB_FIELDS(X, S)                                                                 \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                                     \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                                \
+    /* Bytes that differed, and were repaired by sending them to the mirror. */                   \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)                                                     \
+    /* The number of bytes that still differed between the copies after the holder resent them */ \
+    /* to the mirror. They are not counted in `mended`. */                                        \
+    X(S, 5, U64, ANY, unmended, NULL, OPTIONAL)                                                   \
+    /* The number of bytes in which the copies differed and no checksum showed which copy was */  \
+    /* right. Both copies now have the holder's version of these bytes. */                        \
     X(S, 4, U64, ANY, undecided, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
@@ -189,31 +190,33 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                                \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                 \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                     \
-    /* The copy is crash-consistent: it is not in the middle of catching up. */                 \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                             \
-    /* This node has yet to confirm which copies are in sync. The managers require that when */ \
-    /* their own record may be outdated, as after a restore of the cluster. */                  \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                        \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                     \
-    /* A counter that rises as the copy's data changes. If the node later reports a lower */    \
-    /* value, its disk may have been reset; see mirror_view_follow_generation(). */             \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                               \
-    /* The node's disk seems to have been reset to an older state, such as a VM snapshot. */    \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                         \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                               \
-    /* The size of the volume, as this node has recorded it. */                                 \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                    \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                           \
-    /* `syncs_writes` and `lag_s` are the values from when the volume was last mounted. */      \
-    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                   \
-    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                           \
-    /* If nonzero, this copy has no rewind point from before this time. The time is when a */   \
-    /* user lowered the limits for points. The old limits are needed only while such earlier */ \
-    /* points exist; see struct points_aside. */                                                \
-    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                    \
+#define MIRROR_VIEW_FIELDS(X, S)                                                                  \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                   \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                       \
+    /* The copy is crash-consistent: it is not in the middle of catching up. */                   \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL)                                               \
+    /* This node has yet to confirm which copies are in sync. The managers require that when */   \
+    /* their own record may be outdated, as after a restore of the cluster. */                    \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL)                                          \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                       \
+    /* A counter that rises as the copy's data changes. If the node later reports a lower */      \
+    /* value, its disk may have been reset; see mirror_view_follow_generation(). */               \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)                                                 \
+    /* The node's disk seems to have been reset to an older state, such as a VM snapshot. */      \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL)                                           \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                 \
+    /* The size of the volume, as this node has recorded it. */                                   \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL)                                                      \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                             \
+    /* `syncs_writes` is true if each write waits for both disks. `lag_s` is how many seconds */  \
+    /* writes stay unflushed. If the volume is unmounted, both keep their last values. */         \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL)                                     \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                             \
+    /* When a user lowers the time or space limit for rewind points, the existing points are */   \
+    /* kept for a grace period; see struct points_aside. Once this copy's oldest point is */      \
+    /* newer than that change, this field holds the time of the change. Otherwise it is 0. The */ \
+    /* managers use it to tell when the old limits are no longer needed. */                       \
+    X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -333,9 +336,9 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
     "`shoal volume failover`"
 
 /* Makes the managers wait until the volume's nodes confirm which copies are in sync. Call it when
- * the managers may have lost state, as after a restore of the cluster. A resize in progress begins
- * again. A conversion to plain files and a file system repair are cancelled. So is a rewind that
- * has not begun to write. */
+ * the managers may have lost state, as after a restore of the cluster. It also affects unfinished
+ * operations. A resize starts over. A conversion to an unmirrored volume is cancelled, and so is a
+ * file system repair. A rewind is cancelled unless it has begun to write. */
 void mirror_doubt(struct volume_mirror *m);
 
 static inline bool mirror_is_in_doubt(const struct volume_mirror *m)

@@ -2,9 +2,10 @@
  * points, from the newest to the oldest.
  *
  * A survey measures how small the files could become through merging (see merge.c). It sets each
- * point's `least_len` to the fully merged size of that point's file and all later files. It allows
- * for points that must not be merged (`is_precious`), and leaves out the files kept to undo a
- * rewind, which do not count against the space budget. It needs only the heads of the records.
+ * point's `least_len` to the fully merged size of that point's file and all later files. The
+ * measurement takes into account that some points must not be merged. Files kept to undo a
+ * rewind are left out, because they do not count against the space budget. A survey needs only
+ * the header of each record in a file, not the data.
  *
  * A check reads all bytes, to find damage. */
 #include "node/worker/mirror/points/impl.h"

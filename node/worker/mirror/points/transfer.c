@@ -12,9 +12,9 @@
 #include "node/worker/mirror/points/impl.h"
 
 #define RETRIES_PER_INTERVAL 60
-/* How many times the retry delay doubles while the other node refuses to send rewind points. That
- * node refuses if the two nodes have no point in common. The delays add up to about two minutes
- * (twice `cfg.interval`). That is long enough for both nodes to take a new, common point. */
+/* The other node refuses to send rewind points if the two nodes have no point in common. The
+ * retry delay doubles after each refusal, at most this many times. The delays add up to about
+ * two minutes (twice `cfg.interval`), enough for both nodes to create a new, common point. */
 #define REFUSALS_MAX 7u
 
 /* Returns whether rewind point `a` may be older than rewind point `b`. Use this when the points'
@@ -127,10 +127,11 @@ void point_fetch_add(struct point_log *l, const struct point_record *r)
         point_fetch_end(l, POINT_NONE, NULL);
 }
 
-/* Prepares a retry after the other copy has rejected a fetch request. Each request must name a
- * point that both copies have, and this one named the point `tried`. The retry names a later point
- * if there is one. Otherwise it names `tried` again after a growing delay, because the other copy
- * may not have taken that point yet. */
+/* Prepares a retry after the other node has rejected a fetch request. Each request must name a
+ * rewind point that both nodes have. `tried` is the point that the rejected request named.
+ *
+ * The retry uses a later point if there is one. Otherwise it uses `tried` again after a growing
+ * delay, because the other node may not have created that point yet. */
 static void try_next_shared(struct point_log *l, uint64_t tried)
 {
     struct fetching *f = &l->fetching;
@@ -150,16 +151,18 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const uint64_t shared = j->draft.next;
     struct point *lacking = log_find_number(l, j->subject);
     const struct point *known = answer == POINT_SENT ? point_log_find_name(l, name_of(sent)) : NULL;
-    /* Whether this fetch fills a gap left by missed rewind points, or extends the history further
-     * back. Any other fetch only brings back a point that this node removed to save space. Such an
-     * optional fetch is not retried after POINT_NOT_SHARED, and does not flag the rest of its gap
-     * as missing. */
+    /* A fetch is needed if it asks for a rewind point that this node missed, or for one older
+     * than all local points. Any other fetch is optional: it restores a point that this node
+     * removed to save space.
+     *
+     * An optional fetch is not retried if the other node answers POINT_NOT_SHARED. If it
+     * succeeds, the points before the fetched one are not flagged as missing. */
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
-    /* This node may already have the received point, because a wrong clock can make the two nodes
-     * order their points differently. Discard the duplicate. If the gap lies before this node's
-     * oldest point, ask again for a point older than the duplicate. Treat any other gap as
-     * filled. */
+    /* This node may already have the received point, because a wrong clock can make the two
+     * nodes order their points differently. Discard the duplicate. If the request was for a
+     * point older than all local ones, ask again for a point older than the duplicate. Otherwise
+     * the request was for a gap between two local points; treat that gap as filled. */
     if (known != NULL) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
@@ -228,9 +231,10 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
 
-    /* `shared` cannot serve as the base for the differences in these cases:
+    /* The requested point is sent as its differences from the point `shared`. Refuse if:
      *   - `shared` is older than `before`, the upper bound of the request.
-     *   - A crash has left `shared` unconfirmed, so it may lack some writes. */
+     *   - A crash happened before `shared` was confirmed to be on disk, so it may lack some
+     *     writes. */
     if ((before != NULL && before > shared) ||
         (!shared->is_confirmed &&
          (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))
@@ -255,9 +259,10 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     return POINT_FAILED;
 }
 
-/* Starts to answer the other node's request for a rewind point. Tries every local point that
- * matches `request->shared`. A mirror can take the same point twice while it catches up, and a
- * crash may have left the first one incomplete. */
+/* Starts to answer the other node's request for a rewind point. `request->shared` names a point
+ * that both nodes should have, and every local point with that name is tried. There may be two,
+ * because a mirror can create the same point twice while it catches up. A crash may have left
+ * the first one incomplete. */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,
                                    struct point *out)
 {

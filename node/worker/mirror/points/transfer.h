@@ -16,8 +16,8 @@ struct point_name {
     uint64_t epoch;
 };
 
-/* Returns the first point with this name, or NULL. There may be two, because a mirror that catches
- * up can take a point twice. */
+/* Returns the first rewind point with this name, or NULL. Two points may have the same name,
+ * because a mirror can create a point twice while it catches up with the holder. */
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name);
 
 /* A request for the newest rewind point between `after` and `before`, both exclusive. The answer
@@ -51,7 +51,7 @@ bool point_log_lacks_past(const struct point_log *l);
 /* Begins to fetch a missing point, if one is due. Returns true if the caller must send the request
  * in `*out` to the other copy. */
 bool point_fetch_begin(struct point_log *l, struct point_request *out);
-/* Returns whether the fetch still accepts records. If the log has abandoned the fetch, the caller
+/* Returns whether the fetch still accepts records. If the fetch has been abandoned, the caller
  * must ignore the remaining records and the final answer. */
 bool point_fetch_is_open(const struct point_log *l);
 bool point_fetch_wants_more(const struct point_log *l);

@@ -9,7 +9,7 @@
 #include "node/worker/mirror/ext4.h"
 
 /* Runs the server for the copy of a mirrored volume in `dir`, until told to exit. The process
- * inherits open descriptors of the copy's image file and state file. */
+ * inherits open descriptors of the copy's disk image and state file. */
 NODISCARD int serve_copy(const char *dir, struct errmsg *why);
 
 /* The commands below can hang uninterruptibly in a flush. Each therefore runs in its own process,
@@ -37,7 +37,8 @@ struct rewind_order {
 /* Rewinds the unmounted volume in `dir` to the point `order->target`. Errors include:
  *   - ERR_NOT_FOUND, ERR_CORRUPT: a needed point is missing or damaged.
  *   - ERR_FULL: there is no room to save the present data for an undo. Nothing was written.
- *   - -EIO: a rewind with `has_no_undo` has failed, for any reason, with the image half written. */
+ *   - -EIO: `order->has_no_undo` is set, and a failure of any kind has left the disk image half
+ *     written. */
 NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);
 
 /* As unmount_copy(), but a flush that fails is an error. */

@@ -43,9 +43,9 @@ static struct {
     struct fuse_buf request; /* libfuse allocates it once */
     bool is_ending;
     time_t flush_count;
-    /* The sequence number of the last write that was acknowledged before it was durable. Reads wait
-     * until that write has reached the volume's image file. Otherwise they could return stale
-     * data. */
+    /* The sequence number of the last write that was acknowledged before it was durable. Reads
+     * wait until that write has reached the volume's disk image. Otherwise they could return
+     * stale data. */
     uint64_t answered_early;
     struct open_read reads[REQUESTS_MAX];
     struct open_write writes[REQUESTS_MAX];

@@ -13,9 +13,10 @@
 
 #define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
 
-/* The FUSE server reports this value as the atime of its file. It signals that writes are answered
- * only once they are durable, unless DEVICE_WRITE_BACK is used. The process that mounts the volume
- * then turns off flushes, because they are not needed. */
+/* The FUSE server reports this value as its file's atime, as a signal to the process that mounts
+ * the volume. It means that the server answers each write only once it is durable, so that
+ * process turns off flushes. The guarantee does not cover descriptors opened with
+ * DEVICE_WRITE_BACK. */
 #define DEVICE_WRITES_THROUGH 1
 /* An open() flag for the FUSE file. Writes through such a descriptor are answered at once, and are
  * durable only after fsync(). */

@@ -1,7 +1,7 @@
 /* Performs the disk I/O for this node's copy of a mirrored volume. Uses Linux AIO where possible,
  * and threads otherwise.
  *
- * The event loop submits reads and writes of the volume's image file with RWF_NOWAIT. The kernel
+ * The event loop submits reads and writes of the volume's disk image with RWF_NOWAIT. The kernel
  * refuses a request that would block, for example on an update of the file's timestamp. A thread
  * then resubmits that request without the flag.
  *

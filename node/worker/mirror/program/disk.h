@@ -6,7 +6,7 @@
 
 #include "node/worker/mirror/image.h"
 
-/* Sets up asynchronous I/O on the image, which is borrowed for the life of the process. */
+/* Sets up asynchronous I/O on the disk image. `image` must stay valid until the process exits. */
 NODISCARD int disk_open(struct mirror_image *image);
 
 void disk_add(struct disk_request *request);
@@ -16,7 +16,7 @@ int disk_fd(void); /* becomes readable when a request has completed */
 /* Appends the requests that have ended to the list, each with its `result`. */
 void disk_collect(struct list *ended);
 
-/* Blocks until all VERB_SAVE_BITS and VERB_SAVE_STATE requests have completed. */
+/* Blocks until all requests to save the replica's bitmaps or state have completed. */
 void disk_await_saves(void);
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_DISK_H */

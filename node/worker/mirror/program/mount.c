@@ -201,9 +201,11 @@ int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
 
 /* Returns how many bytes a rewind may use to save the data that it overwrites.
  *
- * `room` is the free disk space minus a reserve. The size of the existing rewind points is added,
- * because old points are deleted when the disk runs low. They are not deleted yet, so the result is
- * capped at the space that is free now, including the reserve. */
+ * `room` is the free disk space minus a reserve. The result is the smaller of:
+ *   - `room` plus the size of the existing rewind points, because old points are deleted when
+ *     the disk runs low.
+ *   - All space that is free now, including the reserve, because those points are not deleted
+ *     yet. */
 static uint64_t room_for_undo_point(const char *dir, uint64_t room)
 {
     struct point_list all;
@@ -304,10 +306,9 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
     if (rc == 0 && newest.since != order->undo_point && !order->has_no_undo)
         rc = errmsg_set(why, ERR_NOT_FOUND,
                         "its holder has no point of the state before the rewind");
-    /* Check that there is room to make the rewind undoable. Skip the check if this run itself
-     * undoes an unfinished rewind, because that must work even if space is short. Such a run is
-     * recognised by its target: the newest point, which was saved just before the unfinished
-     * rewind. */
+    /* Check that there is room to make the rewind undoable. Skip the check when undoing an
+     * unfinished rewind, because that must work even if space is short. In that case the target
+     * is the newest rewind point, which was saved just before the unfinished rewind began. */
     if (rc == 0 && (s.target.number != newest.number || order->has_no_undo))
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
@@ -329,8 +330,8 @@ int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg
 
     if (rc == 0)
         rc = write_target(dir, order, why);
-    /* A rewind with --no-undo cannot be reverted, so it must be finished. If it has left the image
-     * half written, return -EIO, which causes a retry. */
+    /* A rewind with --no-undo cannot be reverted, so it must be finished. If it has left the
+     * disk image half written, return -EIO, which causes a retry. */
     if (rc < 0 && order->has_no_undo && !is_whole(image))
         rc = -EIO;
     fd_close(image);

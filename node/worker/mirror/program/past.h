@@ -11,7 +11,7 @@ struct past {
     struct point from;
     unsigned restarts;
     uint64_t size;
-    /* A bit for each sector that past_copy() need not copy again. */
+    /* A bitmap with one bit per sector. past_copy() skips the sectors whose bit is set. */
     uint8_t *copied;
     uint64_t written; /* bytes copied so far */
     /* How many of the `written` bytes are in sectors that the undo log records as all zeros. */

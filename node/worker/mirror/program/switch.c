@@ -37,9 +37,9 @@ int switch_to_point(const char *dir, int file, const struct switch_order *order,
         rc = write_first_sector(file, marker, why);
     if (rc == 0)
         rc = past_copy(&past, file, why);
-    /* Sector 0 holds the ext4 superblock. Writing `marker` over it made the undo log save its old
-     * content, so past_copy() should have found it there. If not, the superblock was damaged,
-     * because the undo log does not save damaged sectors. */
+    /* Sector 0 holds the ext4 superblock. When `marker` overwrote it above, the undo log should
+     * have saved the old content. The log does not save damaged sectors, though. So if
+     * past_copy() did not find sector 0 in the log, the superblock was damaged. */
     if (rc == 0 && !past_has(&past, 0))
         rc = errmsg_set(why, ERR_CORRUPT,
                         "the volume's file system has a damaged superblock at the chosen point; "

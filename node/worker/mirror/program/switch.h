@@ -21,8 +21,8 @@ struct switch_order {
 };
 
 /* Rewinds the volume's replica in `dir` to the point `order->target`. The old data is written to
- * `file`, which is the replica's image opened through FUSE. Returns ERR_NOT_FOUND if a needed
- * point is missing, or ERR_CORRUPT if one is damaged. */
+ * `file`, which is the replica's disk image opened through FUSE. Returns ERR_NOT_FOUND if a
+ * needed point is missing, or ERR_CORRUPT if one is damaged. */
 NODISCARD int switch_to_point(const char *dir, int file, const struct switch_order *order,
                               struct errmsg *why);
 

@@ -29,7 +29,7 @@
 static struct {
     struct mirror_image image;
     struct past past;
-    int changed; /* the temporary file with the sectors that differ from the image */
+    int changed; /* a temporary file for the sectors that differ from the disk image */
     struct errmsg *why;
     int error; /* the first error; all later reads fail */
     uint8_t data[DEVICE_IO_LEN_MAX];

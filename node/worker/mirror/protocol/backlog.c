@@ -29,7 +29,7 @@ bool backlog_has_room(const struct replica *r)
            pool_has_room(r, POOL_WRITES, r->cfg.write_len_max);
 }
 
-/* Copies the message. Returns false if there is no room for it. */
+/* Appends a copy of the message to the backlog. Returns false if there is no room for it. */
 bool backlog_append(struct replica *r, const struct message *m)
 {
     struct entry e = { .message = *m };
@@ -77,7 +77,8 @@ void backlog_clear(struct replica *r)
 
 /* --- Preparing */
 
-/* Loads a range of the image that the entry needs. */
+/* Reads a range of the disk image into `e->load` without blocking. Returns READY once the data
+ * is there. */
 enum readiness entry_load(struct replica *r, struct entry *e, uint64_t offset, size_t len)
 {
     if (load_range(r, POOL_BACKLOG, &e->load, offset, len))
@@ -171,7 +172,7 @@ static void answer_passed_comparisons(struct replica *r)
         struct entry e = b->passed[0];
 
         memmove(b->passed, b->passed + 1, --b->passed_count * sizeof(e));
-        /* The entry is a comparison, and applying a comparison cannot fail. */
+        /* The entry is a request to compare data with the holder. Applying it cannot fail. */
         (void)mirror_apply(r, &e);
         free_entry(r, &e);
     }

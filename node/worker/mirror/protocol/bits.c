@@ -1,6 +1,6 @@
-/* Saves a replica's two bitmaps to disk. Each has one bit per extent of the image. In
- * BITMAP_MARKS, a set bit means that the extent may differ between holder and mirror. In
- * BITMAP_DIRTY, it means that the extent's checksums may be outdated.
+/* Saves a replica's two bitmaps to disk. Each has one bit per extent (a fixed-size range of the
+ * disk image). In BITMAP_MARKS, a set bit means that the extent may differ between holder and
+ * mirror. In BITMAP_DIRTY, it means that the extent's checksums may be outdated.
  *
  * `cfg.bitmaps` holds the bitmaps in memory. All changes of one step are saved together, with
  * one disk request per bitmap. A write waits in the backlog until the bits of its extents are

@@ -1,5 +1,5 @@
-/* Reads and writes a replica's image together with a checksum for each sector. replica.c defines the
- * other terms.
+/* Reads and writes a replica's disk image together with a checksum for each sector. See
+ * replica.c for terms that are not defined here.
  *
  * Terms:
  *   - A sector is damaged if it cannot be read, fails its checksum, or is a tombstone.
@@ -24,9 +24,9 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* A placeholder checksum for a sector that could not be repaired, and whose real checksum may be
- * outdated or is unreadable. Keeping an outdated checksum would be unsafe: old data on the mirror
- * could match it, and a later repair would accept that data. */
+/* A placeholder for the checksum of a sector that could not be repaired. It is stored if the
+ * real checksum is unreadable or may be outdated. Keeping an outdated checksum would be unsafe:
+ * old data on the mirror could match it, and a later repair would accept that data. */
 #define CHECKSUM_UNKNOWN UINT32_MAX
 
 static size_t extent_sectors(const struct replica *r)
@@ -115,8 +115,8 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return replica_is_tombstone(offset, slice_of(sector, r->cfg.sector_len));
 }
 
-/* Adds the sector at `offset` to the list of lost sectors, those that could not be repaired. Does
- * nothing if the list is full. Uses `r->checksums.entries` as scratch space.
+/* Adds the sector at `offset` to the list of lost sectors. A sector is lost if it could not be
+ * repaired. Does nothing if the list is full. Uses `r->checksums.entries` as scratch space.
  *
  * The sector's checksum is saved to disk first, because it cannot be recomputed after a crash: a
  * checksum of the damaged data would make that data look valid. If the present checksum may already
@@ -159,9 +159,10 @@ static bool write_in_extent(struct replica *r, uint64_t offset, struct slice dat
     return r->disk_error == 0 && (!has_ended_loss || generation_save(r, r->cfg.state));
 }
 
-/* Queues a prepared write (backlog.c) for the disk, and updates the undo log and the checksums.
- * Takes ownership of `e->data`, which stays readable for the rest of the step. Returns false once
- * the disk has failed. */
+/* Queues the write `e` for the disk, and updates the undo log and the checksums. The write must
+ * have been prepared; see prepare_write() in backlog.c. Takes ownership of `e->data`, but the
+ * bytes stay readable until the current replica_step() ends. Returns false once the disk has
+ * failed. */
 bool checksums_write(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at;
@@ -182,8 +183,8 @@ bool checksums_write(struct replica *r, struct entry *e)
 
 /* --- Reading */
 
-/* Returns the content of the sector at `offset`: the repaired copy in memory if there is one
- * (substitutes.c), or else the data in `load`. */
+/* Returns the content of the sector at `offset`. A repaired version in memory takes precedence
+ * (see substitutes.c). Otherwise the content comes from the read buffer `load`. */
 static const uint8_t *sector_in(const struct replica *r, const struct buffer *load, uint64_t offset)
 {
     const uint8_t *substitute = substitutes_find(r, offset, r->cfg.sector_len);
@@ -204,8 +205,9 @@ static bool is_intact(const struct replica *r, uint64_t offset, const uint8_t *s
            (!has_checksum || checksum_of(r, sector) == entry_at(r, i));
 }
 
-/* Copies a range of `load` to `out`, and verifies its checksums. Returns a bit for each damaged
- * sector, and fills those sectors of `out` with the tombstone pattern. */
+/* Copies a range of the read buffer `load` to `out`, and verifies the checksums. Returns a bit
+ * mask of the damaged sectors. In `out`, each of those is filled with a tombstone (the pattern
+ * that stands for lost data). */
 uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t offset, uint8_t *out,
                         size_t len)
 {
@@ -229,9 +231,11 @@ uint64_t checksums_read(struct replica *r, const struct buffer *load, uint64_t o
     return damaged;
 }
 
-/* Returns true if all of `load` is undamaged and can be used as it is: the fast path for nearly all
- * reads. Returns false if it is longer than an extent, or if a sector may be damaged or has a
- * repaired copy in memory. */
+/* Returns true if all data in the read buffer `load` is undamaged and can be used unchanged.
+ * Nearly all reads take this fast path. Returns false in these cases:
+ *   - The buffer is longer than one extent of the disk image.
+ *   - A sector may be damaged.
+ *   - A repaired version of a sector is held in memory. */
 bool checksums_is_intact(struct replica *r, const struct buffer *load)
 {
     const size_t sector_len = r->cfg.sector_len, count = load->len / sector_len;
@@ -257,7 +261,8 @@ bool checksums_are_cached(const struct replica *r, uint64_t offset, size_t len)
     return r->cfg.io->has_cached_checksums(r->cfg.ctx, offset, len);
 }
 
-/* Returns whether the checksums show that the range is all zeros. It does not read the image. */
+/* Returns whether the checksums show that the range is all zeros. The disk image itself is not
+ * read. */
 bool checksums_are_blank(struct replica *r, uint64_t offset, size_t len)
 {
     for (uint64_t at = offset, part; at < offset + len; at += part) {
@@ -283,8 +288,9 @@ uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
 /* --- In the background */
 
 /* Computes the checksums of an extent. Returns false if the extent is still being read, or if
- * the disk has failed. An unreadable sector gets the checksum of a tombstone, so later reads
- * treat it as damaged even if the disk returns data. */
+ * the disk has failed. An unreadable sector gets the checksum of a tombstone (the pattern that
+ * stands for lost data). Later reads then treat the sector as damaged even if the disk returns
+ * data. */
 static bool sum_extent(struct replica *r, uint64_t extent)
 {
     const uint64_t start = extent * extent_len(r);
@@ -309,7 +315,8 @@ static bool sum_extent(struct replica *r, uint64_t extent)
     return write_entries(r, start, extent_sectors(r));
 }
 
-/* Computes the checksums of the next stale extent, and returns whether it has done so. */
+/* Computes the checksums of the next extent whose checksums are missing or may be outdated.
+ * Returns true if it has finished an extent. */
 static bool sum_next(struct replica *r)
 {
     struct checksums *c = &r->checksums;
@@ -336,10 +343,11 @@ static bool sum_next(struct replica *r)
     return true;
 }
 
-/* Clears the dirty bit of each extent whose checksums are now durable. Also saves how many extents
- * have checksums. sweep() requests a disk sync; call this function after that sync has finished.
+/* Runs after the disk sync that sweep() requested has finished. Clears the dirty bit of each
+ * extent whose checksums are now durable, and saves the count of extents that have checksums.
  *
- * An extent stays dirty if it was written after the request, or still needs new checksums. */
+ * An extent stays dirty if it was written after the sync was requested, or if it still needs new
+ * checksums. */
 static void record_clean_extents(struct replica *r)
 {
     const struct checksums *c = &r->checksums;
@@ -347,10 +355,10 @@ static void record_clean_extents(struct replica *r)
     struct replica_state state = r->cfg.state;
     bool has_cleared = false;
 
-    /* A mirror that is disconnected or catching up must remember which extents it wrote last. The
-     * holder's disk may have been rolled back and have lost those writes. The dirty bits name these
-     * extents, but are about to be cleared. So copy them to BITMAP_MARKS, the extents to compare
-     * with the holder. */
+    /* A mirror that is disconnected or catching up must remember which extents it wrote last.
+     * The holder's disk may have been rolled back and have lost those writes. The dirty bits
+     * name these extents, but are about to be cleared. So copy them to BITMAP_MARKS, which lists
+     * the extents to compare with the holder. */
     if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
         return;
     for (size_t i = 0; i < bitmap_used(r); i++) {
@@ -397,7 +405,7 @@ void checksums_step(struct replica *r)
 {
     struct checksums *c = &r->checksums;
 
-    /* The image's size is unknown (0) until the managers have sent their first command. */
+    /* The disk image's size is unknown (0) until the managers have sent their first command. */
     if (r->disk_error < 0 || extent_count(r) == 0)
         return;
     if (r->now < c->sum_at) {

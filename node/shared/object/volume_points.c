@@ -59,9 +59,9 @@ bool points_undo_may_evict(const struct point_spans *volume, wall_ns time, uint6
     return false;
 }
 
-/* Returns the space limit for a volume's points, in bytes. `keep` is the retention period, and
- * `budget` is the user's limit, or 0 if there is none. Without a user's limit, a node may allow
- * more than the result; see `follows_disk` in struct points_command. */
+/* Returns the space limit for a volume's rewind points, in bytes. `keep` is the retention period.
+ * `budget` is the limit that the user set, or 0 if there is none. In that case the result is only a
+ * minimum: a node may give the points a larger share of its disk. */
 static uint64_t space_of(int64_t keep, uint64_t budget, uint64_t volume_size)
 {
     if (keep == 0)

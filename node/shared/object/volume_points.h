@@ -52,8 +52,8 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* target. Otherwise it is the earliest point that a deploy has reserved (pinned). */         \
     X(S, 5, TIME, ANY, target, NULL, OPTIONAL)                                                    \
     X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                                \
-    /* True if the rewind point at `mark_at` precedes a job rather than a whole deploy. When */   \
-    /* space runs short, the points of recent deploys are kept in preference to such a point. */  \
+    /* True if the extra rewind point requested by `mark_at` is for a job, not for a deploy. */   \
+    /* When space runs short, a job's point is deleted before the points of recent deploys. */    \
     X(S, 7, BOOL, ANY, is_mark_minor, NULL, OPTIONAL)                                             \
     /* True if the user has set no space limit. The node then gives the volume's points a */      \
     /* share of its disk, and `budget` is only the minimum of that share. */                      \
@@ -68,55 +68,57 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
     E(REWIND_UNREADABLE, 2, "unreadable") /* the target's files are missing or damaged */
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
-/* A node's report on the points (saved past states) in its copy of a volume. The fields with
- * tags 2 to 7 are set only during a rewind. */
-#define POINTS_STATUS_FIELDS(X, S)                                                               \
-    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                   \
-    /* The time of a rewind point with the same data as the volume has now, or 0. */             \
-    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                  \
-    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                               \
-    X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                           \
-    /* An upper bound on the bytes that the rewind writes. */                                    \
-    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                \
-    /* There is no room to save the data that the rewind overwrites. */                          \
-    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                               \
-    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                       \
-    /* The `mark_at` of the last request for an extra rewind point that the holder handled. */   \
-    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                              \
-    /* When the holder saved the rewind point for `mark_served`, by its own clock. It is 0 if */ \
-    /* the disk had no room. */                                                                  \
-    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                \
-    /* This copy has yet to fetch earlier points from the other copy. */                         \
-    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                              \
-    /* The number of damaged point files, summed over both copies. */                            \
-    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                  \
-    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                         \
-    /* A prediction of how far back the points will reach within their space limit. */           \
-    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                               \
-    /* The predicted bytes needed to keep points for the whole `keep` period. */                 \
-    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                   \
-    /* True if the process that serves this copy supports `mark_served`. That process may run */ \
-    /* an older version than the daemon, because it keeps running during an upgrade. */          \
+/* A node's report on the rewind points (saved past states) in its copy of a volume. The fields from
+ * `current` to `outcome` are set only during a rewind. */
+#define POINTS_STATUS_FIELDS(X, S)                                                                 \
+    X(S, 1, TIME, ANY, oldest, NULL, OPTIONAL)                                                     \
+    /* The time of a rewind point with the same data as the volume has now, or 0. */               \
+    X(S, 2, TIME, ANY, current, NULL, OPTIONAL)                                                    \
+    X(S, 3, BOOL, ANY, has_target, NULL, OPTIONAL)                                                 \
+    X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                             \
+    /* An upper bound on the bytes that the rewind writes. */                                      \
+    X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                  \
+    /* There is no room to save the data that the rewind overwrites. */                            \
+    X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                 \
+    X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                         \
+    /* Tells the managers which request for an extra rewind point the holder handled last. A */    \
+    /* request is identified by the time that it asked for (points_command.mark_at). */            \
+    X(S, 8, TIME, ANY, mark_served, NULL, OPTIONAL)                                                \
+    /* The time at which the holder saved the requested rewind point, by its own clock. It is 0 */ \
+    /* if the disk had no room for the point. */                                                   \
+    X(S, 9, TIME, ANY, mark_time, NULL, OPTIONAL)                                                  \
+    /* This copy has yet to fetch earlier points from the other copy. */                           \
+    X(S, 10, BOOL, ANY, lacks_past, NULL, OPTIONAL)                                                \
+    /* The number of damaged point files, summed over both copies. */                              \
+    X(S, 11, U32, ANY, damaged, NULL, OPTIONAL)                                                    \
+    X(S, 12, U64, ANY, used, NULL, OPTIONAL) /* bytes */                                           \
+    /* Predicts how far back in time the volume can be rewound, given the space limit for its */   \
+    /* rewind points. */                                                                           \
+    X(S, 13, DURATION, RANGE(0, INT64_MAX), reach, NULL, OPTIONAL)                                 \
+    /* Predicts how many bytes the rewind points need to cover the whole retention period. */      \
+    X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                     \
+    /* True if the process that serves this copy is new enough to confirm requests for rewind */   \
+    /* points. It can be older than the daemon, because an upgrade does not restart it. */         \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 /* The present or last rewind of a volume. All volumes that go back together have the same ID. */
-#define VOLUME_REWIND_FIELDS(X, S)                                                             \
-    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                       \
-    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */         \
-    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                         \
-    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                     \
-    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                             \
-    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                             \
-    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */          \
-    /* The rewind is being reverted: the volume returns to `undo_point`. */                    \
-    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                    \
-    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                              \
-    /* True if the mirror must take over, because the holder has failed to undo the rewind. */ \
-    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                         \
-    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                       \
-    /* True if the mirror could take over during REWIND_WRITING. For that it must have the */  \
-    /* point at `undo_point`. With --no-undo, it must have the point at `target` instead. */   \
+#define VOLUME_REWIND_FIELDS(X, S)                                                               \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                         \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL) /* the number of volumes in this rewind */           \
+    X(S, 3, ENUM, rewind_step, step, "Step", OPTIONAL)                                           \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL) /* when the step began */                       \
+    X(S, 5, TIME, ANY, target, "Target", OPTIONAL)                                               \
+    X(S, 6, TIME, ANY, undo_point, NULL, OPTIONAL)                                               \
+    X(S, 7, BOOL, ANY, is_done, NULL, OPTIONAL) /* this volume has finished `step` */            \
+    /* The rewind is being reverted: the volume returns to `undo_point`. */                      \
+    X(S, 8, BOOL, ANY, is_returning, "Returning", OPTIONAL)                                      \
+    X(S, 9, STR, LEN(REWIND_ERROR_MAX), error, "Error", OPTIONAL)                                \
+    /* True if the mirror must take over, because the holder has failed to undo the rewind. */   \
+    X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                           \
+    X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                         \
+    /* True if the mirror has the rewind point that it needs to take over while the rewind is */ \
+    /* writing. That point is normally `undo_point`. With --no-undo, it is `target`. */          \
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
@@ -136,13 +138,13 @@ FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 /* A pin protects the rewind point at `time` from deletion while a deploy needs it. The managers ask
  * the holder whether the rewind point exists. `check` is the ID of their request, and is cleared
  * when the answer arrives. */
-#define POINT_PIN_FIELDS(X, S)                                   \
-    /* The stack_data.id of the deploy that needs the point. */  \
-    X(S, 1, ID, ANY, owner, NULL, OPTIONAL)                      \
-    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                     \
-    X(S, 3, ID, ANY, check, NULL, OPTIONAL)                      \
-    /* The node that was last asked whether it has the point. */ \
-    X(S, 4, ID, ANY, node_id, NULL, OPTIONAL)                    \
+#define POINT_PIN_FIELDS(X, S)                                                              \
+    /* Identifies the deploy that needs the rewind point; see `id` in struct stack_data. */ \
+    X(S, 1, ID, ANY, owner, NULL, OPTIONAL)                                                 \
+    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                                                \
+    X(S, 3, ID, ANY, check, NULL, OPTIONAL)                                                 \
+    /* The node that was last asked whether it has the point. */                            \
+    X(S, 4, ID, ANY, node_id, NULL, OPTIONAL)                                               \
     X(S, 5, STR, LEN(REWIND_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
 
@@ -180,9 +182,9 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     /* The space limit for points, in bytes. With 0, the limit is the volume's size or its */      \
     /* share of the disk, whichever is larger. */                                                  \
     X(S, 2, U64, ANY, budget, "Budget", OPTIONAL)                                                  \
-    /* The earliest time that rewind points can be expected to cover after `keep` was raised. */   \
-    /* For example, if `keep` goes from 1 h to 24 h at 12:00, this is 11:00. Older points had */   \
-    /* already expired, so `is_short` ignores their absence. */                                    \
+    /* Rewind points are not expected to exist before this time. It is set when the retention */   \
+    /* period is raised. For example, if the period goes from 1 h to 24 h at 12:00, this is */     \
+    /* 11:00. Older points had already expired, so their absence does not count as a shortfall. */ \
     X(S, 3, TIME, ANY, kept_since, NULL, OPTIONAL)                                                 \
     /* The time of the holder's oldest point. It is updated only now and then. */                  \
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \
@@ -203,18 +205,18 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */   \
     /* The holder is new enough to confirm that it has saved a requested point. */                 \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
-    /* The time of the point that was saved just before the first of a series of rewinds, or */    \
-    /* 0. The option --present returns to this point, and so undoes the whole series. */           \
+    /* After several rewinds in a row, the option --present undoes them all. It returns to the */  \
+    /* state that was saved just before the first rewind. This is the time of that state, or 0. */ \
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                              \
     /* When the last successful rewind ended. Rewinds with --no-undo do not count. */              \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
     /* New points are compressed. Set only once all nodes can read that format. */                 \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
-    /* When all live nodes were first seen to support compressed rewind points. Compression */     \
-    /* starts one `keep` period later. The wait keeps the points from before the upgrade */        \
-    /* usable after a downgrade: reading an old point needs the newer points too, and an older */  \
-    /* release cannot read compressed ones. A volume without points does not wait, and this */     \
-    /* field stays 0. */                                                                           \
+    /* The time at which all live nodes were first seen to support compressed rewind points. */    \
+    /* Compression starts one retention period later, in case the user downgrades. An older */     \
+    /* release cannot read compressed points. It would also lose the points from before the */     \
+    /* upgrade, because reading a point needs the newer ones too. For a volume without points */   \
+    /* there is no delay, and this field stays 0. */                                               \
     X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
     /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
     /* since a rewind began to write. */                                                           \

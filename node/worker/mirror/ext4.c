@@ -21,8 +21,8 @@
 #include "base/text/parse.h"
 
 #define BLOCK_LEN 4096
-/* The byte offset of the superblock's block count, from the start of the image. That field has only
- * the low 32 bits of the count, which is enough for the largest volume. */
+/* The byte offset in the disk image at which the ext4 superblock stores the block count. That field
+ * has only the low 32 bits of the count, which is enough for the largest volume. */
 #define BLOCK_COUNT_AT 1028
 /* The file system is grown only if it would gain at least this many blocks. A smaller step may have
  * no effect, because ext4 leaves out the last block group if that group is too small. */
@@ -232,11 +232,11 @@ bool ext4_limit_dirty_data(const char *target)
            file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 }
 
-/* Remounts with or without the option `sync`, and undoes ext4_throttle().
+/* Remounts with or without the option `sync`. This also ends any throttling.
  *
- * ext4_throttle() sets `sync`, and adds `nodiratime` as a marker. If the marker were removed first,
- * the remaining `sync` would look like the user's choice. This mount() call has the safe order: the
- * kernel first updates `sync`, and then applies MS_RELATIME, which clears `nodiratime`. */
+ * A throttled mount has both `sync` and `nodiratime`, whereas `sync` alone means that the user
+ * chose it. So `nodiratime` must be cleared last. One mount() call is enough for that: the kernel
+ * first updates `sync`, and then applies MS_RELATIME, which clears `nodiratime`. */
 static int remount(const char *target, bool syncs_writes, const char *options)
 {
     return mount(NULL, target, NULL, MS_REMOUNT | MS_RELATIME | (syncs_writes ? MS_SYNCHRONOUS : 0),

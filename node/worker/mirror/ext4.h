@@ -53,9 +53,9 @@ bool ext4_limit_dirty_data(const char *target);
 void ext4_throttle(const char *target);
 bool ext4_end_throttle(const char *target);
 
-/* Sets the journal's commit interval to a little more than `delay_s`, the time for which unsynced
- * writes may stay in memory. The mount option also serves to store the delay: ext4_examine() reads
- * it back from there. */
+/* Sets the journal's commit interval to a little more than `delay_s`. `delay_s` is how long
+ * unsynced writes may stay in memory. ext4_examine() later derives the delay from the mount option
+ * `commit`. */
 NODISCARD int ext4_set_write_delay(const char *target, uint32_t delay_s, struct errmsg *why);
 
 /* Sets whether each write returns only after a flush. That also holds for files that are open. */

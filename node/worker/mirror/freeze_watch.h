@@ -8,10 +8,12 @@
 #ifndef NODE_WORKER_MIRROR_FREEZE_WATCH_H
 #define NODE_WORKER_MIRROR_FREEZE_WATCH_H
 
-/* Unblocks any thread that is stuck freezing or thawing the volume mounted on `target`. If there is
- * such a thread, thaws the host file system containing the open file `image`. This function
- * examines every thread on the host, so call it only while the volume's I/O is stalled. It does not
- * block on either file system. */
+/* Looks for a thread that is stuck freezing or thawing the volume mounted on `target`. If there is
+ * one, unblocks it by thawing the host file system that stores the volume's disk image. `image` is
+ * a descriptor of that disk image.
+ *
+ * This function examines every thread on the host, so call it only while the volume's I/O is
+ * stalled. It does not block on either file system. */
 void freeze_watch_release(int image, const char *target);
 
 #endif /* NODE_WORKER_MIRROR_FREEZE_WATCH_H */

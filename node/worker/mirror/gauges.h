@@ -22,9 +22,9 @@ struct gauges {
 /* Makes `g` read the counters of the device that is currently mounted on `target`. */
 void gauges_follow(struct gauges *g, const char *target);
 
-/* Starts watching for writes to the file system on `target`, through `g->writes`. If the kernel
- * refuses, `g->writes` is -1. gauges_follow() does not move the watch to a new device, so call this
- * function again afterwards. */
+/* Starts watching for writes to the file system mounted on `target`. A write then makes the
+ * descriptor `g->writes` readable. If the kernel refuses the watch, `g->writes` is -1. Call this
+ * again after gauges_follow() switches to a new device, because the watch does not move along. */
 void gauges_watch_writes(struct gauges *g, const char *target);
 void gauges_clear_writes(const struct gauges *g);
 

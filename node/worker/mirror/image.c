@@ -27,7 +27,9 @@
 /* The offset of the first checksum in the file `checksums`. The file begins with a bitmap of the
  * extents whose checksums may be outdated. */
 #define CHECKSUMS_AT MIRROR_MARKS_LEN
-#define KEPT_LEN_MAX (64 * MIB) /* mirror_image_keep() stops saving data at this size */
+/* The space limit for the file `replaced`. That file keeps blocks that were overwritten with the
+ * version from the volume's other copy. */
+#define KEPT_LEN_MAX (64 * MIB)
 
 FIELDS_DEFINE(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -285,9 +287,9 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
                             POSIX_FADV_DONTNEED); /* a hint */
 }
 
-/* Saves `data` in the file `replaced`. `data` is a part of the image that is about to be
- * overwritten with the other copy's version. Errors, such as a full disk, are ignored, because
- * making the two copies equal matters more. */
+/* Saves `data` in the file `replaced`. `data` is a part of the disk image that is about to be
+ * overwritten with the version from the other node. Errors, such as a full disk, are ignored,
+ * because making the volume's two copies equal matters more. */
 void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data)
 {
     int fd = openat(m->dir_fd, "replaced", O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
@@ -355,7 +357,7 @@ int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset, u
     return 0;
 }
 
-/* Reads and discards the checksums of a range of the image, to load them into the page cache. With
+/* Loads the checksums for a range of the disk image into the page cache, by reading them. With
  * RWF_NOWAIT in `flags`, only tests whether they are already cached. */
 static int touch_checksums(const struct mirror_image *m, uint64_t offset, size_t len, int flags)
 {

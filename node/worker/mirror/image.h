@@ -22,19 +22,21 @@
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
-#define MIRROR_HEADER_FIELDS(X, S)                                                          \
-    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                    \
-    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                   \
-    /* True if each write has first saved the old data, so the rewind points are valid. */  \
-    /* An old release saves no such data. Before its first write, it rewrites the header */ \
-    /* without this field, which it does not know. A newer release then reads false. */     \
+#define MIRROR_HEADER_FIELDS(X, S)                                                                 \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED))                           \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)                                          \
+    /* True if the rewind points are valid. They are valid only if every write first saved the */  \
+    /* data that it overwrote, which old Shoal releases do not do. Such a release does not know */ \
+    /* this field, and drops it from the header before its first write to the volume. The field */ \
+    /* then reads as false. */                                                                     \
     X(S, 3, BOOL, ANY, has_recorded_writes, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
 struct mirror_image {
     int image_fd, state_fd;
     int dir_fd, checksums_fd; /* only for the process that serves the copy */
-    bool is_direct;           /* reads and writes of the image bypass the page cache */
+    /* Reads and writes of the disk image bypass the page cache. */
+    bool is_direct;
     struct mirror_header header;
     uint8_t key[MIRROR_KEY_LEN]; /* the public key of `header.secret` */
 };
@@ -79,8 +81,8 @@ NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *ou
 NODISCARD int mirror_image_read_checked(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                         size_t count, uint64_t *out_damaged);
 
-/* Switches the image to O_DIRECT and sets `is_direct`, if the file system supports that. I/O
- * buffers must then be aligned to a sector. */
+/* Switches the disk image to O_DIRECT and sets `m->is_direct`, if the host file system supports
+ * that. I/O buffers must then be aligned to a sector. */
 void mirror_image_bypass_cache(struct mirror_image *m);
 /* Drops a range of the disk image from the page cache; a length of 0 means up to the end. Does
  * nothing if the image already bypasses the cache (`is_direct`). */
@@ -93,7 +95,8 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 
-/* These functions implement struct replica_io, with blocking I/O on the copy's files. */
+/* These functions do blocking I/O on the files of a volume copy. They implement the I/O callbacks
+ * of the mirroring protocol; see struct replica_io. */
 NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                 size_t len);
 NODISCARD int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data);

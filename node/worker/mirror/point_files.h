@@ -18,8 +18,8 @@ struct point_files {
     } read, written;
 };
 
-/* Initialises `f`, and returns a point_store that is backed by it. `dir_fd` and `f` are
- * borrowed. */
+/* Initialises `f`, and returns an interface for accessing the rewind point files in the directory
+ * `dir_fd`. The caller must keep `f` and `dir_fd` valid while that interface is in use. */
 struct point_store point_files_open(struct point_files *f, int dir_fd);
 void point_files_close(struct point_files *f);
 

@@ -21,8 +21,8 @@ struct point_view {
     struct path files;
 };
 
-/* Mounts the volume as it was at `time`. `dir` is the directory that contains the volume's image,
- * and also serves as the mount point.
+/* Mounts the volume as it was at `time`. The directory `dir` contains the volume's disk image, and
+ * also serves as the mount point.
  *
  * A temporary file in `dir` holds the old contents of blocks changed since `time`. The file is
  * limited to somewhat less than `room` bytes. If it needs more, reads from the mount fail.
@@ -32,8 +32,8 @@ struct point_view {
 NODISCARD int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_t room,
                               struct errmsg *why);
 
-/* Detaches the mount from `dir`. Descriptors of the view's files stay valid, and must be closed
- * before point_view_close(). */
+/* Removes the view's mount from its mount point. Files that are already open in the view stay
+ * usable. Close them before calling point_view_close(). */
 void point_view_detach(struct point_view *v);
 
 /* Closes the view. `err` is the caller's own result so far, and is returned unchanged. If `err` is

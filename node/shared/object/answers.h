@@ -8,17 +8,19 @@
 
 /* These fields are part of every answer to GET /stacks/NAME. If the managers have recorded a deploy
  * of the stack, the answer also has the fields of `struct stack_standing` and `struct stack`. */
-#define STACK_SUPPORT_FIELDS(X, S)                                                          \
-    /* True if all managers support backups of whole stacks. */                             \
-    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                      \
-    /* Each of the next three flags is set if all managers support the feature. */          \
-    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                       \
-    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                          \
-    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                 \
-    /* If the stack has no services left, this lists the ones that it used to have. */      \
-    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)        \
-    /* The services whose specs were too large to save when the stack was removed. These */ \
-    /* services cannot be cloned. */                                                        \
+#define STACK_SUPPORT_FIELDS(X, S)                                                              \
+    /* True if all managers support backups of whole stacks. */                                 \
+    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                          \
+    /* Each of the next three flags is true if all managers support a feature. In order, the */ \
+    /* features are stack deploys, Docker Compose semantics, and protection of rewind points */ \
+    /* from deletion. */                                                                        \
+    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                           \
+    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                              \
+    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                     \
+    /* If the stack has no services left, this lists the ones that it used to have. */          \
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)            \
+    /* The services whose specs were too large to save when the stack was removed. These */     \
+    /* services cannot be cloned. */                                                            \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices", OPTIONAL)
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 
@@ -115,13 +117,13 @@ FIELDS_STRUCT(named_node, NAMED_NODE_FIELDS);
 #define NAMED_NODES_FIELDS(X, S) X(S, 1, LIST, OF(named_node, INT32_MAX), list, "Items", ALWAYS)
 FIELDS_STRUCT(named_nodes, NAMED_NODES_FIELDS);
 
-/* The response to a request that starts a move or a job. `id` is absent if there was nothing to
- * do. */
+/* The response to a request that starts an operation, such as a volume move or a job. `id` is
+ * absent if there was nothing to do. */
 #define BEGUN_ANSWER_FIELDS(X, S) X(S, 1, STR, ANY, id, "ID", OPTIONAL)
 FIELDS_STRUCT(begun_answer, BEGUN_ANSWER_FIELDS);
 
-/* One move in the answer to POST /volumes/rebalance. Volumes that move together have the same
- * ID. */
+/* POST /volumes/rebalance answers with one such entry for each volume that it moves to another
+ * node. Volumes that move together have the same `id`. */
 #define BEGUN_MOVE_FIELDS(X, S)                      \
     X(S, 1, STR, LEN(256), volume, "Volume", ALWAYS) \
     X(S, 2, STR, LEN(256), node, "Node", ALWAYS)     \

@@ -73,7 +73,9 @@ enum capability {
     CAPABILITY_UNDO, /* see struct installation */
     /* Supports stacks with Docker Compose's semantics, and the mounts in project_files.h. */
     CAPABILITY_COMPOSE,
-    CAPABILITY_WRITE_DELAY, /* stores and applies a mirrored volume's `write_delay_s` */
+    /* Supports the setting for how long unsynced writes may take to reach both copies of a
+     * mirrored volume. See `write_delay_s` in volume_mirror.h. */
+    CAPABILITY_WRITE_DELAY,
     /* Supports three features:
      *   - protecting a rewind point from deletion (see struct point_pin);
      *   - rewinding or cloning volumes during a deploy (see struct stack_data);

@@ -54,26 +54,29 @@ NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out
 
 /* A request to list or restore stack backups. If `repository` is empty, the stack's own backup
  * settings and secrets are used. */
-#define CATALOG_REQUEST_FIELDS(X, S)                                                         \
-    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                   \
-    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))         \
-    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL))   \
-    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                   \
-    /* The stack to list or restore. If empty, a listing covers all stacks, and a restore */ \
-    /* takes the only stack in the catalog. */                                               \
-    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                         \
-    /* Selects the last backup at or before this time; 0: the newest backup. */              \
-    X(S, 6, TIME, ANY, time, "Time", OPTIONAL)                                               \
-    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */        \
-    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                     \
-    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                               \
-    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                    \
-    /* The snapshot to restore when the leader tests a backup; otherwise empty. */           \
+#define CATALOG_REQUEST_FIELDS(X, S)                                                               \
+    X(S, 1, STR, LEN(1024), repository, "Repository", SENSITIVE(OPTIONAL))                         \
+    X(S, 2, BYTES, LEN(SECRET_DATA_LEN_MAX), password, "Password", SECRET(OPTIONAL))               \
+    X(S, 3, BYTES, LEN(SECRET_DATA_LEN_MAX), credentials, "Credentials", SECRET(OPTIONAL))         \
+    X(S, 4, STR, LEN(2048), host_key, "HostKey", OPTIONAL)                                         \
+    /* The name of the stack whose backups to list or restore. If it is empty, a listing covers */ \
+    /* all stacks, and a restore requires that the backups all belong to one stack. */             \
+    X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                               \
+    /* Selects the last backup at or before this time; 0: the newest backup. */                    \
+    X(S, 6, TIME, ANY, time, "Time", OPTIONAL)                                                     \
+    X(S, 7, STR, LEN(OBJECT_NAME_LEN_MAX), as, "As", OPTIONAL) /* an isolated copy */              \
+    X(S, 8, BOOL, ANY, keeps_egress, "Egress", OPTIONAL)                                           \
+    X(S, 9, BOOL, ANY, keeps_schedules, "Schedules", OPTIONAL)                                     \
+    X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                          \
+    /* The leader tests a backup by restoring it. In such a request, this names the restic */      \
+    /* snapshot to restore. In other requests it is empty. */                                      \
     X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 
-/* Checks the repository's address. Also checks that `credentials` and `host_key` are set exactly if
- * that kind of repository needs them. ERR_INVALID */
+/* Validates the address of the backup repository, and the fields that depend on its kind:
+ * - `credentials` is required for S3 and SFTP, and must be empty for a directory.
+ * - `host_key` is required for SFTP, and must be empty otherwise.
+ * Returns 0 or ERR_INVALID. */
 NODISCARD int catalog_request_check(const struct catalog_request *r, struct errmsg *why);
 
 #define CATALOG_ROW_FIELDS(X, S)                               \

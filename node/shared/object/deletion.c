@@ -113,9 +113,9 @@ static const char *refusal_of_volume(const struct deletion *d)
         return d->cause == DELETION_EXPIRED
                    ? NULL
                    : "it holds the data of a removed volume, in case you want that data back";
-    /* Containers normally do not mount set-aside data such as NAME.moved-ID, so it looks unused
-     * even if it is the last copy. Such data is therefore deleted only if the holder of NAME has
-     * newer data. */
+    /* Old data of volume NAME is kept under a name such as NAME.moved-ID. Containers normally do
+     * not mount it, so it looks unused even if it is the last copy. It is therefore deleted only
+     * if the node that now holds NAME has newer data. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

@@ -13,20 +13,22 @@
 #define SET_ASIDE_S (UINT64_C(24) * 3600)
 
 /* What a volume of one node is to the cluster. */
-#define VOLUME_NEED_FIELDS(X, S)                                                           \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                        \
-    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                        \
-    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                        \
-    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                        \
-    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                         \
-    /* The ID of the disk image that stores a mirrored volume. Set only for the holder. */ \
-    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                \
-    /* Keeps the volume from being pruned or expiring. It is set in two cases: */          \
-    /*   - This node is not the volume's holder. Its local volume of that name then has */ \
-    /*     different data, which may exist nowhere else. */                                \
-    /*   - A move, backup or restore is in progress, and may need this node's data. */     \
-    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                        \
-    /* This is old data, and a newer copy is in use on the volume's holder. */             \
+#define VOLUME_NEED_FIELDS(X, S)                                                                   \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                                \
+    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                                \
+    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                                \
+    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                                \
+    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                                 \
+    /* The ID of the disk image that stores a mirrored volume. It is set only for the volume's */  \
+    /* holder (the node on which the volume is in use). */                                         \
+    X(S, 8, ID, ANY, image, NULL, OPTIONAL)                                                        \
+    /* True if this node may have the last copy of the data, which must then neither be pruned */  \
+    /* nor expire. There are two cases: */                                                         \
+    /* - This node has a local volume of this name, but does not hold the cluster's volume. The */ \
+    /*   local data is different, and may exist nowhere else. */                                   \
+    /* - A move, backup or restore is in progress, and may need this node's data. */               \
+    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)                                                \
+    /* This is old data, and a newer copy is in use on the volume's holder. */                     \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
 
@@ -76,8 +78,8 @@ struct kept_name {
 };
 struct kept_name kept_name_of(const char *volume);
 
-/* The name NAME.removed-ID, under which the data of a removed volume is kept. removed_name_of()
- * builds the name, or returns "" if `id` is empty. */
+/* After volume NAME is removed, its data is kept as "NAME.removed-ID". removed_name_of() returns
+ * that string, or "" if `id` is empty. */
 struct removed_name {
     char text[VOLUME_NAME_LEN_MAX + 1];
 };

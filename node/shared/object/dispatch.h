@@ -91,27 +91,27 @@ FIELDS_STRUCT(service_record, SERVICE_RECORD_FIELDS);
 FIELDS_STRUCT(peer, PEER_FIELDS);
 
 /* What every node knows of the cluster: gossip keys, root CA keys, its own role. */
-#define CLUSTER_RECORD_FIELDS(X, S)                                                              \
-    X(S, 1, ID, ANY, id, NULL, REQUIRED)                                                         \
-    X(S, 2, LIST, OF(gossip_secret, OBJECT_LIST_MAX), gossip_keys, NULL, OPTIONAL)               \
-    X(S, 3, LIST, OF(ca_root, OBJECT_LIST_MAX), roots, NULL,                                     \
-      OPTIONAL) /* the root CAs, without their secret keys */                                    \
-    /* The role that the receiving node should have. */                                          \
-    X(S, 4, ENUM, node_role, role, NULL, OPTIONAL)                                               \
-    X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                     \
-    /* The receiving node's Raft ID; 0 if it is not a manager. */                                \
-    X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)                                                   \
-    /* The managers have recorded that the receiving node's daemon is stopping. */               \
-    X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL)                                                  \
-    /* The leader's replies to the node's requests for IP addresses for standalone */            \
-    /* containers; see claim.h. */                                                               \
-    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                \
-    /* The host paths, devices and file servers that services need. The node reports which of */ \
-    /* them it finds; see sources.h. */                                                          \
-    X(S, 52, LIST_STR, COUNT(SOURCES_MAX), sources, NULL, OPTIONAL)                              \
-    X(S, 24, LIST, OF(copy_command, COPY_COMMANDS_MAX), copy_commands, NULL, OPTIONAL)           \
-    X(S, 25, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)                 \
-    X(S, 26, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                 \
+#define CLUSTER_RECORD_FIELDS(X, S)                                                               \
+    X(S, 1, ID, ANY, id, NULL, REQUIRED)                                                          \
+    X(S, 2, LIST, OF(gossip_secret, OBJECT_LIST_MAX), gossip_keys, NULL, OPTIONAL)                \
+    X(S, 3, LIST, OF(ca_root, OBJECT_LIST_MAX), roots, NULL,                                      \
+      OPTIONAL) /* the root CAs, without their secret keys */                                     \
+    /* The role that the receiving node should have. */                                           \
+    X(S, 4, ENUM, node_role, role, NULL, OPTIONAL)                                                \
+    X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                                      \
+    /* The receiving node's Raft ID; 0 if it is not a manager. */                                 \
+    X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)                                                    \
+    /* The managers have recorded that the receiving node's daemon is stopping. */                \
+    X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL)                                                   \
+    /* A node asks the leader to allocate IP addresses to its standalone containers. This list */ \
+    /* holds the replies; see claim.h. */                                                         \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
+    /* The host paths, devices and file servers that services need. The node reports which of */  \
+    /* them it finds; see sources.h. */                                                           \
+    X(S, 52, LIST_STR, COUNT(SOURCES_MAX), sources, NULL, OPTIONAL)                               \
+    X(S, 24, LIST, OF(copy_command, COPY_COMMANDS_MAX), copy_commands, NULL, OPTIONAL)            \
+    X(S, 25, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)                  \
+    X(S, 26, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                  \
     X(S, 50, STR, ANY, overlap, NULL, OPTIONAL) /* a warning about that node's address */
 FIELDS_STRUCT(cluster_record, CLUSTER_RECORD_FIELDS);
 

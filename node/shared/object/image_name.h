@@ -4,8 +4,8 @@
 
 #include <stdbool.h>
 
-/* Returns whether the name's registry is CLUSTER_REGISTRY. Shoal generates such names for the
- * images that it builds during a deploy. */
+/* Returns whether `image` names the placeholder registry "shoal.alt" (CLUSTER_REGISTRY). Shoal
+ * gives such names to the container images that it builds during a deploy. */
 bool image_name_is_built(const char *image);
 
 /* An image name shortened for messages: no Docker Hub prefix, and only 12 digits of the digest. */

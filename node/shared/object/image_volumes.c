@@ -199,9 +199,10 @@ static bool has_several_slots(const struct service_spec *spec)
     return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
 }
 
-/* Gives each replica its own volume, by appending a template for the slot number to the name. This
- * applies only to names that Shoal has generated for anonymous volumes, since replicas do not share
- * anonymous volumes. A name that the user chose stays as it is. */
+/* Appends a template to the volume name in `m`, so that the service's replicas get separate
+ * volumes: NAME, NAME-2 and so on. This is done only if Shoal generated the name for an
+ * anonymous volume, because replicas must not share those. A name that the user chose is
+ * unchanged. */
 static int divide_among_slots(const struct naming *n, struct mount *m)
 {
     char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];

@@ -173,9 +173,11 @@ const struct label_def *label_nearest(const char *key, unsigned places);
 /* It is about backups, standby copies or mirrors. Versions up to 0.8 have stored any value of such a label,
  * so the checks below leave it to protection_check(), which runs only when one of them changes. */
 bool label_protects(const struct label_def *def);
-/* Returns whether `key` is the label for the backup hook, or for the command that verifies a trial
- * restore. These commands run in the container of one particular service. They are therefore set
- * per service, even if the other backup settings apply to the whole stack. */
+/* Returns whether `key` is one of the two backup labels whose value is a command:
+ * - shoal.backup.hook, which runs as part of a backup;
+ * - shoal.backup.trial.cmd, which checks the data after a test restore.
+ * Each command runs in one service's container. These labels are therefore set per service, even
+ * if the other backup settings apply to the whole stack. */
 bool label_is_backup_command(const char *key);
 
 /* --- Values */

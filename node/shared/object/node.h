@@ -138,28 +138,27 @@ FIELDS_STRUCT(node_status, NODE_STATUS_FIELDS);
     X(S, 4, STR, LEN(64), addr, "Addr", OPTIONAL)
 FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
 
-#define NODE_FIELDS(X, S)                                                                         \
-    OBJECT_HEAD_FIELDS(X, S)                                                                      \
-    X(S, 5, STRUCT, node_spec, spec, "Spec", ALWAYS)                                              \
-    X(S, 6, STRUCT, node_description, description, "Description", ALWAYS)                         \
-    X(S, 7, STRUCT, node_status, status, "Status", ALWAYS)                                        \
-    X(S, 8, OPT, manager_status, manager, "ManagerStatus", OPTIONAL)                              \
-    /* The role in the node's certificate, which may lag behind the role in `spec`. */            \
-    X(S, 9, ENUM, node_role, role, NULL, OPTIONAL)                                                \
-    X(S, 10, FIXED, SIZE(32), identity_key, NULL, OPTIONAL) /* Ed25519, public */                 \
-    X(S, 11, FIXED, SIZE(32), static_key, NULL, OPTIONAL)   /* X25519, public */                  \
-    X(S, 12, LIST, OF(attachment_ref, OBJECT_LIST_MAX), gateways, NULL,                           \
-      OPTIONAL) /* the node's own address on each ingress network */                              \
-    /* The object version at which `spec` last changed. */                                        \
-    X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL)                                                \
-    /* The leader's answers to this node's requests for IP addresses. The addresses are for */    \
-    /* standalone containers on attachable networks; see claim.h. */                              \
-    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
-    X(S, 60, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                  \
-    /* Lists the container images that the cluster needs and can pull from a registry. No node */ \
-    /* has to keep a copy of these images. Each entry is an image_registry_key(). The list */     \
-    /* applies to the whole cluster, so it is stored only once, in the first manager's node */    \
-    /* object. */                                                                                 \
+#define NODE_FIELDS(X, S)                                                                          \
+    OBJECT_HEAD_FIELDS(X, S)                                                                       \
+    X(S, 5, STRUCT, node_spec, spec, "Spec", ALWAYS)                                               \
+    X(S, 6, STRUCT, node_description, description, "Description", ALWAYS)                          \
+    X(S, 7, STRUCT, node_status, status, "Status", ALWAYS)                                         \
+    X(S, 8, OPT, manager_status, manager, "ManagerStatus", OPTIONAL)                               \
+    /* The role in the node's certificate, which may lag behind the role in `spec`. */             \
+    X(S, 9, ENUM, node_role, role, NULL, OPTIONAL)                                                 \
+    X(S, 10, FIXED, SIZE(32), identity_key, NULL, OPTIONAL) /* Ed25519, public */                  \
+    X(S, 11, FIXED, SIZE(32), static_key, NULL, OPTIONAL)   /* X25519, public */                   \
+    X(S, 12, LIST, OF(attachment_ref, OBJECT_LIST_MAX), gateways, NULL,                            \
+      OPTIONAL) /* the node's own address on each ingress network */                               \
+    /* The object version at which `spec` last changed. */                                         \
+    X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL)                                                 \
+    /* The leader's answers to this node's requests for IP addresses. The addresses are for */     \
+    /* standalone containers on attachable networks; see claim.h. */                               \
+    X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                  \
+    X(S, 60, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                   \
+    /* Lists the container images that the cluster needs and can pull from a registry, so that */  \
+    /* no node has to keep a copy. Each entry is a hash from image_registry_key(). There is one */ \
+    /* list for the whole cluster, and it is stored in the first manager's node object. */         \
     X(S, 61, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)
 
 /* The node's address on an ingress network: it forwards connections to published ports from there. */

@@ -34,13 +34,13 @@ NODISCARD int image_keys_add(struct u64_list *keys, uint64_t key);
 
 /* --- What a node reports */
 
-#define NODE_IMAGE_FIELDS(X, S)                                                              \
-    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                      \
-    X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                                \
-    /* The image is not tied to a CPU architecture, so it suits every node. */               \
-    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                          \
-    /* If the image was built, this lists its base (FROM) images as NAME:TAG@DIGEST. Base */ \
-    /* images from a registry are left out. */                                               \
+#define NODE_IMAGE_FIELDS(X, S)                                                                \
+    X(S, 1, LIST_U64, COUNT(NODE_IMAGE_KEYS_MAX), keys, NULL, OPTIONAL)                        \
+    X(S, 2, U64, ANY, size, NULL, OPTIONAL) /* on the disk */                                  \
+    /* The image is not tied to a CPU architecture, so it suits every node. */                 \
+    X(S, 3, BOOL, ANY, is_portable, NULL, OPTIONAL)                                            \
+    /* For an image built from a Dockerfile, this lists the base (FROM) images that did not */ \
+    /* come from a registry. Each entry has the form NAME:TAG@DIGEST. */                       \
     X(S, 4, LIST_STR, COUNT_LEN(NODE_IMAGE_BASES_MAX, KEPT_IMAGE_LEN_MAX), bases, NULL, OPTIONAL)
 FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
 
@@ -59,12 +59,12 @@ FIELDS_STRUCT(image_failure, IMAGE_FAILURE_FIELDS);
     E(IMAGES_COMPLETE, 3, "complete")
 FIELDS_ENUM(image_listing, IMAGE_LISTING_LIST);
 
-#define NODE_IMAGES_FIELDS(X, S)                                                               \
-    X(S, 1, ENUM, image_listing, listing, NULL, OPTIONAL)                                      \
-    X(S, 2, LIST, OF(node_image, NODE_IMAGES_MAX), list, NULL, OPTIONAL)                       \
-    /* Lists the images that the node has pulled, or has recently found in a registry. Each */ \
-    /* entry is an image_registry_key(). */                                                    \
-    X(S, 3, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)                   \
+#define NODE_IMAGES_FIELDS(X, S)                                                          \
+    X(S, 1, ENUM, image_listing, listing, NULL, OPTIONAL)                                 \
+    X(S, 2, LIST, OF(node_image, NODE_IMAGES_MAX), list, NULL, OPTIONAL)                  \
+    /* Lists the container images that the node has pulled, or has recently found in a */ \
+    /* registry. Each entry is a hash from image_registry_key(). */                       \
+    X(S, 3, LIST_U64, COUNT(REGISTRY_KEYS_MAX), in_registry, NULL, OPTIONAL)              \
     X(S, 4, LIST, OF(image_failure, IMAGE_FAILURES_MAX), failures, NULL, OPTIONAL)
 FIELDS_STRUCT(node_images, NODE_IMAGES_FIELDS);
 
@@ -79,13 +79,13 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
-#define KEPT_IMAGE_FIELDS(X, S)                                                                   \
-    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                           \
-    /* If true, the node also gives the image the tag in `reference`, unless one of its images */ \
-    /* already has that tag. The leader sets this to save a tag from a drained node, because */   \
-    /* that node may soon be removed from the cluster. */                                         \
-    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                 \
-    /* For a base (FROM) image, this is the image_key() of the image built on top of it. */       \
+#define KEPT_IMAGE_FIELDS(X, S)                                                                  \
+    X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                          \
+    /* If true, the node also applies the tag in `reference` to this image, unless the tag is */ \
+    /* already in use on the node. The leader sets this for a tag found on a drained node, so */ \
+    /* that the tag is not lost if the drained node is removed from the cluster. */              \
+    X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                \
+    /* For a base (FROM) image, this is the image_key() of the image built on top of it. */      \
     X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 

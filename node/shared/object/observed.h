@@ -11,9 +11,10 @@
 #define SOURCES_MAX         1024
 #define SOURCE_NAME_LEN_MAX 1024
 
-/* The result of a node's check for a path, device or server that a service needs. Messages declare
- * it as U32 rather than ENUM so that values can be added: an older node would reject an ENUM field
- * with a value that it does not know. */
+/* What a node found when it looked for a path, device or server that a service needs.
+ *
+ * The value is sent as a plain integer (U32), so that later versions can add states. If the
+ * field's type were ENUM, an older node would reject values that it does not know. */
 enum source_state {
     SOURCE_MISSING = 0, /* does not exist, or the server does not respond */
     SOURCE_EMPTY = 1,   /* a folder without entries */

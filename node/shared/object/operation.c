@@ -289,8 +289,9 @@ static int describe_fsck(struct operation *op, const struct volume *v)
                              v->name);
     case FSCK_DAMAGED:
     case FSCK_FAILED:
-        /* Prefer the holder's own error message, which says where the fsck log is. That message may
-         * arrive later than FSCK_DAMAGED; until then, use a generic text. */
+        /* The node that ran fsck sends an error message that says where the log is. It may
+         * report the damage before it sends that message. Until the message arrives, show a
+         * generic one. */
         if (m->fsck.outcome == FSCK_DAMAGED && str_is_empty(m->failure) &&
             str_is_empty(m->of_holder.error))
             return operation_say(

@@ -85,10 +85,9 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
 
 /* Returns whether the managers still wait for the rewind point that `mark` describes.
  *
- * `p->mark_at` holds only the newest request, but one point can satisfy several. Suppose that
- * deploy A requests a point, and deploy B overwrites that request less than MARK_WAIT_NS later. A
- * is still waiting and has changed no data, so B's point suits A too. Both marks then count as
- * awaited. */
+ * `p->mark_at` is the time of the newest request for a point. An unanswered request also counts
+ * if it was made less than MARK_WAIT_NS before that. Its requester (a deploy, for example) is
+ * still waiting and has changed no data, so one rewind point serves both requests. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark)
 {
     return p->confirms_marks && p->mark_at != 0 && mark->state == MARK_ASKED &&
@@ -121,10 +120,10 @@ static void settle(struct volume_points *p, wall_ns holder_time)
 
 void marks_follow_holder(struct volume_points *p, const struct points_status *s, wall_ns now)
 {
-    /* Handle a holder that was just upgraded from a version that did not confirm rewind points.
-     * Deploys and restores do not wait for such a holder, so they may already have changed the
-     * data. A point saved now would include those changes, although it was meant to precede them.
-     * Therefore cancel a request whose time has passed. */
+    /* The node that holds the volume may just have been upgraded from a version that did not
+     * confirm saved rewind points. If so, cancel any overdue request for a point. The deploy or
+     * restore that made the request did not wait for a confirmation, and may have changed the
+     * data already. It is then too late to save the earlier state. */
     if (s->confirms_marks && !p->confirms_marks && p->mark_at < now)
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;

@@ -17,23 +17,25 @@
     X(S, 1, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", ALWAYS)
 FIELDS_STRUCT(point_marks, POINT_MARKS_FIELDS);
 
-/* Appends a copy of `mark` to `p->marks`. An overlong `mark->name` is truncated. Returns 0 or
- * -ENOMEM.
+/* Appends a copy of `mark` (a note on why a rewind point was requested) to `p->marks`. An
+ * overlong name is truncated. Returns 0 or -ENOMEM.
  *
- * Expired marks are removed first. If the list is still full, the oldest mark of the lowest
- * priority is removed too. The priorities are:
- *   - High: a deploy still needs the mark's rewind point.
- *   - Low: the mark is for a backup or a job, and no deploy needs its rewind point.
- *   - Medium: all other marks. */
+ * Expired marks are removed first. If the list is still full, one more is removed. It is the
+ * oldest mark in the first of these groups that is not empty:
+ * 1. Marks made for a backup or a job, unless they are in group 3.
+ * 2. Marks made for other reasons, unless they are in group 3.
+ * 3. Marks whose rewind point is still needed by a deploy. */
 NODISCARD int marks_add(struct volume_points *p, const struct point_mark *mark);
 
-/* Asks the volume's holder to save a rewind point at `mark->time`, and calls marks_add(). */
+/* Requests a rewind point at `mark->time` from the node that holds the volume. Also appends
+ * `mark` to `p->marks`, to record the reason. Returns 0 or -ENOMEM. */
 NODISCARD int marks_ask(struct volume_points *p, const struct point_mark *mark);
 
 const struct point_mark *marks_find(const struct volume_points *p, wall_ns time);
 
-/* Converts a rewind point's time from the managers' clock to the holder's clock. Returns `time`
- * unchanged unless it matches an entry of `p->marks`. */
+/* Looks in `p->marks` for the rewind point that the managers requested at `time`. Returns when
+ * it was saved, by the clock of the node that holds the volume. If that is not recorded, returns
+ * `time` unchanged. */
 wall_ns marks_holder_time(const struct volume_points *p, wall_ns time);
 
 /* Returns whether the managers are still waiting to hear that the point for `mark` was saved. */

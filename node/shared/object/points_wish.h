@@ -12,8 +12,8 @@
 struct points_wish {
     bool is_to_survive, has_rewind_label;
     int64_t rewind; /* the value of that label, in nanoseconds */
-    /* The limit that a label sets on the disk space for rewind points, in bytes. 0 if there is no
-     * such label; see points_wish_space() for the default. */
+    /* How many bytes of disk space the rewind points may use, according to the service's labels.
+     * It is 0 if no label sets a limit; see points_wish_space() for the default. */
     uint64_t space;
 };
 
@@ -38,8 +38,8 @@ static inline bool points_will_fall_short(const struct volume_points *p)
     return p->reach != 0 && p->reach < p->keep;
 }
 
-/* Rounds the duration `reach` down for display, to whole hours, minutes or seconds. `reach`
- * predicts how far back a volume can be rewound. The result is at least a second. */
+/* `reach` is an estimate of how far back in time a volume can be rewound. Returns it rounded
+ * down for display, to whole hours, minutes or seconds. The result is at least one second. */
 int64_t points_rounded_reach(int64_t reach);
 
 #endif /* NODE_SHARED_OBJECT_POINTS_WISH_H */

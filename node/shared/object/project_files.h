@@ -22,8 +22,8 @@
 #define PROJECT_FILE_USE_LIST(E)                                                                  \
     /* The image that holds the files is mounted directly. */                                     \
     E(FILES_READ_ONLY, 0, "read-only")                                                            \
-    /* The files are copied once, from project_file.image into a volume. Without an image, the */ \
-    /* volume starts empty. */                                                                    \
+    /* The files are copied into a volume once, from the container image that they were packed */ \
+    /* into. If there is no such image, the volume starts empty. */                               \
     E(FILES_DATA, 1, "data")                                                                      \
     /* The files are copied into a volume. Each later deploy updates them, except for files */    \
     /* that the application has changed. */                                                       \
@@ -53,9 +53,10 @@ NODISCARD int project_files_read(const struct task_container *c, struct project_
                                  struct errmsg *err);
 void project_files_clear(struct project_file_list *list);
 
-/* Appends to `out` all images that the container needs: first the one that it runs, then those with
- * files from the Compose project. If the label LABEL_FILES is invalid, only the first is appended,
- * because such a container never runs. Returns 0 or -ENOMEM. */
+/* Appends to `out` the names of all images that the container needs. The image that it runs
+ * comes first. Then come the images that hold files mounted from the Compose project, as listed
+ * in the label "shoal.files". If that label is invalid, they are omitted, because the container
+ * will never run. Returns 0 or -ENOMEM. */
 NODISCARD int container_list_images(const struct task_container *c, struct str_list *out);
 
 #endif /* NODE_SHARED_OBJECT_PROJECT_FILES_H */

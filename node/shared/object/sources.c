@@ -50,9 +50,9 @@ static void name_server(const char *words, const char *device, const char *port,
                    port, (int)MIN(strcspn(host, ends), 255), host);
 }
 
-/* Sets *out to a host resource with the given kind and path. The kind becomes SOURCE_IS_OTHER if
- * nodes cannot check whether the path exists. For example, they cannot check a path with a
- * template, which may expand differently for each task. */
+/* Records in *out that a task needs `path` on its host. `out->kind` is normally set to `kind`.
+ * It is set to SOURCE_IS_OTHER if nodes cannot check whether the path exists. One example is a
+ * path that contains a {{...}} template, which may expand differently for each task. */
 static void name_path(enum source_kind kind, const char *path, struct source *out)
 {
     const bool is_plain =

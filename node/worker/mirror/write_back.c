@@ -22,8 +22,9 @@
 #include "node/worker/mirror/freeze_watch.h"
 #include "node/worker/mirror/gauges.h"
 
-/* This process reports its progress to the daemon as the length of a byte-range lock on this file.
- * It uses the volume's disk image, because creating a separate file would fail on a full disk. */
+/* The write-back process tells the daemon the time of its last flush by locking a byte range of
+ * this file. The length of the range encodes the time. The file is the volume's disk image, because
+ * creating a separate file would fail on a full disk. */
 #define LOCK_FILE "image"
 #define STALL_S   1 /* after a stall this long, check for a frozen file system */
 /* The volume's limit on dirty data drifts: the kernel stores it as a fraction of the machine's
@@ -49,8 +50,10 @@ struct write_back {
     bool is_limited; /* the kernel limits the volume's dirty data */
     bool is_throttled;
     mono_ns limited_at;
-    uint64_t written; /* the device's count of bytes written, at the end of the last round */
-    struct device_counts seen; /* the device's counts at the last check for a stall */
+    /* The total bytes written to the volume's block device, as of the end of the last flush. */
+    uint64_t written;
+    /* The block device's I/O statistics, as has_stalled() last read them. */
+    struct device_counts seen;
     mono_ns seen_at;
 };
 
@@ -121,9 +124,9 @@ static void limit_dirty_data(struct write_back *w)
         gauges_watch_writes(&w->gauges, w->target);
 }
 
-/* Updates `w` from the mount's current settings. Throttling normally lasts for one flush, but a
- * killed write-back process may have left it on. In that case `is_throttled` is set here, and the
- * next flush turns throttling off. */
+/* Reads the mount's current settings into `w`, including whether writes are throttled. Writes are
+ * normally throttled only during a flush, but an earlier write-back process may have been killed in
+ * the middle of one. The next flush then turns throttling off. */
 static void follow_mount(struct write_back *w)
 {
     const struct ext4_state fs = ext4_examine(w->target);
@@ -175,9 +178,9 @@ static bool run_round(struct write_back *w, bool throttles)
 /* Returns whether the volume's block device has pending requests but makes no progress. The cause
  * may be a deadlock between frozen file systems (see freeze_watch.h).
  *
- * The watcher thread looks for that deadlock only when the main thread hangs. So after a stall the
- * caller starts a flush, which hangs too and thereby wakes the watcher. With a write delay of 1 s,
- * a flush is due soon anyway, and this function returns false. */
+ * A second thread looks for that deadlock, but only while the main thread hangs. So the caller
+ * reacts to a stall by starting a flush, which makes the main thread hang. That is unnecessary if
+ * the volume is flushed every second anyway, so the result is always false if `delay_s` is 1. */
 static bool has_stalled(struct write_back *w, mono_ns now)
 {
     const struct device_counts before = w->seen;

@@ -106,9 +106,9 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
     return rc;
 }
 
-/* Asks the repository for its snapshots, and puts the newest ones into the job's report. After a
- * backup of a single volume, this function also removes the expired snapshots. After a backup of a
- * whole stack, that is the leader's job. */
+/* Lists the repository's snapshots, and puts the newest ones into the job's report. If the job has
+ * just backed up a single volume, this function also removes the expired snapshots. For backups of
+ * a whole stack, the cluster's leader is responsible for removing them. */
 static int list(struct copy *c, const struct restic *r)
 {
     struct volume_backup newest = { 0 };

@@ -120,8 +120,9 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     fields_deinit(&set_members_type, &all);
     if (rc <= 0)
         return rc;
-    /* Sync first: a point only captures data that has reached the disk image, and a dump that a
-     * backup hook has written may still be in the page cache. */
+    /* Sync before saving the rewind point, which captures only data that has reached the disk
+     * image. A backup hook may have just written a database dump that is still in the page
+     * cache. */
     rc = file_system_sync(copy_data_dir(c, c->report.command.volume).text);
     if (rc == 0)
         rc = set_meet(c);

@@ -14,8 +14,9 @@
  * command, `c->wanted`. Call it on the event loop. */
 void barrier_follow(struct copy *c);
 
-/* Waits on the job's thread until all nodes have reached the barrier. Returns at once unless the
- * job is part of a stack's backup.  ERR_TIMEOUT, -ECANCELED */
+/* Blocks the job's thread until all nodes have reached the barrier. Returns at once unless the job
+ * is part of a stack's backup. Returns ERR_TIMEOUT if the wait at BARRIER_FROZEN takes too long,
+ * and -ECANCELED if the job is cancelled or a restart of the daemon has interrupted the backup. */
 NODISCARD int barrier_await(struct copy *c, enum barrier barrier);
 
 #endif /* NODE_WORKER_VOLUMES_BARRIER_H */

@@ -204,9 +204,9 @@ static void on_command_done(struct background_job *bg, int err)
     copy_ended(c);
 }
 
-/* A mirrored volume can have two entries on its holder: A manages the volume's disk image, and B
- * runs a job on the volume, such as a restore. Given B as `c`, returns A. Returns NULL if this node
- * has no such entry A, or if `c` is A itself. */
+/* Given a job `c` on a mirrored volume, such as a restore, returns the separate `struct copy` that
+ * manages the volume's disk image on the holder. Returns NULL if this node has no such struct, or
+ * if `c` is itself that struct. */
 static const struct copy *image_of(const struct copy *c)
 {
     EACH_COPY(c->copier, copy)
@@ -433,8 +433,8 @@ static void remove_left(struct copier *c, const struct deletion *d)
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
 }
 
-/* Returns whether the disk is full. The flag in the node's description can be seconds old, so the
- * disk is checked again. This avoids deleting data just after a user has freed space. */
+/* Returns whether the disk is full. The cached `disk_full` flag can be seconds old, so if it is
+ * set, the disk is checked again. This avoids deleting data just after a user has freed space. */
 static bool is_disk_full(const struct copier *c)
 {
     return c->cfg.description != NULL && c->cfg.description->problems.disk_full &&

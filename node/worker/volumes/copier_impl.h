@@ -40,7 +40,8 @@ struct copier {
     void (*on_closed)(void *ctx); /* non-NULL while the copier is closing */
     void *closed_ctx;
     bool has_swept;
-    /* True if the managers' last list of commands was full, and so may have been truncated. */
+    /* True if the last list of commands from the managers reached the limit of COPY_COMMANDS_MAX
+     * entries, so that some commands may be missing. */
     bool may_lack_commands;
 };
 
@@ -63,9 +64,8 @@ struct copy {
     /* The size that a mirrored volume needs to hold the incoming files. It is 0 until the volume
      * proves too small. */
     uint64_t needed_size;
-    /* A job such as a restore may work on a mirrored volume whose holder is this node. Another
-     * struct copy then manages the volume's disk image, and this field is the `id` of that struct.
-     * In all other cases the field is empty. */
+    /* The ID of the separate `struct copy` that manages the volume's disk image. It is set only for a
+     * job (such as a restore) on a mirrored volume whose holder is this node. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
@@ -83,7 +83,8 @@ struct copy {
     struct baseline baseline;
     struct peer_stream *question;
     wall_ns taken_at;
-    wall_ns point_at; /* the time of the point that a backup reads, or 0 */
+    /* If a backup reads its files from a rewind point, this is that point's time. Otherwise 0. */
+    wall_ns point_at;
 
     /* A mirrored copy */
     struct process_child server, mounter, loss_finder, write_back;
@@ -92,22 +93,26 @@ struct copy {
     /* After a disk error, the process that serves this copy is not restarted before this time. */
     mono_ns restart_at;
     struct mounting mounting;
-    /* Set during the conversion to a mirrored volume, once a first pass has copied all files into
-     * the new image. Only the changes since `baseline` remain to be copied. */
+    /* Set while a plain volume is converted to a mirrored one, once a first pass has copied all
+     * files into the new disk image. Only files that have changed since that pass (see `baseline`)
+     * remain to be copied. */
     bool is_precopied;
-    /* The disk space that the volume's points use, as last reported by the copy's process. */
+    /* How many bytes the volume's rewind points occupy on disk, as last reported by the
+     * `shoal-mirror` process. */
     uint64_t points_used;
     bool has_reported;
-    /* The disk space in bytes that the volume is waiting for in order to grow, or 0. To free that
-     * space, the node lowers the space limits of its volumes' rewind points. */
+    /* If the volume is waiting for free disk space so that it can grow, this is how many bytes it
+     * needs. Otherwise 0. The node frees the space by lowering the space limits for rewind
+     * points. */
     uint64_t awaited_room;
     /* While direct connections to the mirror fail, this is the time of the next attempt to relay
      * the traffic through the daemons instead. It is 0 if no attempt is scheduled. */
     mono_ns relay_at;
     bool was_relayed;
     bool may_serve;
-    unsigned protocol; /* the protocol version that the copy's process has last reported */
-    int wake;          /* an eventfd on which its job waits, if above 0 */
+    /* The protocol version that the volume's `shoal-mirror` process last reported. */
+    unsigned protocol;
+    int wake; /* an eventfd on which its job waits, if above 0 */
 
     /* The receiver */
     uint64_t room;
@@ -144,8 +149,9 @@ void copier_report(struct copier *c);
 /* Returns whether a job is replacing the files of a mirrored volume. `image` is the volume's
  * replica (disk image) on its holder. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);
-/* Cancels the retry delay of a job that has failed to replace the files in `image`. Call this after
- * the volume has been remounted or has grown. */
+/* Lets a job retry at once if it has failed to replace the files of a mirrored volume. `image` is
+ * the struct that manages the volume's disk image. Call this after the volume has been remounted or
+ * has grown. */
 void copy_resume_filling(const struct copy *image);
 void copier_call_ended(struct copier *c); /* decrements `calls`; may free the copier */
 

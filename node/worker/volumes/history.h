@@ -9,9 +9,10 @@
 
 /* The beginnings of tags */
 #define TAG_CLUSTER "cluster-"
-/* Volumes that one task mounts are backed up together. Suppose that volume A is due hourly and
- * volume B daily. B's extra hourly snapshots get this tag instead of TAG_CLUSTER. They do not count
- * towards limits such as --keep-last, so they cannot push out B's daily snapshots. */
+/* Marks a snapshot that was taken only because another volume was due for a backup. For example, a
+ * task mounts volume A (due hourly) and volume B (due daily). A task's volumes are backed up
+ * together, so B gets extra hourly snapshots. These have this tag instead of TAG_CLUSTER. They do
+ * not count towards limits such as --keep-last, so they cannot push out B's daily snapshots. */
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"

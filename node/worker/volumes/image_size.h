@@ -13,8 +13,9 @@
  * group as `inodes_per_group`. For a new file system, pass 0. */
 uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t inodes_per_group);
 
-/* As image_size_for(), for the file system that is mounted on `dir`. `image` is the path of its
- * image file, or NULL if the file system will be recreated instead of grown. This call blocks. */
+/* Returns the size in bytes that the file system mounted on `dir` needs in order to hold `files`.
+ * The result exceeds the present size. `image` is the path of the disk image, or NULL if the
+ * file system will be recreated instead of grown. This call blocks. */
 uint64_t image_size_needed(struct tree_size files, const char *dir, const char *image);
 
 #endif /* NODE_WORKER_VOLUMES_IMAGE_SIZE_H */

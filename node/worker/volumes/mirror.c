@@ -42,9 +42,9 @@
 /* After a disk error, the volume's `shoal-mirror` process on this node stays stopped for this long.
  * That gives the managers time to fail over to the other node. */
 #define DISK_RETRY_NS (10 * NS_PER_S)
-/* How long a volume waits for disk space in order to grow. Meanwhile, the node deletes rewind
- * points to free that space. This may never succeed, because a rewind point cannot be deleted while
- * in use. */
+/* The longest time that a volume waits for the disk space that it needs to grow. Meanwhile, the
+ * node deletes rewind points to free that space. The wait needs a limit because a rewind point
+ * cannot be deleted while it is in use. */
 #define ROOM_WAIT_NS (300 * NS_PER_S)
 #define FETCH_NS     (15 * NS_PER_S)
 

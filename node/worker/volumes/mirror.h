@@ -44,7 +44,7 @@ NODISCARD int mirror_release(struct copy *c);
 NODISCARD int mirror_extract(struct copy *c, bool is_orphan);
 NODISCARD int mirror_discard(struct copy *c);
 
-/* Whether a user has removed the volume while this copy was mounted. */
+/* Returns whether a user removed the mirrored volume while it was mounted on this node. */
 bool mirror_is_removed(const struct copy *c);
 /* Starts to save the data of a removed mirrored volume, which is kept for a day in case the user
  * wants it back. Copies the files from the disk image to `c->dir`. Also creates the marker file
@@ -79,8 +79,8 @@ bool mirror_await_room(struct copy *c, uint64_t bytes);
 
 /* mirror_connections.c */
 NODISCARD int mirror_accept_relay(const struct peer_call *call);
-/* If the holder and the mirror cannot connect directly, makes the daemons of their nodes relay
- * the traffic. Call this function on the copy's thread. */
+/* If the holder and the mirror cannot connect directly, this function makes the daemons of their
+ * nodes relay the traffic. Call it on the thread that runs `c->job`. */
 void mirror_relay_if_cut_off(struct copy *c, const struct mirror_status *s, mono_ns now);
 
 #endif /* NODE_WORKER_VOLUMES_MIRROR_H */

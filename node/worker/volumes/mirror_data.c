@@ -475,7 +475,8 @@ int mirror_extract(struct copy *c, bool is_orphan)
                           "delete its directory",
                           dir.text, volume);
     rc = mark_all(dir.text);
-    /* Delete the points first, because the extracted files may need their disk space. */
+    /* Delete the rewind points first, to make room for the files that are about to be copied out of
+     * the disk image. */
     if (rc == 0)
         rc = point_files_remove(dir.text);
     if (rc == 0)

@@ -53,8 +53,8 @@ int names_create(struct background_job *bg, const char *volume)
 }
 
 /* Creates a volume that will keep old data for a day. A label on the volume gives the expiry time.
- * The label takes effect only when the caller allows automatic deletion with retired_set(), which
- * it does after moving the data in. */
+ * The label alone does not cause deletion: after moving the data in, the caller must also call
+ * retired_set() to allow it. */
 static int create_expiring(struct background_job *bg, const char *volume)
 {
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];
@@ -169,8 +169,8 @@ static int retire(void *job)
     int rc;
 
     /* Refuse while the disk image of a formerly mirrored volume is still mounted. The mount could
-     * disappear while we are moving files out of it. The image's files are saved as a separate
-     * volume after the unmount, so no data is lost. */
+     * disappear while we are moving files out of it. No data is lost: after the unmount, the files
+     * in the disk image are saved as a separate volume. */
     if (mirrored_is_set(data_dir.text) && dir_is_mount_point(data_dir.text))
         return errmsg_set(&bg->errmsg, ERR_IN_USE,
                           "cannot set aside the volume's data yet. The volume used to be mirrored, "
@@ -536,14 +536,14 @@ static int give_source_back(struct background_job *bg)
                                                                 .arg = bg });
 }
 
-/* Undoes a restore or an adoption, by putting the volume's former data back.
+/* Undoes a restore or a `shoal volume adopt`, by putting the volume's former data back.
  *
- * If the operation has already changed the volume, files must be moved back. That is refused while
- * a container uses the volume. It is also refused if the volume is mirrored and its disk image is
- * not mounted on this node.
+ * If the operation has already changed the volume, files must be moved back. That requires that no
+ * container uses the volume. If the volume is mirrored, its disk image must also be mounted on this
+ * node.
  *
- * If the volume is still unchanged, those two checks are skipped. They may be what blocks the
- * operation itself, and must not block its cancellation as well. */
+ * If the volume is still unchanged, neither requirement applies. The operation may be stuck on one
+ * of those same requirements, and it must still be possible to cancel it. */
 static int undo(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

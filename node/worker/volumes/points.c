@@ -35,7 +35,8 @@ struct point_call {
     struct copier *copier;
     struct files_call call;
     struct path dir, path;
-    struct path in_use; /* the mount point of the live volume; may be unmounted */
+    /* The directory for the volume's current files. The volume is not always mounted there. */
+    struct path in_use;
     struct channel channel;
 };
 

@@ -7,9 +7,11 @@
 
 struct sharing {
     uint64_t room;
-    /* `budget` is how many bytes the calling volume may use for rewind points. `surplus` is how
-     * many bytes could be freed: the total that the volumes sharing the disk use for rewind points
-     * beyond their guaranteed minimums. */
+    /* `budget` is how many bytes the job's volume may use for rewind points.
+     *
+     * `surplus` is how many bytes could be freed by deleting rewind points. Each volume without a
+     * fixed limit is guaranteed a minimum of space for them. `surplus` adds up what those volumes
+     * use above their minimums. */
     uint64_t budget, surplus;
 };
 

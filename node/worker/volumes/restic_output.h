@@ -13,7 +13,8 @@
 #define RESTIC_WORDS_LEN 400
 /* The time limit for the first restic command, which tests whether a repository is reachable. */
 #define RESTIC_PROBE_NS (90 * NS_PER_S)
-/* The shorter time limit for the reachability test, used once restic retries a failed request. */
+/* Replaces RESTIC_PROBE_NS as the time limit once restic reports that it is retrying a failed
+ * request. */
 #define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
 /* When restic retries a failed request, the status shows the error for this long. The time is twice
  * restic's longest pause between attempts, so the error stays visible while the retries

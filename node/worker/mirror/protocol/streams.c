@@ -26,7 +26,8 @@ static bool is_worth_less(const struct replica *r, const struct write_stream *a,
     return a->len < b->len;
 }
 
-/* Returns the length of the stream that this write continues, or 0 if it starts a new stream. */
+/* Records a write in the table of streams (runs of sequential writes). Returns the previous length
+ * of the stream that the write continues, or 0 if it starts a new stream. */
 uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
 {
     struct write_stream *const all = r->streams.items, *least = all;
@@ -47,12 +48,13 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
     return 0;
 }
 
-/* Resets the length of each stream to 0. Call this after saving a rewind point.
+/* Resets the recorded length of each stream (run of sequential writes) to 0. Call this after saving
+ * a rewind point.
  *
- * The longer a stream is, the more sectors ahead of it are saved to the undo log in advance (see
- * saving.c). That saving starts over after each rewind point. Without the reset, a long but slow
- * stream would waste space: each point would save many sectors that the stream does not reach
- * before the next point. */
+ * Sectors that a stream is about to overwrite are saved to the undo log in advance (see saving.c).
+ * The longer the stream, the more sectors are saved, and each rewind point saves them again. Without
+ * the reset, a long but slow stream would waste space on sectors that it does not reach before the
+ * next rewind point. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

@@ -42,8 +42,9 @@ bool substitutes_have_room_for_block(const struct replica *r)
     return r->substitutes.count + r->cfg.block_sectors <= SUBSTITUTE_BLOCKS * r->cfg.block_sectors;
 }
 
-/* Keeps a repaired sector in memory until it has been verified on disk. The sector is verified
- * after the next flush. Write the sector right before this call, so that this flush includes it. */
+/* Keeps a repaired sector in memory until it has been verified on disk, which happens after the
+ * next flush. The caller must write the sector right before this call, so that the next flush
+ * covers the write. */
 void substitutes_add(struct replica *r, uint64_t offset, struct slice sector)
 {
     struct substitutes *all = &r->substitutes;

@@ -21,9 +21,10 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* Writes the hash of each block of a loaded extent to `out_hashes`, and returns a bit for each block that has
- * a damaged sector. The hashes are keyed with the connection's secret salt, so an application cannot
- * craft two different blocks with the same hash. */
+/* Hashes each block of the extent (a fixed-size range of the volume) in `load`, and writes the
+ * hashes to `out_hashes`. Returns a bit mask of the blocks that have a damaged sector. The hashes
+ * are keyed with the connection's secret salt, so an application cannot craft two different blocks
+ * with the same hash. */
 uint64_t compare_hash_extent(struct replica *r, const struct buffer *load, uint8_t *out_hashes)
 {
     const size_t len = block_len(r);
@@ -178,9 +179,9 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     }
 }
 
-/* A full comparison sends the differing blocks of an extent to the mirror, counts them as `mended`,
- * and then compares the extent again. This function recounts the sent blocks that still differ as
- * `unmended`. They are not sent again. */
+/* Corrects the statistics for blocks that were sent to the mirror but still differ. A comparison of
+ * the whole volume counts a block as `mended` when it sends the block, and then compares the block
+ * again. If the block still differs, it counts as `unmended` instead, and is not sent again. */
 static void count_unmended(struct replica *r, const struct compared_extent *x, uint64_t differing)
 {
     const uint64_t len = (uint64_t)__builtin_popcountll(differing & x->sent) * block_len(r);

@@ -9,10 +9,13 @@
 #include "base/collections/list.h"
 #include "node/worker/mirror/points/point_file.h"
 
-/* Each bitmap has one bit for each extent. */
+/* The volume is divided into fixed-size ranges, called extents. Each of these bitmaps has one bit
+ * per extent. */
 enum replica_bitmap {
-    BITMAP_MARKS, /* the holder's and the mirror's image may differ in the extent */
-    BITMAP_DIRTY, /* after a crash, the extent's checksums may not match its data */
+    /* A set bit means that the extent may differ between the holder and the mirror. */
+    BITMAP_MARKS,
+    /* A set bit means that the extent's checksums may not match its data after a crash. */
+    BITMAP_DIRTY,
     BITMAP_COUNT
 };
 
@@ -21,7 +24,8 @@ enum disk_verb {
      * is NULL, it only caches the checksums. */
     VERB_READ,
     VERB_WRITE,
-    VERB_SYNC, /* makes completed writes durable, and optionally the checksums */
+    /* Makes completed writes durable. If `with_checksums` is set, it syncs the checksums too. */
+    VERB_SYNC,
     VERB_SYNC_POINTS,
     /* These two requests complete only when the saved data is durable. */
     VERB_SAVE_BITS,
@@ -35,7 +39,7 @@ struct disk_request {
     /* The byte offset in the disk image. For VERB_SAVE_BITS, it is the offset in the bitmap. */
     uint64_t offset;
     size_t len;
-    uint8_t *data; /* must be sector-aligned for reads and writes of the image */
+    uint8_t *data; /* must be sector-aligned for reads and writes of the disk image */
     union {
         bool is_durable; /* the write is durable when it ends */
         bool with_checksums;

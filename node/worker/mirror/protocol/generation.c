@@ -22,8 +22,8 @@
 #include "node/worker/mirror/protocol/impl.h"
 
 #define SAVE_EVERY_NS NS_PER_S
-/* The shortest interval between reports of this copy's generation to the managers. Each report
- * costs a Raft log entry. */
+/* The shortest interval at which this node reports its generation (the change counter of its data)
+ * to the managers. Each report costs a Raft log entry. */
 #define REPORT_EVERY_NS (30 * NS_PER_S)
 #define INQUIRY_NS      (3 * NS_PER_S)
 
@@ -39,8 +39,9 @@ static bool is_current(const struct replica *r)
     return r->is_serving || r->session.stage == STAGE_CAUGHT_UP;
 }
 
-/* Returns `next`, updated with the values that have changed in memory since the last save. Also
- * raises the generation if this copy's data has changed and is known to be up to date. */
+/* Returns the state to save: `next`, plus the values that have changed in memory since the last
+ * save. Also raises the generation (change counter) if the local data has changed and is known to
+ * be up to date. */
 static struct replica_state with_changes(struct replica *r, struct replica_state next)
 {
     struct generations *g = &r->generations;
@@ -78,11 +79,12 @@ static void begin_save(struct replica *r)
     queue_submit(r, &g->save);
 }
 
-/* Call this before saving a new state B synchronously. A background save of an older state A may
- * still be running, and would set `cfg.state` back to A when it ends. This function prevents that.
+/* Call this before saving the replica's state synchronously. A background save may still be
+ * running, and its completion would overwrite `cfg.state` with an older state. This function makes
+ * the replica discard that older state.
  *
- * If A has a raised generation, discarding A loses the raise. `has_changed` is then set again, so
- * that with_changes() repeats it. */
+ * If the discarded state had a new generation (change counter), this function sets `has_changed`,
+ * so that a later save raises the generation again. */
 void generation_outdate_save(struct replica *r)
 {
     struct generations *g = &r->generations;
@@ -112,9 +114,9 @@ static bool has_unsaved_changes(const struct replica *r)
 
 /* --- Serving */
 
-/* Restarts the check for a disk that was rolled back. Call this when the managers change the
- * in-sync list, their record of the volume's holder and mirror. `next` is the state that the caller
- * is about to save. */
+/* Restarts the check of whether the local disk was rolled back, for example to a snapshot. Call
+ * this when the managers change their record of the volume's holder and mirror. `next` is the state
+ * that the caller is about to save. */
 void generation_change_set(struct replica *r, struct replica_state *next, bool has_new_peer)
 {
     struct generations *g = &r->generations;
@@ -139,10 +141,10 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
 bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
 {
     const struct generations *g = &r->generations;
-    /* `s` may have a higher epoch than the one on disk, yet be old: the disk may have been restored
-     * from an even older snapshot. So a restarted holder first asks its peer whether the disk was
-     * rolled back, and then asks the managers for a new epoch. `is_granted` says whether `s` is the
-     * managers' answer. */
+    /* A higher epoch in `s` than on disk does not prove that `s` is current, because the disk may
+     * have been restored from an old snapshot. So a restarted holder first asks its peer whether
+     * the disk was rolled back, and then asks the managers for a new epoch. `is_granted` is true if
+     * `s` answers that request. */
     const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
     const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
 
@@ -185,9 +187,10 @@ bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
     return false;
 }
 
-/* Detects whether the mirror's disk was rolled back, and if so schedules a comparison of all data.
- * Runs on the holder. `shared` is the generation that the mirror has just announced. A lower value
- * than before reveals the rollback. Returns false once the holder's disk has failed. */
+/* Runs on the holder, and schedules a comparison of all data if the mirror's disk was rolled back.
+ * `shared` is the generation (change counter) that the mirror has just announced. If the mirror
+ * announced a higher one earlier, its disk was rolled back. Returns false once the holder's disk
+ * has failed. */
 bool generation_check_mirror(struct replica *r, uint64_t shared)
 {
     struct generations *g = &r->generations;
@@ -209,8 +212,8 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
 
 /* Returns whether the mirror accepts a holder with this protocol version. It refuses a holder that
  * speaks version 1 after having spoken a later version. That holder's disk may have been rolled
- * back to before an upgrade, and its old data would overwrite the mirror's. A mere downgrade of
- * Shoal is refused too, because version 1 sends no generations that could rule out a rollback. */
+ * back to before an upgrade, and its old data would overwrite the mirror's. The holder may also
+ * just have been downgraded, but version 1 gives the mirror no way to tell the two cases apart. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
     r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;

@@ -32,11 +32,11 @@
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
-/* How long the mirror's disk and the holder's disk may stall before they count as hung. A stalled
- * disk is behind the other in its flushes, and makes no progress.
+/* How long a disk may stall before it counts as hung. A disk is stalled while it makes no progress
+ * and has finished fewer flushes than the other node's disk.
  *
- * The mirror's limit must be the shorter one, so that a hung mirror is disconnected first.
- * holder_wish() can then blame any longer stall on the holder's own disk. */
+ * The mirror's limit must be the shorter one, so that a hung mirror is disconnected first. The
+ * holder can then blame any longer stall on its own disk. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
@@ -83,10 +83,10 @@ uint64_t holder_request_flush(struct replica *r)
 
 /* Starts to serve as the holder, and requests a first flush.
  *
- * The flush matters when this node, B, has taken over from node A. B may have received writes from
- * A that it has not synced yet, and that a crash of B would lose. A's bitmap of changed extents is
- * the record of those writes, but A clears it after catching up as the new mirror. The writes must
- * be durable on B by then, so compare_step() ends the catch-up only after this flush. */
+ * The flush matters after a failover. This node may have unsynced writes from the old holder, and
+ * would lose them in a crash. The old holder has a bitmap that records where those writes went, but
+ * clears the bitmap once it has caught up as the new mirror. The writes must be durable here by
+ * then, so compare_step() does not end the catch-up until this node has synced them. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
@@ -176,8 +176,9 @@ enum mirror_wish holder_wish(const struct replica *r)
         return r->has_mirror_left || r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
     if (!r->cfg.state.set.is_in_sync)
         return WISH_ADD;
-    /* Ask the managers to let the mirror take over if the holder's disk is hung. A stall this long
-     * must be the holder's: watch_disks() disconnects a stalled mirror sooner. */
+    /* If the holder's disk is hung, ask the managers to let the mirror take over. The mirror cannot
+     * be the cause of such a long stall, because watch_disks() would already have disconnected
+     * it. */
     if (r->now - r->session.moved_at >= HOLDER_LAG_NS || queue_hangs(r, HOLDER_LAG_NS))
         return WISH_RESIGN;
     return WISH_NONE;
@@ -225,7 +226,8 @@ static void pace(struct replica *r)
         return;
     r->paced_len = 0;
     r->pace_flush = holder_request_flush(r);
-    replica_wake_at(r, r->now); /* step again at once, to apply the writes that were held back */
+    /* Schedule another replica_step() at once, to apply the writes that were held back. */
+    replica_wake_at(r, r->now);
 }
 
 void holder_send_write(struct replica *r, uint64_t offset, struct slice data)
@@ -253,11 +255,11 @@ uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
     return ++r->accepted;
 }
 
-/* Applies a write to the local disk image, and sends it to the mirror. `now` must come from
- * points_take_due(). Returns false once the disk has failed.
+/* Applies a write to the local disk image, and sends it to the mirror. `now` must be the time
+ * returned by points_take_due(). Returns false once the disk has failed.
  *
- * The caller must first set the bits for the written range in BITMAP_MARKS, and save that bitmap.
- * Otherwise a crash could leave the copies different, with no record of where they differ. */
+ * The caller must first record on disk that the two copies may differ in the written range (see
+ * BITMAP_MARKS). Otherwise a crash could leave the copies different, with no record of where. */
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
 {
     if (!points_note_write(r, now) || !checksums_write(r, e))

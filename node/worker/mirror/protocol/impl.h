@@ -9,10 +9,10 @@
 #include "node/worker/mirror/protocol/queue.h"
 
 #define SILENCE_NS (2 * NS_PER_S) /* a peer that is silent for this long is disconnected */
-/* The interval between sweeps, which clear old bits from the two bitmaps of enum replica_bitmap. A
- * write sets the bits of its extent, a fixed-size range of the volume. Normally the second sweep
- * after the extent's last write clears them. BITMAP_MARKS is swept only while the mirror has caught
- * up. */
+/* The interval between sweeps. Each write sets bits in BITMAP_MARKS and BITMAP_DIRTY for the ranges
+ * that it touches, and a sweep clears the bits of idle ranges. A bit is normally cleared by the
+ * second sweep after the last write to its range. BITMAP_MARKS is swept only if the mirror has
+ * caught up. */
 #define SWEEP_NS (30 * NS_PER_S)
 /* The pause after each extent when computing checksums or comparing copies, unless the work is
  * urgent. */
@@ -30,19 +30,21 @@
  * If the counter ever falls, the disk was rolled back. The "shared generation" is the counter's
  * latest value from a time when the two nodes were connected. See generation.c. */
 enum message_kind {
-    /* A heartbeat. `at`: the sender's shared generation. `value`: a counter that rises while the
-     * sender's disk makes progress towards a flush, and so shows that the disk is not hung. */
+    /* A heartbeat. `at`: the sender's shared generation (a change counter; see generation.c).
+     * `value`: a counter that rises while the sender's disk makes progress towards a flush, and so
+     * shows that the disk is not hung. */
     MESSAGE_PING = 1,
-    /* Refuses a connection. `at`: the sender's epoch. `value`: the newest generation that it has
-     * received from the other copy. */
+    /* Refuses a connection. `at`: the latest epoch (a holder's term) that the sender knows.
+     * `value`: the highest generation (change counter) that the sender has heard from its peer. */
     MESSAGE_REFUSED = 2,
     /* Carries a piece of the mirror's bitmap of extents that need comparing. `data`: the piece.
      * `at`: its byte offset in the bitmap. */
     MESSAGE_MARKS = 3,
-    /* The mirror has sent its last MESSAGE_MARKS. `at`: the mirror's shared generation. `value`:
-     * the newest generation that the mirror has received from the holder. */
+    /* The mirror has sent its last MESSAGE_MARKS. The two numbers are change counters that reveal a
+     * rolled-back disk (see generation.c). `at`: the mirror's shared generation. `value`: the
+     * newest generation that the mirror has received from the holder. */
     MESSAGE_READY = 4,
-    MESSAGE_WRITE = 5, /* write `data` to the image at offset `at` */
+    MESSAGE_WRITE = 5, /* write `data` to the disk image at offset `at` */
     /* Asks the mirror to flush. `at`: the flush's sequence number. `value`: 1 if the holder has
      * sent all the data that the mirror lacked. */
     MESSAGE_FLUSH = 6,
@@ -53,8 +55,8 @@ enum message_kind {
     MESSAGE_DIFFER = 9,
     /* Since protocol version 2: */
 
-    /* Tells the mirror that the mirror's disk was rolled back. `at`: the highest generation that
-     * the holder has received from the mirror. */
+    /* Tells the mirror that its disk was rolled back to an older state. `at`: the highest
+     * generation (change counter) that the holder has received from the mirror. */
     MESSAGE_BEHIND = 10,
     /* The mirror is shutting down, and has recorded that it must not be promoted. */
     MESSAGE_LEAVE = 11,
@@ -63,8 +65,8 @@ enum message_kind {
      * block. */
     MESSAGE_BLOCK = 13,
     /* Compares a range of zeros. The holder says that `value` extents, starting at extent `at`, are
-     * all zeros. The mirror replies with another MESSAGE_BLANK. There, `value` counts the mirror's
-     * consecutive all-zero extents from the start of that range, at most to its end. */
+     * all zeros. The mirror checks those extents in order, and stops at the first that is not all
+     * zeros. It replies with a MESSAGE_BLANK whose `value` says how many extents passed. */
     MESSAGE_BLANK = 14,
     /* Since protocol version 3: */
 
@@ -87,8 +89,9 @@ enum message_kind {
     /* Asks the mirror to verify the files that store its rewind points. In the mirror's answer,
      * `value` counts the damaged files. */
     MESSAGE_CHECK = 20,
-    /* Corrects the time of a rewind point after a clock jump. `at` and `data` identify the rewind
-     * point by its start time and epoch. `value`: the correction. */
+    /* Corrects the time of a rewind point after a clock jump. `at`: the point's uncorrected start
+     * time. `data`: the epoch (holder's term) in which the point was saved. `value`: the amount by
+     * which to shift the time. */
     MESSAGE_REDATE = 21,
     MESSAGE_KINDS
 };
@@ -103,7 +106,8 @@ struct message {
  * and waits for the holder to close the connection. */
 enum stage { STAGE_ALONE, STAGE_GREETED, STAGE_CATCHING_UP, STAGE_CAUGHT_UP, STAGE_LEFT };
 
-/* An extent whose comparison has begun. The masks have a bit for each block. */
+/* An extent (a fixed-size range of the volume) that the holder is comparing with the mirror. The
+ * sets of blocks below are bit masks, with one bit for each block of the extent. */
 struct compared_extent {
     uint64_t extent;
     enum { EXTENT_NEEDS_HASHES, EXTENT_AWAITS_ANSWER, EXTENT_DIFFERS, EXTENT_IS_DONE } state;
@@ -165,14 +169,14 @@ struct session {
     /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
     uint64_t first_whole; /* the first flush after the mirror was sent all its missing data */
-    /* The flush that covers all writes before the last sweep of BITMAP_MARKS. The next sweep clears
-     * the bits of those writes, so it waits until both disks have finished this flush. */
+    /* A periodic sweep clears the bits of old writes from BITMAP_MARKS. This flush covers all
+     * writes made before the last sweep. The next sweep waits until both disks have finished it. */
     uint64_t sweep_flush;
     mono_ns sweep_at;
     uint64_t common;        /* the last flush that both replicas have on disk */
     uint64_t peer_progress; /* the progress counter of the mirror's disk, from its last ping */
-    /* The slower disk's progress counter (see MESSAGE_PING) at the last step. Of the holder's and
-     * the mirror's disk, the slower is the one that has finished fewer flushes. */
+    /* The progress counter (see MESSAGE_PING) of whichever disk has finished fewer flushes, as of
+     * the last replica_step(). */
     uint64_t slower_progress;
     /* A stall of the slower disk is measured from this time. It is reset whenever that disk makes
      * progress, or both disks have finished the same flush. */
@@ -201,8 +205,10 @@ struct session {
 
 /* checksums.c */
 struct checksums {
-    uint8_t *stale;      /* extents whose checksums must be recomputed, as after a crash */
-    uint8_t *written;    /* extents whose data or checksums were written since the last sweep */
+    uint8_t *stale; /* extents whose checksums must be recomputed, as after a crash */
+    /* A bitmap of the extents whose data or checksums were written since the last periodic cleanup
+     * of BITMAP_DIRTY (see SWEEP_NS). */
+    uint8_t *written;
     uint8_t *entries;    /* room for the checksums of one extent */
     struct buffer *load; /* the extent whose checksums are being computed */
     uint64_t stale_count, next_stale;
@@ -214,41 +220,44 @@ struct checksums {
 
 /* The counters that detect a disk that was rolled back to an older state (generation.c). */
 struct generations {
-    /* The highest shared generation that the peer has announced. */
+    /* The highest shared generation (see generation.c) that the peer has announced. */
     uint64_t heard;
     uint64_t least; /* this copy's next generation must be higher than this value */
     /* The generation shown to the managers while this copy is serving or connected. It is updated
      * only at intervals, so it may be lower than the actual generation. */
     uint64_t reported;
-    bool has_changed; /* the image has changed on disk since the generation was last raised */
-    bool is_trusted;  /* this process knows that its disk was not rolled back */
+    /* Whether the data on disk has changed since the generation (change counter) was raised. */
+    bool has_changed;
+    bool is_trusted; /* this process knows that its disk was not rolled back */
     /* Whether a restarted holder has finished asking its peer if the local disk was rolled back. A
      * timeout counts as an answer. The flag is cleared when the managers change `cfg.state.set`. */
     bool has_inquired;
     bool has_refused_holder;
-    /* The managers keep a versioned record of the holder and the mirror (`cfg.state.set`). This is
-     * the record's version when this restarted holder asked for permission to serve again. The
-     * record that grants the permission has the next version. */
+    /* A restarted holder asks the managers for permission to serve again. This is the version that
+     * their record of the volume (`cfg.state.set`) had at the time of the request. The managers
+     * grant the permission in the next version. */
     uint64_t wished_restart_in;
     mono_ns inquiry_ends_at, save_at, report_at;
     struct operation save; /* the asynchronous request that writes `saving` to disk */
     struct replica_state saving;
-    bool is_save_outdated; /* a later save has replaced `save` */
+    /* Whether a newer state was saved while the request `save` was still running. */
+    bool is_save_outdated;
 };
 
-/* The repair of a damaged block with data from the mirror (repair.c). Blocks are identified by
- * their offset in the image. */
+/* The repair of a damaged block with data from the mirror (see repair.c). Blocks are identified by
+ * their offset in the disk image. */
 struct repair {
     bool is_running;
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
     /* When the running repair began, or when it last had a connection to the mirror, whichever is
-     * later. It is 0 until repair_step() has seen the repair. A repair that a read needs waits at
-     * least SILENCE_NS from this time for a disconnected mirror to return. */
+     * later. It is 0 until repair_step() has seen the repair. If a read depends on the repair, the
+     * mirror gets at least SILENCE_NS from this time to reconnect. */
     mono_ns connected_at;
-    /* When the mirror was last connected, even if no repair was running. If it has not connected in
-     * this epoch, this is the time of the epoch's first repair_step(), and 0 before that. */
+    /* When the mirror was last connected, even if no repair was running. It is reset to 0 when this
+     * node starts to serve as the holder. The next repair_step() then sets it to the current time,
+     * whether or not the mirror is connected. */
     mono_ns mirror_seen_at;
     mono_ns failed_until;
     uint64_t repaired;   /* bytes */
@@ -263,11 +272,12 @@ struct repair {
 struct substitutes {
     struct substitute {
         uint64_t offset;
-        uint64_t flush;  /* the flush that covers the repair's write */
+        /* The sequence number of the flush that makes the repaired sector durable. */
+        uint64_t flush;
         bool is_refused; /* the sector did not read back correctly from the disk */
     } items[SUBSTITUTE_BLOCKS * 64];
     size_t count;
-    uint8_t *data;       /* a sector for each item */
+    uint8_t *data;       /* the contents of the sectors, in the order of `items` */
     struct buffer *load; /* the sector that is being read back */
 };
 
@@ -283,7 +293,7 @@ struct points {
     uint64_t first_after_step;
     int64_t steps_back;
     struct mark_request {
-        wall_ns at; /* the requested time; 0: no request */
+        wall_ns at; /* when to save the rewind point; 0 if none is requested */
         /* The latest time to take the rewind point, even if the wall clock has not reached `at`. It
          * is 0 for a new request, until the next replica_step(). */
         mono_ns deadline;
@@ -300,9 +310,9 @@ struct points {
     uint32_t damaged;
     bool has_taken_undo_point, has_command, has_policy;
     struct buffer *marker_load;
-    /* The time of the rewind point to restore if the current rewind is interrupted. A rewind stores
-     * this time in a marker in the image's first sector (see points/marker.h). It is 0 if the image
-     * has no marker. */
+    /* Identifies, by its time, the rewind point to restore if the current rewind is interrupted. A
+     * rewind stores this time in a marker in the first sector of the disk image (see
+     * points/marker.h). It is 0 if there is no marker. */
     wall_ns marker_undo_point;
     enum { MARKER_STAYS, MARKER_OVERWRITTEN, MARKER_SYNCING } marker;
     uint8_t *block; /* a scratch buffer of one block */
@@ -326,7 +336,8 @@ struct saved_bitmap {
     uint8_t *durable, *saving;
     size_t changed_from, changed_to; /* the range of bytes to save; `changed_to` is 0 if none */
     struct operation save;
-    bool is_save_outdated; /* a later save has replaced `save` */
+    /* Whether the bitmap was saved synchronously while the request `save` was still running. */
+    bool is_save_outdated;
 };
 
 /* A write or a received message that waits in the backlog until it can be applied (backlog.c). */
@@ -351,8 +362,8 @@ enum readiness {
 struct backlog {
     struct entry *entries; /* a ring */
     size_t first, count;
-    /* COMPARE messages that wait outside the ring while their extent is read, so that they do not
-     * block later entries. */
+    /* MESSAGE_COMPARE requests whose data is still being read from disk. They wait here instead of
+     * in `entries`, so that they do not block later messages. */
     struct entry passed[COMPARE_WINDOW];
     size_t passed_count;
 };
@@ -376,7 +387,8 @@ struct replica {
     struct checksums checksums;
     struct generations generations;
     struct points points;
-    /* `losses` and `scrub` may be newer than their saved versions in `cfg.state`. */
+    /* The record of lost data, and the results of comparing the whole volume. Both may be newer
+     * than their saved versions in `cfg.state`. */
     struct mirror_losses losses;
     struct mirror_scrub scrub;
     mono_ns now, wake_at;
@@ -389,14 +401,14 @@ struct replica {
 
     /* The holder's state. */
 
-    /* Bitmaps of extents: those written since the last sweep, and those to compare with the
-     * peer. */
+    /* Bitmaps with one bit per extent. `recent` has the extents written since the last periodic
+     * cleanup of BITMAP_MARKS. `to_compare` has the extents to compare with the peer. */
     uint8_t *recent, *to_compare;
     /* Flushes have sequence numbers. A flush is first `requested`, then `syncing` and `synced` on
      * the local disk, and finally `flushed` when it has succeeded. Each field holds the newest
      * flush to reach that stage; see holder.c. */
     uint64_t requested, syncing, synced, flushed;
-    /* Writes have sequence numbers too. A write is `accepted` into the backlog, `applied` to the
+    /* Writes have sequence numbers. A write is `accepted` into the backlog, `applied` to the disk
      * image, `covered` by a requested flush, and finally `acknowledged`. Each field holds the
      * newest write to reach that stage. `to_flush` is the newest write that must be flushed. */
     uint64_t accepted, applied, to_flush, covered, acknowledged;

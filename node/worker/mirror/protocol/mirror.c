@@ -31,9 +31,9 @@ static void keep_undecided(struct replica *r, const struct buffer *load, uint64_
     }
 }
 
-/* Compares an extent (a fixed-size range of the image) with the holder's block hashes in `m`, and
- * tells the holder which blocks differ. `load` has the extent's content, or is NULL if the extent
- * is all zeros. */
+/* Compares an extent (a fixed-size range of the disk image) with the holder's block hashes in `m`,
+ * and tells the holder which blocks differ. `load` has the extent's content, or is NULL if the
+ * extent is all zeros. */
 static void answer_compare(struct replica *r, const struct message *m, const struct buffer *load)
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };

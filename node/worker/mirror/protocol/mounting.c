@@ -50,10 +50,10 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
 {
     if (has_mount && !status->is_mounted)
         return ACTION_KILL_AND_UNMOUNT;
-    /* Wait until this node and the managers have the same version of `set`, the record naming the
-     * holder and the mirror. This node may have the newer version, for example after a restore of
-     * the cluster. The managers then learn that version from this node's report, which ends the
-     * wait. */
+    /* Wait until this node and the managers have the same version of the record that says which
+     * copy is the holder and which is the mirror (`set`). This node may have the newer version, for
+     * example after a restore of the cluster. The managers then learn that version from this node's
+     * report, which ends the wait. */
     if (status->set.version != command->set.version)
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)

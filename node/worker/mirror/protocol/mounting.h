@@ -79,7 +79,8 @@ void mounting_note_delay(struct mounting *m, uint32_t delay_s, const struct mirr
 void mounting_note_write_back(struct mounting *m, uint32_t delay_s, mono_ns flushed_until,
                               mono_ns now);
 
-/* Adds the state of the mount to `status`, whose `is_attached` must be filled in already. */
+/* Adds the state of the mount to `status`. The caller must first fill in `status->is_attached`,
+ * which says whether the volume is attached to the kernel as a block device. */
 void mounting_describe(const struct mounting *m, const struct mirror_command *command,
                        bool has_mount, struct mirror_status *status);
 

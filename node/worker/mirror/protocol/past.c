@@ -15,9 +15,9 @@
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
-/* The size of the portions in which a rewind point is sent to the peer, in units of `write_len_max`
- * bytes. While the application uses the volume, a portion is only one unit, so that it does not
- * hold up the application's flushes. */
+/* A rewind point is sent to the peer in portions, each as large as this many writes of the maximum
+ * length. While the application uses the volume, a portion is only as large as one such write, so
+ * that it does not delay the application's flushes. */
 #define PORTION_WRITES 4
 
 bool past_is_exchanged(const struct replica *r)
@@ -210,8 +210,9 @@ static bool has_checked_and_repaired(const struct replica *r)
     return !point_log_is_checking(r->cfg.points) && !past_is_lacking(r);
 }
 
-/* Returns whether both copies have verified their point files, and have no more points to fetch
- * from each other. If so, also records how much damage was found, and ends the verification. */
+/* Returns whether both copies have verified the files that store their rewind points, and neither
+ * still needs to fetch a rewind point from the other. If so, also records how much damage was
+ * found, and ends the verification. */
 bool past_end_check(struct replica *r)
 {
     struct past_exchange *x = &r->session.past;

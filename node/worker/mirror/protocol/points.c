@@ -11,13 +11,13 @@
  * announces both the taking and the end of each point to the mirror, in order with the writes.
  *
  * Invariants:
- *   - The mirror takes a point only when its image equals the holder's, so it takes none while it
- *     catches up.
- *   - No point is taken while a rewind writes to the image, because the image is then a mixture of
- *     two states.
+ *   - The mirror takes a point only when its disk image equals the holder's, so it takes none while
+ *     it catches up.
+ *   - No point is taken while a rewind writes to the disk image, because the data is then a mixture
+ *     of two states.
  *   - The state before a rewind is saved as the "undo point". An unfinished rewind leaves a marker
- *     in the image. While the marker is there, the undo point is kept, even if the managers do not
- *     know of the rewind. */
+ *     in the disk image. While the marker is there, the undo point is kept, even if the managers do
+ *     not know of the rewind. */
 #include <string.h>
 
 #include "base/byte_order.h"
@@ -30,9 +30,10 @@
  * seconds ahead, and the holder waits for its own clock to get there. The limit matters if that
  * clock is far behind. */
 #define MARK_WAIT_NS (15 * NS_PER_S)
-/* Rewind point timestamps normally follow a jump of the wall clock only after a wait, in case the
- * clock jumps back; see point_clock_has_lasting_step(). This is the longest wait. Its unit is the
- * interval between rewind points, normally one minute. */
+/* Rewind points get their timestamps from a separate clock. When the wall clock jumps, Shoal
+ * normally waits before it adjusts the separate clock, in case the wall clock jumps back. The wait
+ * lasts at most this many intervals between rewind points (normally one minute each). See
+ * point_clock_has_lasting_step(). */
 #define CLOCK_PATIENCE 5
 
 /* The data of MESSAGE_POINT is the epoch and these flags. */
@@ -85,8 +86,9 @@ static bool is_named_by(const struct point *p, const struct message *m)
     return p != NULL && (uint64_t)p->since == m->at && p->epoch == be_get(m->data.ptr, 8);
 }
 
-/* Records on the holder which rewind point equals the data of a connecting mirror. The mirror names
- * that rewind point in `m`. Returns false if `m` is malformed.
+/* Handles the message `m`, in which a connecting mirror tells the holder which rewind point matches
+ * the mirror's present data. The holder remembers that rewind point. Returns false if `m` is
+ * malformed.
  *
  * A rewind point covers the whole period up to the next write. For example, one from Monday also
  * covers Thursday if the next write comes on Friday. The mirror may have been offline for that
@@ -140,8 +142,9 @@ static bool receive_mark(struct replica *r, uint8_t flags)
                                                                             : POINT_FOR_DEPLOY));
 }
 
-/* Applies the holder's MESSAGE_POINT or MESSAGE_REDATE to the mirror's points. Returns false once
- * the disk has failed. */
+/* Updates the mirror's rewind points according to a message from the holder. The message either
+ * announces a rewind point (MESSAGE_POINT) or corrects the timestamp of one (MESSAGE_REDATE).
+ * Returns false if the disk has failed. */
 bool points_receive(struct replica *r, const struct message *m)
 {
     struct point_log *log = r->cfg.points;
@@ -305,9 +308,9 @@ static void take(struct replica *r, wall_ns time, const enum point_purpose *purp
     struct point_log *log = r->cfg.points;
     struct points *p = &r->points;
 
-    /* Schedule another call for the next full minute. If nothing is written meanwhile, that call
-     * announces the same rewind point again. Repeating the announcement helps a mirror that had no
-     * room for the point the first time. */
+    /* Schedule another call of this function for the next full minute. If nothing is written
+     * meanwhile, that call announces the same rewind point again. Repeating the announcement helps
+     * a mirror that had no room for the point the first time. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
         if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
@@ -374,8 +377,9 @@ static void take_due_points(struct replica *r)
         take(r, p->due_at, NULL);
 }
 
-/* Takes a point now and announces it to the mirror; see take(). Does nothing if the volume keeps no
- * points, or if a rewind is or may be unfinished. */
+/* Saves the volume's present state as a rewind point, and announces it to the mirror. Does nothing
+ * if rewind points are disabled, if a rewind is unfinished, or if read_marker() has yet to check
+ * for an unfinished rewind. */
 void points_take_now(struct replica *r)
 {
     if (may_take_points(r) && r->points.command.step != REWIND_MARKING)
@@ -384,8 +388,8 @@ void points_take_now(struct replica *r)
 
 /* --- The clock */
 
-/* Sets the deadline of `m`, a request for a rewind point, unless it has one; see MARK_WAIT_NS.
- * Discards the request in two cases:
+/* Gives a request for a rewind point a deadline, if it has none yet; see MARK_WAIT_NS. Discards the
+ * request in two cases:
  *   - The deadline passed more than one interval (normally a minute) ago.
  *   - The request came with the managers' first command after a restart, and asks for a time at
  *     least one interval ago. It was presumably carried out before the restart. */
@@ -401,10 +405,10 @@ static void watch_mark(struct replica *r, struct mark_request *m)
     m->may_be_served = false;
 }
 
-/* Corrects the timestamps of the rewind points that were saved while the wall clock was wrong.
- * Called when the clock has jumped twice, and the second jump, `step`, reverts the first. Shifts
- * the points saved between the two jumps, but only those of this node's present term (epoch) as the
- * holder. */
+/* Corrects the timestamps of rewind points after the wall clock has jumped to a wrong time and
+ * back. `step` is the size of the second jump. The rewind points saved between the two jumps are
+ * shifted by that amount, but only if they belong to the current epoch (this node's term as the
+ * holder). */
 static void redate(struct replica *r, int64_t step)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -423,9 +427,9 @@ static void redate(struct replica *r, int64_t step)
     }
 }
 
-/* Applies a jump of the wall clock to the separate clock that timestamps rewind points. The newest
- * rewind point normally covers the period up to the next write. That period is ended first, so that
- * it does not span the jump. */
+/* Adjusts the clock that timestamps rewind points, so that it matches the wall clock again after
+ * the wall clock has jumped. The newest rewind point normally covers the period up to the next
+ * write. That period is ended first, so that it does not span the jump. */
 static void follow_step(struct replica *r)
 {
     const struct point_list *all = point_log_points(r->cfg.points);
@@ -443,8 +447,9 @@ static void follow_step(struct replica *r)
 }
 
 /* Advances the clock that timestamps rewind points. During a rewind, this clock ignores jumps of
- * the wall clock, because following a jump can change existing timestamps. They must stay fixed: a
- * rewind first saves the present state, and later finds that state by its timestamp. */
+ * the wall clock, because adjusting to a jump can change existing timestamps. Those timestamps must
+ * stay fixed: a rewind first saves the present state, and later finds that state by its
+ * timestamp. */
 static void read_clock(struct replica *r)
 {
     struct points *p = &r->points;

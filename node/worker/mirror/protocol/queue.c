@@ -113,7 +113,7 @@ static bool can_replace_sync(const struct replica *r, const struct buffer *b)
            q->is_image_synced && !q->sync.request.with_checksums;
 }
 
-/* Submits a disk request for one part of the buffer. `offset` is a position in the image. */
+/* Submits a disk request for one part of the buffer. `offset` is a position in the disk image. */
 static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
 {
     b->operation.request = (struct disk_request){
@@ -127,7 +127,7 @@ static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, si
 }
 
 /* Returns the maximum length of the buffer's next disk request, which starts at `offset` in the
- * image. */
+ * disk image. */
 static size_t longest_part(const struct replica *r, const struct buffer *b, uint64_t offset)
 {
     const size_t rest = b->offset + b->len - offset;
@@ -356,8 +356,8 @@ static bool has_overdue_request(const struct replica *r)
  *   - A request to read data or to save a bitmap has been running for `patience`, and no other
  *     request has completed in that time.
  *
- * `patience` does not apply to writes and syncs. holder.c detects that they have stalled by
- * comparing the progress of the two copies. */
+ * The timeout `patience` does not apply to writes and syncs. Instead, holder.c detects stalled
+ * writes and syncs by comparing the progress of the two copies. */
 bool queue_hangs(const struct replica *r, mono_ns patience)
 {
     const struct queue *q = &r->queue;
@@ -375,9 +375,9 @@ bool queue_hangs(const struct replica *r, mono_ns patience)
     return false;
 }
 
-/* Returns whether completing `o` counts as progress towards a flush. A read counts only if a queued
- * write or message waits for it (POOL_BACKLOG). Other reads prove nothing, because they can succeed
- * while all writes hang, for example on a frozen host file system. */
+/* Returns whether the completion of the disk request `o` counts as progress towards a flush. A read
+ * counts only if a queued write or message waits for it (POOL_BACKLOG). Other reads prove nothing,
+ * because they can succeed while all writes hang, for example on a frozen host file system. */
 static bool brings_flush_nearer(struct operation *o)
 {
     if (o->request.verb == VERB_READ)

@@ -1,10 +1,10 @@
 /* node/worker/mirror/protocol/queue.h - Declares a replica's buffers (buffers.c), and the queue in
  * which they wait for the disk (queue.c).
  *
- * A "load" is a buffer into which a range of the image is read. After the read, the buffer stays up
- * to date until it is released, because later writes to the range are copied into it too. If the
- * disk cannot read a sector, the buffer has a tombstone in its place: a pattern that stands for a
- * lost sector (checksums.c). */
+ * A "load" is a buffer into which a range of the disk image is read. After the read, the buffer
+ * stays up to date until it is released, because later writes to the range are copied into it too.
+ * If the disk cannot read a sector, the buffer has a tombstone in its place: a pattern that stands
+ * for a lost sector (see checksums.c). */
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H
 #define NODE_WORKER_MIRROR_PROTOCOL_QUEUE_H
 
@@ -15,9 +15,10 @@
  *
  * The "backlog" is the queue of writes and messages that have yet to be applied; see backlog.c. */
 enum pool_name {
-    /* Holds the data of backlog entries until that data is on the disk. */
+    /* Holds the data of queued writes and messages until that data is on the disk. */
     POOL_WRITES,
-    /* Data that must be read from the image before a backlog entry can be applied. */
+    /* Holds data that must be read from the disk image before a queued write or message can be
+     * applied. */
     POOL_BACKLOG,
     POOL_READS,      /* the application's reads */
     POOL_BACKGROUND, /* comparisons, repairs, and other background work */
@@ -46,7 +47,7 @@ struct buffer {
         BUFFER_WRITES,
         BUFFER_LOADED
     } state;
-    uint64_t offset; /* in the image */
+    uint64_t offset; /* in the disk image */
     size_t len;
     size_t blockers; /* how many earlier, conflicting buffers must finish first */
     /* Before a write starts, the data that it overwrites must be durable in the undo log, which
@@ -84,12 +85,13 @@ struct queue {
     size_t writes_before_sync;
 
     size_t unwritten; /* bytes of the unfinished writes */
-    size_t window;    /* the limit on `unwritten`; further writes wait in the backlog */
+    /* The limit on `unwritten`. Once it is reached, new writes must wait to enter this queue. */
+    size_t window;
     mono_ns narrowed_at;
 
-    /* Counts the completed disk requests that are progress towards a flush; see
-     * brings_flush_nearer(). The count stands still while any request has been running for
-     * REQUEST_NS or longer. */
+    /* Counts the completed disk requests that helped a flush to advance; see brings_flush_nearer().
+     * Counting pauses while any request is hung, which means that it has run for REQUEST_NS or
+     * longer. */
     uint64_t progress;
     bool has_ended_any;
     mono_ns ended_at; /* when an operation was last seen to end */
@@ -118,9 +120,9 @@ void queue_submit(struct replica *r, struct operation *o);
 bool queue_takes_writes(const struct replica *r);
 bool queue_hangs(const struct replica *r, mono_ns patience);
 
-/* Reads a range of the image asynchronously into `*load`, and returns whether the data has arrived.
- * Start with `*load` set to NULL, and call again until the result is true. If the pool is full, a
- * later call starts the read. */
+/* Reads a range of the disk image asynchronously into `*load`, and returns whether the data has
+ * arrived. Start with `*load` set to NULL, and call again until the result is true. If the pool is
+ * full, a later call starts the read. */
 bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
                 size_t len);
 /* Returns whether the range's checksums can be read without blocking. If not, starts to load them

@@ -254,9 +254,9 @@ static bool mirror_may_connect(const struct replica *r)
 /* Fetches the mirror's version of the damaged block, and repairs the block with it.
  *
  * Each repaired sector stays in a table in memory until it reads back correctly from the disk (see
- * substitutes.c). The fetch waits for room in that table. A sector that reads back wrong stays in
- * the table. If such sectors alone use up the room, waiting would not help, so the disk is treated
- * as failed. */
+ * substitutes.c). If the table has no room for another block, the fetch normally waits. But if
+ * every sector in the table has already failed that check, waiting would free no room, so the disk
+ * is treated as failed. */
 static void fetch(struct replica *r)
 {
     struct session *s = &r->session;

@@ -238,8 +238,9 @@ void replica_command(struct replica *r, const struct mirror_command *command)
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
         !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.bitmap_len * extent_len(r))
         return;
-    /* An epoch is a holder's term, which ends with a failover or a restart. Stop serving before the
-     * new epoch is saved below, so that no flush succeeds after its term has ended. */
+    /* An epoch is a period in which one holder serves the volume; a failover or a restart ends it.
+     * Stop serving before the new epoch is saved below, so that no flush from the old epoch can
+     * succeed afterwards. */
     if (is_new_epoch)
         replica_stop_serving(r);
     if (has_new_peer) {
@@ -386,9 +387,10 @@ void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPL
 {
     begin_session(r, protocol, salt);
     memset(r->to_compare, 0, bitmap_used(r));
-    /* A holder that is not yet serving connects only to learn whether its own data is outdated. The
-     * peer sends the necessary numbers (an epoch and a generation) whenever it refuses a
-     * connection. So such a holder provokes a refusal by sending the invalid epoch UINT64_MAX. */
+    /* A holder that is not yet serving connects only to learn whether its own data is outdated. It
+     * can tell from two counters (the epoch and the generation), which the peer sends whenever it
+     * refuses a connection. So such a holder provokes a refusal by sending the invalid epoch
+     * UINT64_MAX. */
     memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
            REPLICA_SALT_LEN);
 }

@@ -34,7 +34,7 @@
     X(S, 5, U64, ANY, peer_generation, NULL, OPTIONAL)                                  \
     X(S, 6, BOOL, ANY, is_behind, NULL, OPTIONAL)                                       \
     X(S, 7, BOOL, ANY, went_back, NULL, OPTIONAL)                                       \
-    /* How many extents, from the start of the image, have checksums. */                \
+    /* How many extents (regions) at the disk image's start have checksums. */          \
     X(S, 8, U64, ANY, summed_extents, NULL, OPTIONAL)                                   \
     /* The progress of the running full comparison of the two copies. */                \
     X(S, 9, STRUCT, mirror_scrub, scrub, NULL, OPTIONAL)                                \
@@ -47,12 +47,13 @@ FIELDS_STRUCT(replica_state, REPLICA_STATE_FIELDS);
  * Those that return int return 0 or a negative errno. No callback takes ownership of its
  * arguments. */
 struct replica_io {
-    /* Starts a disk request, which the driver borrows until it calls replica_end_request(). */
+    /* Starts an asynchronous disk request. The implementation may use `request` until it reports
+     * the result with replica_end_request(). */
     void (*submit)(void *ctx, struct disk_request *request);
     /* Each sector has one checksum. The next three callbacks access the checksums through a
      * cache. */
 
-    /* Returns whether the checksums for this byte range of the image can be read without
+    /* Returns whether the checksums for this byte range of the disk image can be read without
      * blocking. */
     bool (*has_cached_checksums)(void *ctx, uint64_t offset, size_t len);
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
@@ -62,7 +63,7 @@ struct replica_io {
      *
      * `save_state` and `save_bits` first wait for any asynchronous saves that `submit` has started.
      * `save_state` is atomic. The other three callbacks are not: a crash can leave a mixture of old
-     * and new bytes.
+     * and new bytes. */
     int (*save_checksums)(void *ctx); /* makes all written checksums durable */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
@@ -93,9 +94,9 @@ struct replica_config {
     size_t sector_len;    /* the unit of reads, writes and checksums; a multiple of 4 */
     size_t block_sectors; /* the unit of comparison; at most 64, and REPLICA_DATA_LEN_MAX bytes */
     size_t extent_blocks; /* the unit of the bitmaps; at most 64 */
-    /* A flush is forced each time this many bytes have been written. Before that, writers wait for
-     * the previous forced flush to finish. This limits the unsynced data to about 2 * `sync_every`
-     * bytes. */
+    /* The number of bytes written between two forced flushes. If a forced flush is due while the
+     * previous one is still running, writers must wait. This limits the unsynced data to about
+     * twice `sync_every`. */
     size_t sync_every;
     /* The maximum length of one read or write, and of the data of a message. */
     size_t write_len_max;
@@ -105,7 +106,8 @@ struct replica_config {
     size_t queue_len;
     /* Whether to submit a single write and the sync after it as one synchronous write. */
     bool joins_syncs;
-    bool has_no_checksums; /* the disk has no room for checksums, so `io` discards them */
+    /* True if the disk has no room for checksums. The I/O callbacks then discard them. */
+    bool has_no_checksums;
     /* The undo log, which keeps past states of the volume. It is borrowed, and may be NULL. If
      * there is a log, `block_sectors` must divide POINT_RECORD_SECTORS evenly. */
     struct point_log *points;
@@ -119,7 +121,7 @@ struct replica_config {
 struct replica;
 
 NODISCARD int replica_new(const struct replica_config *cfg, struct replica **out); /* -ENOMEM */
-/* Accepts NULL. The disk must have finished with all requests. */
+/* Frees the replica. None of its disk requests may still be running. `r` may be NULL. */
 void replica_free(struct replica *r);
 
 /* Applies a command from the managers. `command->set` assigns the roles of holder and mirror. That
@@ -178,9 +180,9 @@ struct replica_read {
     uint64_t repairs;
 };
 
-/* Reads a range of the volume into `*out`, which is valid until the next call to the replica.
- * Returns -EAGAIN while the disk or the mirror has yet to supply the data: repeat the call after
- * each step, or cancel the read. */
+/* Reads a range of the volume into `*out`. The data stays valid until the next call of any function
+ * on this replica. Returns -EAGAIN if the data has not yet arrived from the disk or the mirror. In
+ * that case, try again after each replica_step(), or call replica_cancel_read(). */
 NODISCARD int replica_read(struct replica *r, struct replica_read *read, struct slice *out);
 void replica_cancel_read(struct replica *r, struct replica_read *read);
 
@@ -194,13 +196,14 @@ bool replica_is_holder(const struct replica *r);
 bool replica_wants_to_dial(const struct replica *r);
 bool replica_misses_holder(const struct replica *r);
 
-/* Begins a connection as the holder. `salt` is random. */
+/* Begins a connection on the holder, and puts the first message to send into `out_hello`. `salt`
+ * must be random: it is the key for the hashes that are used to compare the two copies. */
 void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPLICA_SALT_LEN],
                    uint8_t out_hello[REPLICA_HELLO_LEN]);
 
-/* Handles the hello, the holder's first message on a new connection. Returns true if the connection
- * is accepted; it replaces any existing connection from the next replica_step() on. If the result
- * is false, the caller must send `out_refusal` on the new connection and close it. */
+/* Handles the first message that the holder sends on a new connection (`hello`). Returns true if
+ * the connection is accepted; it replaces any existing connection from the next replica_step() on.
+ * If the result is false, the caller must send `out_refusal` on the new connection and close it. */
 bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[REPLICA_HELLO_LEN],
                     uint8_t out_refusal[REPLICA_HEAD_LEN]);
 

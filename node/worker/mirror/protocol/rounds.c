@@ -8,10 +8,11 @@
 
 #include "base/attr.h"
 
-#define BUSY_PERIOD_NS (400 * NS_PER_MS) /* from the start of one round to that of the next */
+/* The time from the start of one periodic flush to the start of the next, on a busy volume. */
+#define BUSY_PERIOD_NS (400 * NS_PER_MS)
 #define IDLE_PERIOD_NS (500 * NS_PER_MS)
-/* The minimum pause between rounds. Without it, a process that waits for the lock to mount or
- * unmount the volume might starve. */
+/* The minimum pause between two flushes of the volume. Without it, a process that waits for the
+ * lock to mount or unmount the volume might starve. */
 #define PAUSE_NS (2 * NS_PER_MS)
 /* The amount of dirty data at which Shoal throttles a volume's writers. This is needed only on old
  * kernels; newer ones enforce a limit of 16 MiB themselves (see ext4.c). Shoal uses half of that,
@@ -23,7 +24,7 @@ mono_ns rounds_due(const struct rounds *r, uint32_t delay_s)
 {
     /* Each write must be flushed within `delay_s`. Delays above 1 s are meant for slow disks, and a
      * quarter of such a delay is reserved for the flush itself. With a delay of 20 s, for example,
-     * a round begins every 15 s. */
+     * a flush begins every 15 s. */
     const mono_ns period = delay_s > 1   ? delay_s * NS_PER_S / 4 * 3
                            : r->was_idle ? IDLE_PERIOD_NS
                                          : BUSY_PERIOD_NS;

@@ -23,22 +23,24 @@ struct dirty_data {
 struct rounds {
     mono_ns began, ended; /* when the last round of write-back began and ended */
     bool was_idle;
-    uint64_t least_of_host; /* the lowest value of `dirty_data.of_host` since the last round */
+    /* The lowest host-wide total of dirty bytes seen since the volume's last flush. */
+    uint64_t least_of_host;
     mono_ns ignores_host_until;
 };
 
-/* Returns when the next round has to begin. */
+/* Returns when the next flush of the volume must begin. `delay_s` is how long a write may stay
+ * unflushed. */
 mono_ns rounds_due(const struct rounds *r, uint32_t delay_s);
 
-/* Returns whether there is so much dirty data that a round must begin now, with writers
- * throttled. */
+/* Returns whether there is so much dirty data that the volume must be flushed now, and its writers
+ * throttled during the flush. */
 bool rounds_must_throttle(struct rounds *r, struct dirty_data b, mono_ns now);
 
 struct round {
     mono_ns began, ended;
     bool has_throttled;
-    uint64_t written;       /* bytes written since the end of the previous round */
-    uint64_t dirty_of_host; /* the dirty bytes of all file systems when the round ended */
+    uint64_t written;       /* bytes written since the end of the previous flush */
+    uint64_t dirty_of_host; /* the dirty bytes of all file systems when this flush ended */
 };
 void rounds_end(struct rounds *r, struct round last);
 

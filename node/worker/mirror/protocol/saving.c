@@ -23,8 +23,8 @@ static bool save_in_block(struct replica *r, const struct buffer *load, uint64_t
     if (unsaved == 0)
         return false;
     damaged = checksums_read(r, load, offset, r->points.block, len);
-    /* A damaged sector is normally saved as a tombstone, a pattern that means "data lost", so that
-     * a rewind does not restore it as valid data. It is not saved at all in two cases:
+    /* A damaged sector is normally saved as a tombstone (a pattern that means "data lost"), so that
+     * a rewind does not restore it as valid data. The sector is not saved at all in two cases:
      *   - No write is replacing the sector yet (`next` is NULL), so it may still be repaired.
      *   - This write is the repair. It brings back the old content, so there is nothing to undo. */
     for (size_t i = 0; i < len / sector_len; i++)
@@ -50,7 +50,8 @@ static bool save_range(struct replica *r, const struct buffer *load, uint64_t of
     return has_saved;
 }
 
-/* Returns how many bytes of the range fit into its first record in the undo log.
+/* The undo log stores a range as one or more records. Returns how many bytes of the range go into
+ * the first record.
  *
  * A record gets at most POINT_RECORD_SECTORS / 2 sectors, because a rewind restores each record
  * with one write through FUSE. The buffer of that write is unaligned, so FUSE would split a longer
@@ -90,7 +91,7 @@ static bool is_surely_blank(struct replica *r, uint64_t offset, uint64_t end)
     return replica_covers(r, offset, len) && checksums_are_blank(r, offset, len);
 }
 
-/* Saves a blank range as zeros, without reading it. */
+/* Records in the undo log that the range holds only zeros, without reading it from the disk. */
 static void save_blanks(struct replica *r, uint64_t offset, uint64_t end)
 {
     const size_t sector_len = r->cfg.sector_len;

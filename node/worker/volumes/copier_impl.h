@@ -64,8 +64,8 @@ struct copy {
     /* The size that a mirrored volume needs to hold the incoming files. It is 0 until the volume
      * proves too small. */
     uint64_t needed_size;
-    /* The ID of the separate `struct copy` that manages the volume's disk image. It is set only for a
-     * job (such as a restore) on a mirrored volume whose holder is this node. */
+    /* The ID of the separate `struct copy` that manages the volume's disk image. It is set only for
+     * a job (such as a restore) on a mirrored volume whose holder is this node. */
     struct id image;
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;

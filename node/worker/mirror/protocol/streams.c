@@ -52,9 +52,9 @@ uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len)
  * a rewind point.
  *
  * Sectors that a stream is about to overwrite are saved to the undo log in advance (see saving.c).
- * The longer the stream, the more sectors are saved, and each rewind point saves them again. Without
- * the reset, a long but slow stream would waste space on sectors that it does not reach before the
- * next rewind point. */
+ * The longer the stream, the more sectors are saved, and each rewind point saves them again.
+ * Without the reset, a long but slow stream would waste space on sectors that it does not reach
+ * before the next rewind point. */
 void streams_forget_lengths(struct replica *r)
 {
     for (size_t i = 0; i < ARRAY_LEN(r->streams.items); i++)

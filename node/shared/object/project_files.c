@@ -42,7 +42,7 @@ static int read_all(const char *text, struct project_file_list *out, struct errm
     if (!json_is_array(array) || json_array_size(array) > PROJECT_FILES_MAX)
         return errmsg_set(
             err, ERR_INVALID,
-            "the value must be a JSON array of at most %d entries, no longer than %d bytes",
+            "the value must be a JSON array of at most %d entries and %d bytes in total",
             PROJECT_FILES_MAX, PROJECT_FILES_LEN_MAX);
     for (size_t i = 0; i < json_array_size(array) && rc == 0; i++)
         rc = read_one(json_array_get(array, i), out, err);

@@ -236,8 +236,8 @@ static void examine_image(const struct search *q, const struct needed_image *nee
         return;
     describe_image(s, n, need, &copy);
     /* Reporting a last copy blocks the node's drain or removal. The last copy of an image is always
-     * reported, because tasks need the image. They do not need its tag. So if only the tag would be
-     * lost, report it only if waiting helps: when another node is about to take over the tag. */
+     * reported, because tasks need the image. They do not need the image's tag, so a tag is
+     * reported only while it is being copied to another node. */
     if (copy.kind == LAST_COPY_OF_IMAGE || copy.is_being_copied)
         q->on_copy(q->ctx, &copy);
 }

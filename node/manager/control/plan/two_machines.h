@@ -19,7 +19,7 @@
 #include "node/manager/control/plan/plan.h"
 
 /* Returns the worker of a two-node cluster, if that worker has a copy of the mirrored volume `v`
- * and is new enough to take over. Otherwise returns NULL. */
+ * and runs a version of Shoal that can take over. Otherwise returns NULL. */
 const struct node *two_machines_worker(const struct store *s, const struct volume *v);
 
 /* Returns whether changes to the mirroring of `v`, such as a failover, must wait for the worker. A

@@ -46,8 +46,9 @@ int deploy_remove_services(struct run *r)
     return rc;
 }
 
-/* Returns whether `spec` is a one-time command that service `s` has already run, although `s` is
- * not declared as a job. A rollback must restart servers, but must not repeat such a command.
+/* Returns whether service `s` has already run to completion with `spec`. A service that is not
+ * declared as a job may still run a one-time command. A rollback must restart servers, but must not
+ * repeat such a command.
  *
  * A server and a one-time command can have the same restart policy. So this looks at how earlier
  * tasks with the container settings of `spec` have fared. All of them must have ended, and the last

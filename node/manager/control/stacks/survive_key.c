@@ -230,10 +230,10 @@ static int keep_backups(const struct store *s, const struct service *live,
             str_map_set(&spec->labels, label->key, label->value) < 0)
             return -ENOMEM;
     }
-    return str_list_append(warnings,
-                           "backups of the stack stay enabled although this deploy did not include "
-                           "the `backup` setting. Your client may have ignored the setting in the "
-                           "Compose file. To disable backups, deploy with shoal 0.15.0 or later");
+    return str_list_append(
+        warnings, "backups of the stack stay enabled although your client sent no `backup` "
+                  "setting, because older clients ignore that setting. To disable backups, remove "
+                  "the setting from the Compose file and deploy with shoal 0.15.0 or later");
 }
 
 int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_list *warnings,

@@ -251,9 +251,9 @@ struct repair {
     bool has_reader; /* an application's read needs this repair, not just a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each sector of `failed_block` that is still damaged */
-    /* When the running repair began, or when it last had a connection to the mirror, whichever is
-     * later. It is 0 until repair_step() has seen the repair. If a read depends on the repair, the
-     * mirror gets at least SILENCE_NS from this time to reconnect. */
+    /* The last time at which the running repair had a connection to the mirror. It starts as 0, and
+     * the repair's first repair_step() sets it even without a connection. If a read depends on the
+     * repair, the mirror gets at least SILENCE_NS from this time to reconnect. */
     mono_ns connected_at;
     /* When the mirror was last connected, even if no repair was running. It is reset to 0 when this
      * node starts to serve as the holder. The next repair_step() then sets it to the current time,

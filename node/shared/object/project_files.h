@@ -55,7 +55,7 @@ void project_files_clear(struct project_file_list *list);
 
 /* Appends to `out` the names of all images that the container needs. The image that it runs
  * comes first. Then come the images that hold files mounted from the Compose project, as listed
- * in the label "shoal.files". If that label is invalid, they are omitted, because the container
+ * in the label LABEL_FILES. If that label is invalid, they are omitted, because the container
  * will never run. Returns 0 or -ENOMEM. */
 NODISCARD int container_list_images(const struct task_container *c, struct str_list *out);
 

@@ -190,11 +190,12 @@ static int warn_of_other_repository(struct restore *r)
         place = str_map_get(&all->items[i].spec->labels, LABEL_BACKUP_REPOSITORY);
     if (place == NULL || strcmp(place, r->request->repository) == 0)
         return 0;
-    errmsg_set(&text, 0,
-               "the restored stack is configured to back up to %.400s, not to the repository that "
-               "you restored from. To back up elsewhere, change `x-shoal.backup.repository` in the "
-               "Compose file and deploy the stack",
-               place);
+    errmsg_set(
+        &text, 0,
+        "the restored stack is configured to back up to %.400s, not to the repository that "
+        "you restored from. To back up elsewhere, change `repository` under `x-shoal` in the "
+        "Compose file and deploy the stack",
+        place);
     utf8_repair(text.text);
     return warn(r, &text);
 }

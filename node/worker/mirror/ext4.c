@@ -169,7 +169,7 @@ int ext4_open_device(int file, struct path *out_name, struct errmsg *why)
     if (device < 0)
         return device;
     len = lseek(device, 0, SEEK_END);
-    if (len == st.st_size)
+    if (len >= st.st_size) /* the volume may have grown since the fstat() */
         return device;
     close(device);
     return errmsg_set(why, -EIO, "the kernel has given %s %lld bytes, but the image has %lld",

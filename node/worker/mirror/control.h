@@ -52,7 +52,10 @@ FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
     X(S, 4, BOOL, ANY, is_disk_low, NULL, OPTIONAL)                                                \
     /* In a MIRROR_STATUS packet, this is the sender's Shoal version. Versions before 0.15.0 do */ \
     /* not send it. */                                                                             \
-    X(S, 5, STR, LEN(64), release, NULL, OPTIONAL)
+    X(S, 5, STR, LEN(64), release, NULL, OPTIONAL)                                                 \
+    /* In a MIRROR_COMMAND, the free bytes above the disk's reserve. It is 0 if `is_disk_low` */   \
+    /* is set, or if the daemon is older than 0.15.0. */                                           \
+    X(S, 6, U64, ANY, disk_room, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
 /* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */

@@ -178,8 +178,8 @@ static int exchange(struct watch *w)
 
     packet.command.images.count = 0;
     packet.command.points.budget = mirror_points_budget(w->copy, &w->command->points);
-    packet.is_disk_low = w->command->points.keep != 0 &&
-                         !reserve_has_room(w->dir.text, 1, &w->copy->copier->cfg.min_free);
+    packet.disk_room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
+    packet.is_disk_low = w->command->points.keep != 0 && packet.disk_room == 0;
     rc = mirror_control_send(w->control, &packet);
     for (bool is_answer = false; rc == 0 && !is_answer;) {
         rc = await_packet(w, ANSWER_MS);

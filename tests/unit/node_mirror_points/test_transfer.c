@@ -298,6 +298,26 @@ TEST(test_a_write_takes_the_room_of_a_fetch_before_that_of_a_point)
     assert_waits_until(20 * SECOND);
 }
 
+TEST(test_a_fetch_stops_before_it_makes_the_disk_low)
+{
+    const uint64_t margin = (POINT_HEADER_LEN + 2 * RECORD_LEN) / 8;
+
+    for (uint64_t less = 0; less <= 1; less++) {
+        start_fetching();
+        point_log_set_disk_room(copy.log, 2 * RECORD_LEN + margin - less);
+        receive_sectors(0, 1);
+        assert_true(point_fetch_is_open(copy.log));
+        receive_sectors(1, 1);
+        assert_int_equal(point_fetch_is_open(copy.log), less == 0);
+    }
+    assert_false(copy.files[9].exists);
+    assert_waits_until(20 * SECOND);
+    assert_int_equal(copy.log->all.count, 3);
+    point_log_set_disk_room(copy.log, 1);
+    receive_sectors(0, 1);
+    assert_false(point_fetch_is_open(copy.log));
+}
+
 TEST(test_a_point_larger_than_the_budget_and_the_volume_is_given_up)
 {
     for (uint64_t less = 0; less <= 1; less++) {
@@ -460,6 +480,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_check_ends_the_pause_but_not_a_low_disk, stop),
         cmocka_unit_test_teardown(test_a_write_takes_the_room_of_a_fetch_before_that_of_a_point,
                                   stop),
+        cmocka_unit_test_teardown(test_a_fetch_stops_before_it_makes_the_disk_low, stop),
         cmocka_unit_test_teardown(test_a_point_larger_than_the_budget_and_the_volume_is_given_up,
                                   stop),
         cmocka_unit_test_teardown(test_sectors_that_the_volume_has_gained_are_always_stored, stop),

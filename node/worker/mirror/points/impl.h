@@ -173,6 +173,8 @@ struct point_log {
     struct growth growth;
     struct fetching fetching;
     struct shortage shortage;
+    /* The figure of the last point_log_set_disk_room(), minus the bytes fetched since then. */
+    uint64_t disk_room;
     struct sending sending;
     /* Files with a lower number than this still have to be checked for damage. 0 if no check is
      * running. */

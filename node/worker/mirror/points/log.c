@@ -28,6 +28,7 @@ int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct p
     if (l == NULL)
         return -ENOMEM;
     l->cfg = *cfg;
+    l->disk_room = UINT64_MAX;
     l->all = (struct point_list){ .items = (struct point *)(l + 1), .cap = cfg->points_max };
     l->writer.saved = (struct saved_group *)(l->all.items + cfg->points_max);
     l->record = (uint8_t *)(l->writer.saved + cfg->cache_len);
@@ -252,6 +253,11 @@ void point_log_set_disk_low(struct point_log *l, bool is_low)
     l->shrinks_to = log_used(l) / 8 * 7 + 1;
     lacks_note_shortage(l);
     l->needs_review = true;
+}
+
+void point_log_set_disk_room(struct point_log *l, uint64_t bytes)
+{
+    l->disk_room = bytes;
 }
 
 /* --- Points */

@@ -70,6 +70,9 @@ void point_log_set_policy(struct point_log *l, const struct point_policy *policy
 /* Tells the log whether disk space is low. Each call with `is_low` set asks the log to shrink by an
  * eighth. point_log_step() does the shrinking. */
 void point_log_set_disk_low(struct point_log *l, bool is_low);
+/* Tells the log how many more bytes can be written before disk space is low. Only the fetching of
+ * points is limited by this figure. Until the first call, there is no limit. */
+void point_log_set_disk_room(struct point_log *l, uint64_t bytes);
 
 /* Does some background work: merges, drops and checks points. Returns 1 if more work is ready, 0 if
  * not, or a negative error. */

@@ -16,6 +16,9 @@
  * retry delay doubles after each refusal, at most this many times. The delays add up to about
  * two minutes (twice `cfg.interval`), enough for both nodes to create a new, common point. */
 #define REFUSALS_MAX 7u
+/* A fetch must not make the disk low on space, because points would then be deleted. The free
+ * space is measured only from time to time, so a fetch leaves an eighth of its size as a margin. */
+#define MARGIN_DIVISOR 8
 
 /* Returns whether rewind point `a` may be older than rewind point `b`. Use this when the points'
  * file numbers cannot be compared. Epochs are compared first, then timestamps. A volume's epoch
@@ -120,8 +123,12 @@ void point_fetch_cancel(struct point_log *l)
 /* Stores a fetched record. The fetch is abandoned if there is no room for the point. */
 void point_fetch_add(struct point_log *l, const struct point_record *r)
 {
+    const uint64_t former_len = l->job.draft.len;
+    const int rc = job_append(l, r);
+
     l->shortage.fetched_at = l->now;
-    if (job_append(l, r) < 0)
+    l->disk_room -= MIN(l->disk_room, l->job.draft.len - former_len);
+    if (rc < 0 || l->disk_room < l->job.draft.len / MARGIN_DIVISOR)
         postpone(l);
     else if (l->job.draft.len > l->policy.budget + l->policy.volume_size)
         point_fetch_end(l, POINT_NONE, NULL);

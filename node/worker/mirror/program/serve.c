@@ -196,6 +196,8 @@ static void read_client(struct client *c)
     if (packet.kind == MIRROR_COMMAND) {
         take_command(c, &packet.command);
         point_log_set_disk_low(server.points, packet.is_disk_low);
+        point_log_set_disk_room(server.points,
+                                packet.disk_room != 0 ? packet.disk_room : UINT64_MAX);
     }
     if (packet.kind == MIRROR_MARK)
         replica_mark_point(server.replica, packet.command.points.mark_at);

@@ -426,7 +426,7 @@ static int run(struct lab *lab, struct errmsg *why)
     struct record *r = lab->record;
     size_t elections;
     bool own = lab->options->attach == NULL;
-    struct usage before, after;
+    struct usage before;
     int rc = own ? make(lab, why) : join_running(lab, why);
 
     if (rc == 0)
@@ -459,10 +459,8 @@ static int run(struct lab *lab, struct errmsg *why)
         lab_command_deinit(&lab->steps[i].command);
     if (rc < 0)
         return rc;
-    if (own) {
-        usage_measure(lab, &after);
-        usage_compare(lab, &before, &after);
-    }
+    if (own)
+        usage_check(lab, &before);
     loads_verify(lab);
     judge_replicas(r);
     judge_requests(r);

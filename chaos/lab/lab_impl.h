@@ -191,7 +191,8 @@ struct usage {
     size_t tasks; /* that run: without as many of them, sums cannot be compared */
 };
 void usage_measure(struct lab *lab, struct usage *out);
-void usage_compare(struct lab *lab, const struct usage *before, const struct usage *after);
+/* Measures again, and records a finding for each item that has grown and stays so. */
+void usage_check(struct lab *lab, const struct usage *before);
 
 /* --- wire.c: is anything readable between the nodes? */
 NODISCARD int wire_start(struct lab *lab);

@@ -14,6 +14,10 @@
 #include "chaos/lab/lab_impl.h"
 #include "overlaynet/kernel/netns.h"
 
+/* Brief work, such as a health check, also holds descriptors, and often on all nodes at once. An
+ * excess therefore counts as a leak only if it lasts through this many further counts. */
+enum { RECOUNTS_MAX = 20, RECOUNT_PAUSE_US = 250000 };
+
 static size_t count_lines(FILE *f)
 {
     size_t count = 0;
@@ -146,31 +150,52 @@ void usage_measure(struct lab *lab, struct usage *out)
     out->items[USAGE_GROUPS] = groups;
 }
 
-/* Tasks may be on other nodes than before, so the sums are compared, and not to the last one. */
-void usage_compare(struct lab *lab, const struct usage *before, const struct usage *after)
-{
-    static const struct {
-        const char *name;
-        size_t spare, percent; /* by how much it may be more */
-    } limits[USAGE_COUNT] = {
-        [USAGE_SOCKETS] = { "sockets", 60, 30 },
-        [USAGE_FILES] = { "open files", 5, 1 },
-        [USAGE_MEMORY] = { "MiB of memory", 100, 100 },
-        [USAGE_MOUNTS] = { "mounts", 12, 10 },
-        [USAGE_INTERFACES] = { "network interfaces", 4, 10 },
-        [USAGE_RULES] = { "lines of firewall rules", 60, 10 },
-        [USAGE_GROUPS] = { "control groups", 40, 10 },
-    };
+/* Tasks may be on other nodes than before, so the sums over all nodes are compared, with a margin. */
+static const struct {
+    const char *name;
+    size_t spare, percent; /* by how much it may be more */
+} limits[USAGE_COUNT] = {
+    [USAGE_SOCKETS] = { "sockets", 60, 30 },
+    [USAGE_FILES] = { "open files", 5, 1 },
+    [USAGE_MEMORY] = { "MiB of memory", 100, 100 },
+    [USAGE_MOUNTS] = { "mounts", 12, 10 },
+    [USAGE_INTERFACES] = { "network interfaces", 4, 10 },
+    [USAGE_RULES] = { "lines of firewall rules", 60, 10 },
+    [USAGE_GROUPS] = { "control groups", 40, 10 },
+};
 
-    if (before->tasks != after->tasks)
+static bool has_grown(const struct usage *before, const struct usage *after, size_t item)
+{
+    const size_t old = before->items[item];
+
+    return after->items[item] > old + limits[item].spare + old * limits[item].percent / 100;
+}
+
+static void lower_by_recount(struct lab *lab, struct usage *least)
+{
+    struct usage now;
+
+    (void)usleep(RECOUNT_PAUSE_US);
+    usage_measure(lab, &now);
+    for (size_t i = 0; i < USAGE_COUNT; i++)
+        least->items[i] = MIN(least->items[i], now.items[i]);
+}
+
+void usage_check(struct lab *lab, const struct usage *before)
+{
+    struct usage after;
+    int recounts = 0;
+
+    usage_measure(lab, &after);
+    if (before->tasks != after.tasks)
         return;
     record_checked(lab->record, RULE_LEFTOVERS,
                    "sockets, files, memory, mounts, interfaces, firewall, control groups");
     for (size_t i = 0; i < USAGE_COUNT; i++) {
-        size_t old = before->items[i], now = after->items[i];
-
-        if (now > old + limits[i].spare + old * limits[i].percent / 100)
+        for (; recounts < RECOUNTS_MAX && has_grown(before, &after, i); recounts++)
+            lower_by_recount(lab, &after);
+        if (has_grown(before, &after, i))
             record_finding(lab->record, RULE_LEFTOVERS, clock_mono(), "%s: %zu before, %zu after",
-                           limits[i].name, old, now);
+                           limits[i].name, before->items[i], after.items[i]);
     }
 }

@@ -72,6 +72,19 @@ printf 'cluster managers=1 workers=1\nsetup shoal image ls\nat 0s pause worker f
 printf 'cluster managers=1 workers=1\nat 0s power h2 for 3s\nat 1s pause h2 for 1s\n' >"$work/overlap.txt"
 "$shoal" chaos lab --quiet "$work/overlap.txt" >"$work/overlap" || fail "faults that overlap: $(cat "$work/overlap")"
 
+# A health check that runs when the scenario ends is not a leak, but containers that stay behind are.
+cat >"$work/checked.txt" <<'EOT'
+cluster managers=1 workers=1
+setup shoal service create --name slow --replicas 4 --health-cmd "sleep 2" --health-interval 2s lab:1 sleep 1d
+at 0s pause worker for 1s
+EOT
+"$shoal" chaos lab --quiet "$work/checked.txt" >"$work/checked" || fail "$(cat "$work/checked")"
+grep -q 'ok  *nodes use no more' "$work/checked" || fail "$(cat "$work/checked")"
+printf 'cluster managers=1 workers=0\nsetup shoal image ls\n' >"$work/leak.txt"
+printf 'at 0s shoal run -d --name c%s lab:1 sleep 1d\n' {1..6} >>"$work/leak.txt"
+! "$shoal" chaos lab --quiet "$work/leak.txt" >"$work/leak" || fail "a leak passes"
+grep -q 'BROKEN  *nodes use no more' "$work/leak" || fail "$(cat "$work/leak")"
+
 await_text() { # TEXT FILE
     for _ in $(seq 300); do
         grep -qs "$1" "$2" && break

@@ -378,8 +378,8 @@ group_gone() {
     [ -z "$(group_dirs "$1")" ]
 }
 
-processes_below() { # pids whose command line names our work directory
-    grep -lsa -- "${WORK:?}/" /proc/[0-9]*/cmdline 2>/dev/null | sed 's|/proc/\([0-9]*\)/.*|\1|' | grep -vx "$$" || true
+processes_below() { # pids whose command line names our work directory; the brackets keep grep from finding itself
+    grep -lsa -- "${WORK:?}[/]" /proc/[0-9]*/cmdline 2>/dev/null | sed 's|/proc/\([0-9]*\)/.*|\1|' | grep -vx "$$" || true
 }
 
 tree_kill() { # a process and its children, by pid
@@ -388,18 +388,25 @@ tree_kill() { # a process and its children, by pid
     kill -9 "$1" 2>/dev/null
 }
 
+# Kills the daemons, and conmon with what it watches. Succeeds only if none was left, because a daemon may start
+# a detached process between the listing and its death.
+processes_gone() {
+    local pid pids
+    pids=$(processes_below)
+    for pid in $pids; do tree_kill "$pid"; done
+    [ -z "$pids" ]
+}
+
 ended() { ! kill -0 "$1" 2>/dev/null; }
 
 # Before a test freezes file systems: processes that wait for one could not be killed.
 thaw_at_exit() { printf '%s\n' "$@" >>"$WORK/to-thaw"; } # DIRECTORY..: in this order
 
 cluster_down() {
-    local pid i ns
+    local i ns
     : "${WORK:?}" "${GROUP:?}" "${CLUSTER:?}" # empty, they would match the whole machine
     [ ! -e "$WORK/to-thaw" ] || xargs -n 1 fsfreeze -u <"$WORK/to-thaw" 2>/dev/null
-    for pid in $(processes_below); do # daemons; conmon and what it watches
-        tree_kill "$pid"
-    done
+    within 30 processes_gone
     within 30 group_gone "/$GROUP"
     for i in $(seq 1 "$HOSTS"); do
         [ -s "$WORK/$i/mounts.pid" ] && kill -9 "$(cat "$WORK/$i/mounts.pid")" 2>/dev/null

@@ -6,11 +6,11 @@
  * - for a volume that the node holds, another live node has an in-sync mirror;
  * - for a mirror, the volume's holder is up;
  * - for a standby copy, the volume's holder or its mirror's node is up;
- * - for an image, another live node has the image and is not drained.
+ * - for an image, another live node has a suitable copy and is not drained.
  *
  * Once the node is down, nothing can be copied from it, so less is required:
  * - For a volume, a backup or any other copy is enough, even an outdated one.
- * - For an image, a copy on any live node is enough. */
+ * - For an image, a suitable copy on any live node is enough. */
 #include "node/manager/control/copies/last_copies.h"
 
 #include <stdio.h>
@@ -191,16 +191,27 @@ static void find_unnamed_volumes(const struct search *q)
 
 /* --- Images */
 
+/* A copy for another architecture counts only if no remaining node could run this node's copy. That
+ * exception lets the last node of an architecture leave. */
 static bool has_other_copy(const struct search *q, uint64_t key)
 {
+    bool has_any = false, is_of_use = false;
     struct store_iter it;
 
-    STORE_EACH (&it, q->store, OBJECT_NODE, struct node, other)
-        if (!id_equal(&other->id, &q->node->id) && stays_up(q, &other->id) &&
-            (node_is_down(q->node) || !node_is_drained(other)) &&
-            node_has_image(q->store, other, key))
+    STORE_EACH (&it, q->store, OBJECT_NODE, struct node, other) {
+        bool has_image, could_run;
+
+        if (id_equal(&other->id, &q->node->id) || !stays_up(q, &other->id) ||
+            (!node_is_down(q->node) && node_is_drained(other)))
+            continue;
+        has_image = node_has_image(q->store, other, key);
+        could_run = image_suits_node(q->node, other, key);
+        if (has_image && could_run)
             return true;
-    return false;
+        has_any = has_any || has_image;
+        is_of_use = is_of_use || could_run;
+    }
+    return has_any && !is_of_use;
 }
 
 static void describe_image(const struct store *s, const struct node *n,

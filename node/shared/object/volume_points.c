@@ -69,23 +69,44 @@ static uint64_t space_of(int64_t keep, uint64_t budget, uint64_t volume_size)
     return budget != 0 ? budget : volume_size;
 }
 
+bool points_space_shrinks(const struct volume_points *p, uint64_t former, uint64_t budget,
+                          uint64_t volume_size)
+{
+    if (budget == 0)
+        return volume_size < former;
+    return budget < (former != 0 ? former : MAX(volume_size, p->used_at_most));
+}
+
+static bool is_share_aside(const struct points_aside *aside)
+{
+    return aside->keep != 0 && (aside->budget == 0 || aside->keeps_share);
+}
+
 void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, uint64_t volume_size,
                        wall_ns now)
 {
     struct points_aside *aside = &p->aside;
-    const uint64_t space = space_of(keep, budget, volume_size),
-                   former_space = space_of(p->keep, p->budget, volume_size);
+    /* A lower report of the space in use must not end the grace period by itself, because a new
+     * holder may lack points that the other copy has. */
+    const bool may_end_aside = budget == 0 || budget != p->budget || keep != p->keep;
 
-    if (p->oldest != 0 && (keep < p->keep || space < former_space)) {
-        if (former_space > space_of(aside->keep, aside->budget, volume_size))
+    if (p->oldest != 0 && p->keep != 0 &&
+        (keep < p->keep || points_space_shrinks(p, p->budget, budget, volume_size))) {
+        const bool had_share = p->budget == 0 || is_share_aside(aside);
+
+        if (space_of(p->keep, p->budget, volume_size) >
+            space_of(aside->keep, aside->budget, volume_size))
             aside->budget = p->budget;
+        aside->keeps_share = had_share && aside->budget != 0;
         aside->keep = MAX(aside->keep, p->keep);
         aside->since = now;
         aside->until = MAX(aside->until, now + MIN(p->keep, INT64_MAX - now));
     }
     if (keep > p->keep)
         p->kept_since = MAX(p->kept_since, now - p->keep);
-    if (keep >= aside->keep && space >= space_of(aside->keep, aside->budget, volume_size))
+    if (may_end_aside && keep >= aside->keep &&
+        !points_space_shrinks(p, aside->budget, budget, volume_size) &&
+        !(aside->keeps_share && points_space_shrinks(p, 0, budget, volume_size)))
         *aside = (struct points_aside){ 0 };
     p->keep = keep;
     p->budget = keep == 0 ? 0 : budget;
@@ -94,15 +115,15 @@ void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, u
 struct points_command points_command_of(const struct volume_points *p, uint64_t volume_size)
 {
     const struct volume_rewind *r = &p->rewind;
-    struct points_command command = { .keep = MAX(p->keep, p->aside.keep),
-                                      .budget = MAX(
-                                          space_of(p->keep, p->budget, volume_size),
-                                          space_of(p->aside.keep, p->aside.budget, volume_size)),
-                                      .mark_at = p->mark_at,
-                                      .follows_disk = (p->keep != 0 && p->budget == 0) ||
-                                                      (p->aside.keep != 0 && p->aside.budget == 0),
-                                      .packs = p->packs,
-                                      .step = r->step };
+    struct points_command command = {
+        .keep = MAX(p->keep, p->aside.keep),
+        .budget = MAX(space_of(p->keep, p->budget, volume_size),
+                      space_of(p->aside.keep, p->aside.budget, volume_size)),
+        .mark_at = p->mark_at,
+        .follows_disk = (p->keep != 0 && p->budget == 0) || is_share_aside(&p->aside),
+        .packs = p->packs,
+        .step = r->step
+    };
 
     for (size_t i = 0; i < p->marks.count; i++)
         if (p->marks.items[i].time == p->mark_at)

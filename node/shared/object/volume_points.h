@@ -126,13 +126,15 @@ FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
  * space limit, or turns rewind points off. While they are stored, the nodes apply the higher of the
  * old and new limits. So the points from before the change (`since`) are not deleted at once.
  * Messages call such points "set aside". */
-#define POINTS_ASIDE_FIELDS(X, S)                                           \
-    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                            \
-    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                            \
-    /* The previous retention period; 0: no points are set aside. */        \
-    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)          \
-    /* The previous space limit in bytes, or 0 if the user had set none. */ \
-    X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)
+#define POINTS_ASIDE_FIELDS(X, S)                                                               \
+    X(S, 1, TIME, ANY, since, "Since", OPTIONAL)                                                \
+    X(S, 2, TIME, ANY, until, "Until", OPTIONAL)                                                \
+    /* The previous retention period; 0: no points are set aside. */                            \
+    X(S, 3, DURATION, RANGE(0, INT64_MAX), keep, "Keep", OPTIONAL)                              \
+    /* The previous space limit in bytes, or 0 if the user had set none. */                     \
+    X(S, 4, U64, ANY, budget, "Budget", OPTIONAL)                                               \
+    /* After several changes: a share of the disk was a previous limit too, beside `budget`. */ \
+    X(S, 5, BOOL, ANY, keeps_share, NULL, OPTIONAL)
 FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
 
 /* A pin protects the rewind point at `time` from deletion while a deploy needs it. The managers ask
@@ -202,6 +204,9 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 22, U32, ANY, damaged, "Damaged", OPTIONAL)                                               \
     X(S, 23, DURATION, RANGE(0, INT64_MAX), reach, "Reach", OPTIONAL)                              \
     X(S, 24, U64, ANY, needed, "Needed", OPTIONAL)                                                 \
+    /* An upper bound on the bytes that the holder's points use. It may be 0 while they use */     \
+    /* no more than the volume's size. */                                                          \
+    X(S, 27, U64, ANY, used_at_most, NULL, OPTIONAL)                                               \
     X(S, 30, LIST, OF(point_mark, POINT_MARKS_MAX), marks, "Marks", OPTIONAL) /* oldest first */   \
     /* The holder is new enough to confirm that it has saved a requested point. */                 \
     X(S, 31, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
@@ -273,11 +278,17 @@ static inline bool points_are_kept(const struct volume_points *p)
     return p->keep != 0 || p->aside.keep != 0;
 }
 
+/* Returns whether a change of the space limit from `former` to `budget` lowers it. A limit of 0
+ * stands for a share of the disk. As the new limit, it counts as `volume_size`, which is all that
+ * it guarantees. As the former one, it counts as the space in use, if that is more. */
+bool points_space_shrinks(const struct volume_points *p, uint64_t former, uint64_t budget,
+                          uint64_t volume_size);
+
 /* Sets how long points are kept (`keep`) and how many bytes they may use (`budget`).
  *
  * If a limit is lowered, the previous limits are saved in `p->aside`, so that existing points are
  * not deleted at once. `p->aside` is cleared if both limits are raised to at least the saved
- * values. In these comparisons, a `budget` of 0 counts as `volume_size`. */
+ * values. */
 void points_set_limits(struct volume_points *p, int64_t keep, uint64_t budget, uint64_t volume_size,
                        wall_ns now);
 

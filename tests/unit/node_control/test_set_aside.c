@@ -19,6 +19,7 @@
     "a'},{'Type':'volume','Source':'b','Target':'/b'}]}}"
 #define KEY        "'" LABEL_SURVIVE "':'true'"
 #define MIRROR     "'" LABEL_VOLUME_MIRROR "':'64M'"
+#define SIZED      KEY "," MIRROR
 #define KEEP(time) "'" LABEL_VOLUME_REWIND "':'" time "'"
 
 static struct id service;
@@ -173,6 +174,87 @@ TEST(test_a_change_that_sets_points_aside_says_what_frees_them)
     str_list_clear(&texts);
 }
 
+static struct str_map labels_with_space(const char *space)
+{
+    struct str_map labels = { 0 };
+
+    assert_int_equal(str_map_set(&labels, LABEL_SURVIVE, "true"), 0);
+    assert_int_equal(str_map_set(&labels, LABEL_VOLUME_MIRROR, "64M"), 0);
+    assert_true(space == NULL || str_map_set(&labels, LABEL_VOLUME_REWIND_SPACE, space) == 0);
+    return labels;
+}
+
+/* NULL removes the limit. */
+static void limit_space(const char *space)
+{
+    const struct service *s = store_service(t.l.w.store, &service);
+    struct service_spec spec = s->spec; /* borrows */
+
+    spec.labels = labels_with_space(space);
+    assert_int_equal(world_apply(&t.l.w, admit_service_update(world_admit(&t.l.w), &service,
+                                                              s->version.index, &spec)),
+                     0);
+    str_map_clear(&spec.labels);
+    run(5);
+}
+
+TEST(test_a_first_space_limit_sets_aside_the_points_that_exceed_it)
+{
+    static const struct {
+        const char *why;
+        uint64_t used_mib;
+        const char *space;
+        bool is_aside;
+    } steps[] = {
+        { "no limit", 320, NULL, false },
+        { "a limit above the volume's size", 320, "200M", true },
+        { "lowered further", 320, "100M", true },
+        { "the report is rounded down", 320, "335M", true },
+        { "the default guarantees less", 320, NULL, true },
+        { "the points have grown", 640, "600M", true },
+        { "a low report alone frees nothing", 320, "600M", true },
+        { "a limit that they fit", 320, "700M", false },
+        { "the limit is removed", 320, NULL, true },
+        { "and is back when they have outgrown it", 960, "700M", true },
+        { "both former limits stay", 960, "100M", true },
+    };
+
+    begin_with(SPEC(SIZED));
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
+        const struct volume_points *p;
+
+        print_message("  %s\n", steps[i].why);
+        t.says[t.holder].points.used = steps[i].used_mib * MIB;
+        run(2);
+        limit_space(steps[i].space);
+        p = &mirror_of("a")->points;
+        assert_int_equal(p->aside.keep != 0, steps[i].is_aside);
+        assert_int_equal(points_command_of(p, SIZE).follows_disk,
+                         steps[i].is_aside || p->budget == 0);
+    }
+    assert_int_equal(points_command_of(&mirror_of("a")->points, SIZE).budget, 700 * MIB);
+}
+
+TEST(test_a_first_space_limit_warns_only_if_the_points_exceed_it)
+{
+    struct str_map labels = labels_with_space("200M");
+
+    begin_with(SPEC(SIZED));
+    for (uint64_t sizes = 2; sizes <= 4; sizes += 2) {
+        struct str_list texts = { 0 };
+        struct service_spec spec;
+
+        t.says[t.holder].points.used = sizes * SIZE;
+        run(2);
+        spec = store_service(t.l.w.store, &service)->spec; /* borrows */
+        spec.labels = labels;
+        assert_int_equal(exposure_warn_of_rollback(t.l.w.store, &spec, &texts), 0);
+        assert_int_equal(texts.count, sizes == 2 ? 0 : 2);
+        str_list_clear(&texts);
+    }
+    str_map_clear(&labels);
+}
+
 TEST(test_a_holder_whose_process_is_from_before_the_upgrade_is_named_with_its_remedy)
 {
     const struct volume *v = NULL;
@@ -324,6 +406,9 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_client_that_reads_as_swarm_does_takes_nothing_from_a_stack_with_compose_s_meaning,
             end),
+        cmocka_unit_test_teardown(test_a_first_space_limit_sets_aside_the_points_that_exceed_it,
+                                  end),
+        cmocka_unit_test_teardown(test_a_first_space_limit_warns_only_if_the_points_exceed_it, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

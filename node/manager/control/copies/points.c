@@ -26,6 +26,16 @@ static void follow_prediction(struct volume_points *points, const struct points_
     }
 }
 
+/* Stores an upper bound on the space that the points use. The holder rounds `reported` down by up to
+ * a sixteenth. The bound has some slack, because each update costs an entry in the Raft log. */
+static void follow_usage(struct volume_points *points, uint64_t reported, uint64_t volume_size)
+{
+    const uint64_t used = MIN(reported, UINT64_MAX / 2), most = used + used / 16;
+
+    if (most > MAX(points->used_at_most, volume_size) || points->used_at_most > used + used / 3)
+        points->used_at_most = most > volume_size ? used + used / 6 : 0;
+}
+
 void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds)
 {
     if (!holds) {
@@ -33,6 +43,8 @@ void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, 
     } else if (s->is_serving) {
         m->points.holder_lacks_past = s->points.lacks_past;
         follow_prediction(&m->points, &s->points);
+        if (!s->points.lacks_past)
+            follow_usage(&m->points, s->points.used, m->set.size);
     }
 }
 

@@ -71,8 +71,8 @@ static bool is_lowered(const struct str_map *present, const struct str_map *olde
 {
     const struct points_wish now = points_wish_of(present), then = points_wish_of(older);
 
-    /* `space` limits the disk space for rewind points. The default, 0, stands for the volume's
-     * size. That size is unknown here, so assume that any change to or from 0 lowers the limit. */
+    /* `space` limits the disk space for rewind points. The default, 0, stands for a share of the
+     * disk. Its size is unknown here, so assume that any change to or from 0 lowers the limit. */
     return points_wish_keep(then) < points_wish_keep(now) || then.space < now.space ||
            (now.space == 0 && then.space != 0) ||
            (asks_for_mirror(present) && !asks_for_mirror(older));

@@ -17,6 +17,8 @@ connects() { host client timeout 2 bash -c "exec 3<>/dev/tcp/$(address 1)/8080";
 has_backlog() { nsenter -t "$pid" -n ss -Hltn 'sport = 80' | awk '$2 > 0 { found = 1 } END { exit !found }'; }
 
 kill -STOP "$pid"
+# The signal takes effect only when the process next runs. Until then, its accept() can still take a connection.
+expect_within 30 grep -q '^State:.T' "/proc/$pid/status"
 within 30 connects || fail "the port is not published"
 within 30 has_backlog || fail "no connection waits"
 began=$(milliseconds)

@@ -262,7 +262,6 @@ static void run_command(struct joiner *j, enum token_kind kind)
         think(j, 2000);
         return;
     }
-    memcpy(j->key, d->member->identity.keys.identity_key, CLUSTER_KEY_LEN);
     j->is_running = true;
     j->has_added_node = j->was_heard = false;
     j->began = w->clock.now;
@@ -270,14 +269,17 @@ static void run_command(struct joiner *j, enum token_kind kind)
     make_token(j);
     token_format(&j->token, token);
     join.remote_count = choose_remotes(j, remotes);
-    if (kind == TOKEN_CURRENT)
-        CHECK(omap_set(&w->joins->entitled, slice_of(j->key, CLUSTER_KEY_LEN), j) == 0);
     sim_trace_line(&w->trace, w->clock.now, "%u: joins as a %s with %s token, first at %s",
                    j->computer->index, enum_text(&node_role_names, (int)j->role), token_names[kind],
                    remotes[0]);
     before = loop_enter(&d->loop);
     member_join(d->member, &join, on_done, j);
     loop_leave(before);
+    if (!j->is_running) /* it has failed before it could send a request */
+        return;
+    memcpy(j->key, d->member->identity.keys.identity_key, CLUSTER_KEY_LEN);
+    if (kind == TOKEN_CURRENT)
+        CHECK(omap_set(&w->joins->entitled, slice_of(j->key, CLUSTER_KEY_LEN), j) == 0);
 }
 
 /* --- Leaving */

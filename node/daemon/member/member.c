@@ -237,6 +237,9 @@ int member_begin(struct member *m, member_done done, void *owner)
     m->error[0] = '\0';
     member_remove_dir(m, "raft"); /* of an init that was interrupted */
     member_remove_dir(m, "store");
+    member_remove_dir(m, "agent");
+    member_remove_dir(m,
+                      "member"); /* with the data key, which copies of this machine would share */
     m->done = done;
     m->done_owner = owner;
     return 0;

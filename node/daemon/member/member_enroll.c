@@ -161,6 +161,14 @@ static int make_node(const struct link_enrollment *request, struct entitlement t
     return 0;
 }
 
+static int refuse_clone(const struct node *known, struct errmsg *why)
+{
+    return errmsg_set(why, ERR_CONFLICT,
+                      "node %s has the same keys as this machine, which may be a clone; run the "
+                      "command again to join with new keys",
+                      known->id.text);
+}
+
 /* A node that did not get its answer asks again, with the same request. */
 static int check_repeated(const struct node *known, const struct node *asking, struct errmsg *why)
 {
@@ -169,10 +177,19 @@ static int check_repeated(const struct node *known, const struct node *asking, s
     if (known->spec.role == asking->spec.role && a->count > 0 && b->count > 0 &&
         strcmp(a->items[0], b->items[0]) == 0)
         return 0;
-    return errmsg_set(why, ERR_CONFLICT,
-                      "node %s has the same keys as this machine, which may be a clone; run the "
-                      "command again to join with new keys",
-                      known->id.text);
+    return refuse_clone(known, why);
+}
+
+/* Before version 0.16.0, a node joined with the keys of its first start. */
+static int check_own_keys(const struct store *s, const struct node *asking, struct errmsg *why)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (!id_equal(&n->id, &asking->id) &&
+            memcmp(n->static_key, asking->static_key, CLUSTER_KEY_LEN) == 0)
+            return refuse_clone(n, why);
+    return 0;
 }
 
 /* The id comes from the token. Only the node that has used it may ask again. */
@@ -209,6 +226,8 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
     rc = make_node(request, to, &node);
     if (rc == 0 && to.is_single_use)
         rc = check_unused(manager_store(member_manager(m)), &node, why);
+    if (rc == 0)
+        rc = check_own_keys(manager_store(member_manager(m)), &node, why);
     if (rc == 0) {
         begin_grant(e);
         e->grant.cert.node = node.id;

@@ -1,7 +1,7 @@
 /* node/daemon/member/member_files.c - Reads, writes and deletes the files that this node has as a member
  * of a cluster. They are below <state_dir>:
  *
- *     node/     identity: keys, certificate, roots (identity.h)
+ *     node/     identity: keys, certificate, roots (identity.h); file "keys-for"
  *     member/   file "member" (struct member_file) and its spare, file "data-key" (with autolock: in node/)
  *     raft/ store/   of a manager     agent/   the assignment     overlay/   its epoch
  *
@@ -23,6 +23,7 @@
 #include "runtime/volume/stranded.h"
 
 #define MEMBER_FILE_LEN_MAX 65536
+#define KEYS_FOR            "keys-for" /* a file in node/: a hash of the join that made the keys */
 
 FIELDS_DEFINE(member_file, MEMBER_FILE_FIELDS);
 
@@ -117,16 +118,61 @@ void member_assignment_key(const uint8_t data_key[DATA_KEY_LEN], uint8_t out[AGE
 
 int member_read_identity(struct member *m)
 {
-    uint8_t seed[NODE_KEYS_SEED_LEN];
     char dir[DAEMON_PATH_MAX + 64];
     int rc = identity_load(member_dir(m, "node", dir), &m->identity);
 
-    if (rc != -ENOENT)
-        return rc;
+    return rc == -ENOENT ? 0 : rc;
+}
+
+/* Keys that are on the disk already may have come with a machine image, so others may have them. */
+int member_make_keys(struct member *m)
+{
+    uint8_t seed[NODE_KEYS_SEED_LEN];
+    char dir[DAEMON_PATH_MAX + 64];
+
     randombytes_buf(seed, sizeof(seed));
     node_keys_init(&m->identity.keys, seed);
     sodium_memzero(seed, sizeof(seed));
-    return identity_save(dir, &m->identity);
+    member_remove_dir(m, "node");
+    return identity_save(member_dir(m, "node", dir), &m->identity);
+}
+
+static void hash_join(const struct member *m, const char *token,
+                      uint8_t out[crypto_generichash_BYTES])
+{
+    crypto_generichash_state h;
+
+    /* None of these can fail. */
+    (void)crypto_generichash_init(&h, m->identity.keys.identity_key, CLUSTER_KEY_LEN,
+                                  crypto_generichash_BYTES);
+    (void)crypto_generichash_update(&h, (const uint8_t *)token, strlen(token) + 1);
+    (void)crypto_generichash_update(&h, (const uint8_t *)m->file.advertise,
+                                    strlen(m->file.advertise));
+    (void)crypto_generichash_final(&h, out, crypto_generichash_BYTES);
+}
+
+/* The managers may have admitted this node just before it crashed. They know the repeated request by
+ * its keys; with new ones they would add a second node, or refuse a single-use token. */
+int member_make_keys_to_join(struct member *m, const char *token)
+{
+    uint8_t hash[crypto_generichash_BYTES];
+    char dir[DAEMON_PATH_MAX + 64];
+    struct buf stored;
+    bool is_repeated;
+    int rc;
+
+    hash_join(m, token, hash);
+    buf_init(&stored, sizeof(hash));
+    is_repeated = state_file_read(member_dir(m, "node", dir), KEYS_FOR, &stored) == 0 &&
+                  slice_equal(buf_slice(&stored), slice_of(hash, sizeof(hash)));
+    buf_deinit(&stored);
+    if (is_repeated)
+        return 0;
+    rc = member_make_keys(m);
+    if (rc < 0)
+        return rc;
+    hash_join(m, token, hash);
+    return state_file_write(dir, KEYS_FOR, slice_of(hash, sizeof(hash)));
 }
 
 static int remove_entry(const char *path, UNUSED const struct stat *st, UNUSED int flag,
@@ -148,20 +194,19 @@ void member_wipe(struct member *m)
 {
     static const char *const dirs[] = { "member", "raft", "store", "agent", REKEY_DIR, "node" };
     char dir[DAEMON_PATH_MAX + 64];
+    int rc;
 
     if (m->abandoned == 0) /* else an init or join has failed */
         stranded_set_all(member_dir(m, "runtime/volumes", dir));
     m->identity.is_member = false;
-    if (identity_save_membership(member_dir(m, "node", dir), &m->identity) <
-        0) /* before anything else goes */
+    rc = identity_save_membership(member_dir(m, "node", dir), &m->identity); /* goes first */
+    if (rc < 0 && rc != -ENOENT)
         log_error("member", "%s: cannot remove this node's record of its cluster membership", dir);
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
         member_remove_dir(m, dirs[i]);
     if (m->overlay == NULL) /* ends the traffic process of a locked node */
         member_remove_dir(m, "overlay");
     identity_deinit(&m->identity);
-    if (member_read_identity(m) < 0)
-        log_error("member", "%s: cannot write new keys", dir);
     fields_deinit(&member_file_type, &m->file);
     fields_deinit(&cluster_record_type, &m->record);
     m->has_record = m->has_unlock_key = m->has_unused_cert = false;

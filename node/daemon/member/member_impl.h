@@ -328,7 +328,10 @@ NODISCARD int member_read_file(struct member *m);
 NODISCARD int member_read_data_key(struct member *m);
 NODISCARD int member_save_data_key(const struct member *m);
 void member_assignment_key(const uint8_t data_key[DATA_KEY_LEN], uint8_t out[AGENT_FILE_KEY_LEN]);
-NODISCARD int member_read_identity(struct member *m);
+NODISCARD int member_read_identity(struct member *m); /* a node in no cluster may have none */
+NODISCARD int member_make_keys(struct member *m);
+/* The same, but keeps the keys of an interrupted join with this token and advertised address. */
+NODISCARD int member_make_keys_to_join(struct member *m, const char *token);
 void member_remove_dir(const struct member *m,
                        const char *name); /* with its contents, if it exists */
 void member_wipe(struct member *m); /* deletes the state of a cluster that the node has left */

@@ -191,8 +191,8 @@ void member_init(struct member *m, const struct init_params *init, member_done d
                                                                    .listen = init->listen,
                                                                    .data_addr = init->data_addr,
                                                                    .data_port = init->data_port });
-    if (rc == 0 && m->takes_over)
-        rc = reuse_former_keys(m);
+    if (rc == 0)
+        rc = m->takes_over ? reuse_former_keys(m) : member_make_keys(m);
     if (rc == 0)
         rc = member_read_data_key(m);
     m->new_cluster = calloc(1, sizeof(*m->new_cluster));

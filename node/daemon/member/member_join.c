@@ -185,6 +185,8 @@ void member_join(struct member *m, const struct join_params *join, member_done d
                                                                    .listen = join->listen,
                                                                    .data_addr = join->data_addr });
     if (rc == 0)
+        rc = member_make_keys_to_join(m, join->token);
+    if (rc == 0)
         rc = member_read_data_key(m);
     if (rc == 0)
         rc = start_join(m, join);

@@ -14,6 +14,12 @@ static int open_one(UNUSED void **state)
     return 0;
 }
 
+static int open_two(UNUSED void **state)
+{
+    hosts_open(&hosts, 2);
+    return 0;
+}
+
 static int close_hosts(UNUSED void **state)
 {
     hosts_close(&hosts);
@@ -86,11 +92,21 @@ TEST(test_each_key_is_on_disk_before_the_former_one_is_removed)
     expect_flush("remove */membership", "flush */node", NULL);
 }
 
+TEST(test_a_join_can_be_repeated_after_a_power_cut)
+{
+    assert_int_equal(host_init(&hosts.nodes[0]), 0);
+    flushes_watch();
+    assert_int_equal(host_join(&hosts.nodes[1], &hosts.nodes[0], ROLE_WORKER), 0);
+    expect_saved("node", "keys-for");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_each_key_is_on_disk_before_the_former_one_is_removed,
                                         open_one, close_hosts),
+        cmocka_unit_test_setup_teardown(test_a_join_can_be_repeated_after_a_power_cut, open_two,
+                                        close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -126,6 +126,11 @@
       "Two machines have used the same identity in the last 150 s.", \
       "on the cloned machine, stop the daemon and move its state directory away, then join it " \
       "as a new node") \
+    F(FINDING_EQUAL_KEYS, "duplicate_identity", SEVERITY_ERROR, \
+      "Two nodes have the same keys, because their machines were made from one image.", \
+      "give {NODE} new keys: demote it if it is a manager, run `shoal leave --force` there, remove " \
+      "it with `shoal node rm --force`, and join it again. After the last such node, restart the " \
+      "daemon of each node") \
     F(FINDING_CLOCK_DIFFERS, "clock_differs", SEVERITY_WARNING, "A clock is more than 2 s off.", \
       "synchronize the clocks of all hosts: `timedatectl set-ntp true`") \
     F(FINDING_DISK_FULL, "disk_full", SEVERITY_ERROR, \

@@ -8,9 +8,11 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/collections/omap.h"
 #include "base/fields/fields.h"
 #include "base/slice.h"
 #include "base/text/scan.h"
+#include "base/unconst.h"
 #include "node/manager/control/allocate/host_networks.h"
 #include "node/manager/control/explain/explain.h"
 #include "node/manager/control/explain/impl.h"
@@ -257,6 +259,36 @@ static void check_versions(struct checkup *c)
     }
 }
 
+/* `owners` maps each key to the first node that was seen with it. */
+static void check_key(struct omap *owners, const struct node *n, struct cluster_health *out)
+{
+    static const uint8_t none[sizeof(n->static_key)];
+    const struct slice key = slice_of(n->static_key, sizeof(n->static_key));
+    const struct node *owner = omap_get(owners, key);
+
+    if (owner != NULL)
+        finding_add_with(out, FINDING_EQUAL_KEYS, &n->id, PARTICULARS(node_name(n)),
+                         "node %s has the same keys as %s, so containers' traffic to them can fail",
+                         node_name(n), node_name(owner));
+    else if (memcmp(key.ptr, none, key.len) != 0 && omap_set(owners, key, unconst(n)) < 0)
+        out->err = -ENOMEM;
+}
+
+/* Managers come first, so that the last of them is never the one that is told to leave. */
+void health_check_keys(const struct store *s, struct cluster_health *out)
+{
+    struct omap owners = { 0 };
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->spec.role == ROLE_MANAGER)
+            check_key(&owners, n, out);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->spec.role != ROLE_MANAGER)
+            check_key(&owners, n, out);
+    omap_deinit(&owners);
+}
+
 static bool has_closed_ports(const struct node *n, const struct network *network,
                              const struct host_overlap *overlap)
 {
@@ -462,6 +494,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
         check_node(&c, n);
     check_managers(&c);
     check_versions(&c);
+    health_check_keys(s, &health);
     STORE_EACH (&it, s, OBJECT_NETWORK, struct network, network)
         if (!network->pending_delete)
             check_overlap(&c, network);

@@ -60,6 +60,9 @@ void health_check_protection(const struct store *s, wall_ns now, struct cluster_
 /* survival_findings.c: adds a finding for each stack that would not survive, and each forgotten volume. */
 void health_check_survival(const struct store *s, wall_ns now, struct cluster_health *out);
 
+/* health.c: adds a finding for each node that has the keys of another. */
+void health_check_keys(const struct store *s, struct cluster_health *out);
+
 /* names.c: adds a finding for each name on which services collide. */
 void health_check_names(const struct store *s, struct cluster_health *out);
 void health_check_floating(const struct store *s, struct cluster_health *out);

@@ -103,7 +103,7 @@ int member_resolve_addresses(struct member *m)
 {
     int rc = resolve_advertised(m);
 
-    if (rc < 0 && m->identity.is_member) {
+    if (rc < 0 && !str_is_empty(m->file.advertise)) {
         log_warn("member", "%s; this node keeps the address %s", m->error, m->file.advertise);
         m->error[0] = '\0';
         rc = 0;
@@ -124,4 +124,24 @@ int member_set_addresses(struct member *m, const struct member_address_request *
     if (rc == 0)
         rc = str_set(&m->file.data_addr, r->data_addr);
     return rc < 0 ? rc : member_resolve_addresses(m);
+}
+
+int member_keep_addresses(struct member *m, const struct member_address_request *r)
+{
+    const struct member_file *former = &m->former_file;
+    struct member_address_request kept = {
+        .advertise = r->advertise,
+        .listen = first_of(r->listen, former->listen),
+        .data_addr = first_of(r->data_addr, former->data_addr),
+        .data_port = r->data_port != 0 ? r->data_port : former->data_port,
+    };
+    int rc = 0;
+
+    /* A client knows only the resolved address, not the interface or name that the user wrote. */
+    if (r->advertise == NULL || strcmp(r->advertise, former->advertise) == 0) {
+        kept.advertise =
+            former->is_chosen ? NULL : first_of(former->advertise_as, former->advertise);
+        rc = str_set(&m->file.advertise, former->advertise);
+    }
+    return rc < 0 ? rc : member_set_addresses(m, &kept);
 }

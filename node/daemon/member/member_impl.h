@@ -227,10 +227,11 @@ struct member {
     bool is_closing; /* the parts are being closed */
     bool forgets;    /* and then their state is deleted */
 
-    /* These two fields carry the node's keys over from its old cluster to its new one during `shoal
-     * recover --take-over`. They stay set until the new cluster exists. */
+    /* These three fields carry the node's keys and addresses over from its old cluster to its new
+     * one during `shoal recover --take-over`. They stay set until the new cluster exists. */
     bool takes_over;
     struct node_keys former_keys;
+    struct member_file former_file;
     int abandoned; /* the error with which init or join has failed, or 0 */
     void (*on_closed)(void *ctx);
     void *closed_ctx;
@@ -249,6 +250,8 @@ struct member_address_request {
     unsigned data_port;                         /* 0: the same */
 };
 NODISCARD int member_set_addresses(struct member *m, const struct member_address_request *r);
+/* For a takeover: what `r` does not change stays as in m->former_file. */
+NODISCARD int member_keep_addresses(struct member *m, const struct member_address_request *r);
 NODISCARD int member_resolve_addresses(struct member *m);
 
 /* member_parts.c. The description of this machine, with its addresses; owned by the caller. */

@@ -148,6 +148,7 @@ static void on_cluster_made(void *owner, int err, const struct errmsg *why)
     m->state = MEMBER_ACTIVE;
     m->takes_over = false;
     sodium_memzero(&m->former_keys, sizeof(m->former_keys));
+    fields_deinit(&member_file_type, &m->former_file);
     log_info("member", "cluster %s, node %s", m->identity.cert.cluster.text,
              m->identity.cert.node.text);
     member_serve(m);
@@ -177,6 +178,10 @@ void init_on_leading(struct member *m)
 
 void member_init(struct member *m, const struct init_params *init, member_done done, void *owner)
 {
+    const struct member_address_request addresses = { .advertise = init->advertise,
+                                                      .listen = init->listen,
+                                                      .data_addr = init->data_addr,
+                                                      .data_port = init->data_port };
     int rc;
 
     if (init->force_new_cluster && m->state == MEMBER_ACTIVE) {
@@ -187,10 +192,7 @@ void member_init(struct member *m, const struct init_params *init, member_done d
         return;
     randombytes_buf(&m->file.raft_id, sizeof(m->file.raft_id));
     m->file.raft_id |= 1; /* never 0 */
-    rc = member_set_addresses(m, &(struct member_address_request){ .advertise = init->advertise,
-                                                                   .listen = init->listen,
-                                                                   .data_addr = init->data_addr,
-                                                                   .data_port = init->data_port });
+    rc = m->takes_over ? member_keep_addresses(m, &addresses) : member_set_addresses(m, &addresses);
     if (rc == 0)
         rc = m->takes_over ? reuse_former_keys(m) : member_make_keys(m);
     if (rc == 0)

@@ -234,6 +234,12 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
              "the volumes");
         return;
     }
+    fields_deinit(&member_file_type, &m->former_file);
+    if (how == LEAVE_TO_TAKE_OVER &&
+        fields_copy(&member_file_type, &m->file, &m->former_file) < 0) {
+        done(owner, -ENOMEM, "out of memory");
+        return;
+    }
     m->takes_over = how == LEAVE_TO_TAKE_OVER;
     m->former_keys = m->takes_over ? m->identity.keys : (struct node_keys){ 0 };
     m->leave = (struct leave){ .done = done, .owner = owner, .step = LEAVE_DEMOTING };

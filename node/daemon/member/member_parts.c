@@ -631,6 +631,7 @@ static void on_timer_closed(uv_handle_t *handle)
     identity_deinit(&m->identity);
     member_list_deinit(&m->members);
     fields_deinit(&member_file_type, &m->file);
+    fields_deinit(&member_file_type, &m->former_file);
     fields_deinit(&node_description_type, &m->claimed);
     fields_deinit(&cluster_record_type, &m->record);
     sodium_memzero(m->data_key, sizeof(m->data_key));

@@ -13,6 +13,15 @@ expect_fenced() {
     expect_within 60 node_is 1 1 pause
 }
 
+# The worker has no default address, and the manager must still find it afterwards.
+cluster_join() {
+    expect_success '^200$' api 1 POST /swarm/init "{\"AdvertiseAddr\": \"$(address 1)\", \"DataPathPort\": 7900}"
+    expect_success '^200$' api 2 POST /swarm/join "{\"ListenAddr\": \"$(address 2):2400\", \"AdvertiseAddr\": \"$(address 2)\",
+        \"RemoteAddrs\": [\"$(address 1):2377\"], \"JoinToken\": \"$(shoal 1 token worker -q)\"}"
+    expect_ready 1 2
+}
+
+need ss
 scale_timers 25
 two_machines_up 1 1
 expect_exit 0 shoal 1 address create public 10.99.0.50
@@ -28,6 +37,8 @@ expect_match_within 60 10.99.0.50 host 1 ip addr
 
 say "-- the survivor can still prove the takeover after a restart"
 daemon_restart 2 TERM
+expect_match_within 60 "$(address 2):2400 " host 2 ss -Hltn
+expect_match_within 60 ':7900 ' host 2 ss -Hlun
 ip -n "$CLUSTER-sw" link set p1 master br0
 expect_fenced
 write_row 2 third

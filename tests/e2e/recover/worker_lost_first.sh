@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The only manager has seen its worker go down. The worker may still take over while the manager is off.
+# An only manager that has seen its worker go down goes on after a boot. One that has not seen it waits.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -19,8 +19,18 @@ daemon_restart 1 TERM
 write_row 1 restarted
 expect_within 60 has_address
 
-say "-- after a boot it waits, without the address"
+say "-- nor does a boot"
 host_unplug 1
+host_boot 1
+expect_row 1 restarted
+write_row 1 restarted
+expect_within 60 has_address
+host_boot 2
+expect_mirror_on 2
+
+say "-- it waits, without the address, for a worker that has outlived it"
+host_unplug 1
+host_unplug 2
 host_boot 1
 expect_match_within 60 'volume data waits for node h2' shoal 1 doctor
 expect_exit 1 test -e "$(mounted_on 1)/row"
@@ -33,9 +43,9 @@ expect_row 1 restarted
 expect_match_within 60 'held by' shoal 1 address ls
 
 say "-- and so does a takeover"
-host_unplug 2
-expect_within 60 node_is 1 2 down
+expect_mirror_on 2
 host_unplug 1
+host_unplug 2
 host_boot 1
 expect_match_within 60 'volume data waits for node h2' shoal 1 doctor
 expect_exit 0 shoal 1 recover --take-over --yes

@@ -32,39 +32,6 @@ TEST(test_only_the_copy_of_the_one_worker_is_doubted)
     check_effects(PAIR, cases, doubt);
 }
 
-#define ABSENT " h2.is_absent "
-
-static void note_absence(struct plan *p)
-{
-    two_machines_note_absence(p, &sketch_get(p, "h2")->id);
-}
-
-static void doubt_mirror(struct plan *p)
-{
-    struct volume *v = plan_edit_volume(p, &sketch_get(p, "v1")->id);
-
-    if (v != NULL)
-        two_machines_doubt_mirror(p, v);
-}
-
-TEST(test_a_worker_that_was_down_before_the_start_is_awaited_too)
-{
-    static const struct sketch_case starts[] = {
-        { "the manager may still serve", "", ABSENT },
-        { "the worker holds the volume", SWAPPED, ABSENT "v1.of_holder.is_in_doubt" },
-        { "three machines", "h3", "" },
-        { "a plain volume", "v1.mirror=", "" },
-    };
-    static const struct sketch_case wishes[] = {
-        { "it was down before", ABSENT, "v1.of_mirror.is_in_doubt" },
-        { "it has gone down since", "", "" },
-        { "the wish is its own", ABSENT SWAPPED, "" },
-    };
-
-    check_effects(PAIR "h2.state=down", starts, note_absence);
-    check_effects(PAIR "h2.state=down", wishes, doubt_mirror);
-}
-
 static void fence(struct plan *p)
 {
     two_machines_fence(p, &sketch_get(p, "h2")->id);
@@ -168,7 +135,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_copy_of_the_one_worker_is_doubted),
-        cmocka_unit_test(test_a_worker_that_was_down_before_the_start_is_awaited_too),
         cmocka_unit_test(test_tasks_stop_once_the_worker_has_proved_its_takeover),
         cmocka_unit_test(test_addresses_are_left_only_to_a_worker_that_is_down_and_awaited),
         cmocka_unit_test(test_a_voter_hands_over_only_to_a_sound_active_manager),

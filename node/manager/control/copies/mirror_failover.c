@@ -605,8 +605,6 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
         m->remaining = s->remaining;
     follow_damage(p, m, s);
     follow_file_system(m, s);
-    if (s->wish != WISH_NONE)
-        two_machines_doubt_mirror(p, v);
     /* Ignore the holder's requests while the state of the two disk images is unknown, as after a
      * restore of the cluster. Both nodes must report that state first. If both images are gone,
      * stop mirroring instead of waiting. */

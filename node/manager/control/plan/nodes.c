@@ -220,7 +220,7 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         return;
     n->status.state = state;
     n->status.since = p->now.wall;
-    n->status.is_absent = false;
+    n->status.is_absent = false; /* only version 0.15.0 sets and reads it */
     /* The node may return with another disk, and counts as ready before it has listed the volumes
      * on that disk. */
     if (state == NODE_DOWN)
@@ -381,7 +381,6 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         const struct node *n = object_node(nodes.items[i]);
         mono_ns at;
         enum node_state state = state_of(l, p, n, &at);
-        const bool was_down_at_start = node_is_down(n) && n->version.index <= l->doubted_index;
         struct id id = n->id;
 
         /* Remove only one node in each pass, so that the last manager is never removed. */
@@ -403,8 +402,6 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
             set_doubt(p, &id, !node_is_unconfirmed(n));
             changed = true;
         }
-        if (was_down_at_start && state != NODE_READY)
-            two_machines_note_absence(p, &id);
         two_machines_fence(p, &id);
     }
     return changed;

@@ -56,35 +56,6 @@ void two_machines_doubt_copies(struct plan *p, const struct id *node)
     }
 }
 
-void two_machines_note_absence(struct plan *p, const struct id *node)
-{
-    struct store_iter it;
-
-    if (store_count(p->store, OBJECT_NODE) != 2 || plan_get_node(p, node)->status.is_absent)
-        return;
-    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
-        const struct volume *seen = plan_get_volume(p, &stored->id);
-        const struct node *worker = seen == NULL ? NULL : two_machines_worker(p->store, seen);
-        struct node *n =
-            worker != NULL && id_equal(&worker->id, node) ? plan_edit_node(p, node) : NULL;
-        struct volume *held =
-            n != NULL && id_equal(&seen->node_id, node) ? plan_edit_volume(p, &seen->id) : NULL;
-
-        if (n != NULL)
-            n->status.is_absent = true;
-        if (held != NULL)
-            held->mirror->of_holder.is_in_doubt = true;
-    }
-}
-
-void two_machines_doubt_mirror(const struct plan *p, struct volume *v)
-{
-    const struct node *worker = two_machines_worker(p->store, v);
-
-    if (worker != NULL && !id_equal(&worker->id, &v->node_id) && worker->status.is_absent)
-        v->mirror->of_mirror.is_in_doubt = true;
-}
-
 /* Returns the manager from which `worker` has taken over, or NULL. */
 static const struct node *replaced_manager(const struct store *s, const struct node *worker)
 {

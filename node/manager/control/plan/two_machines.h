@@ -6,7 +6,8 @@
  * Two rules prevent that:
  *
  *   - After a boot, the manager mounts a mirrored volume only once the worker has reported, or a
- *     user has removed the worker. This also holds if the worker was already down before the boot.
+ *     user has removed the worker. A manager that had marked the worker down before the boot was
+ *     already running alone, and goes on; only the next rule applies to it.
  *   - A manager that was only cut off keeps its volumes mounted, because it cannot tell its own
  *     isolation from the loss of the worker. But it keeps dialling the worker. As soon as the
  *     worker answers as a node of another cluster, the manager stops all its tasks.
@@ -31,20 +32,6 @@ bool two_machines_await_worker(const struct plan *p, const struct volume *v);
  * because that worker may have continued alone as a new cluster. Call it when a node is marked down
  * without ever having reported to this manager process. */
 void two_machines_doubt_copies(struct plan *p, const struct id *node);
-
-/* Records that `node` was already down when the manager started. Acts only on the worker of a
- * two-node cluster that has a copy of a mirrored volume, because that worker may have continued
- * alone as a new cluster:
- *   - Sets the worker's `is_absent` flag, which stays set until the node's state changes.
- *   - Marks the worker's copy as in doubt for each volume whose holder is the worker. For volumes
- *     whose mirror is on the worker, see two_machines_doubt_mirror(). */
-void two_machines_note_absence(struct plan *p, const struct id *node);
-
-/* Marks the mirror of `v` as in doubt if it is on a worker that has been down since the manager's
- * start. That worker may have taken over and written newer data. Call this whenever the volume's
- * holder asks for a change, such as continuing without the mirror. The manager ignores such
- * requests while a copy is in doubt. */
-void two_machines_doubt_mirror(const struct plan *p, struct volume *v);
 
 /* Pauses the manager's node and kills its tasks, if the worker is known to have continued alone as
  * a new cluster. Also sets the worker's `has_taken_over` flag. The pause lasts at least until a

@@ -13,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/sys/clock.h"
+#include "chaos/sim/cluster/mirrors.h"
 #include "node/manager/control/explain/survival.h"
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/plan/nodes.h"
@@ -228,6 +229,15 @@ static bool is_set_up_to_survive(const struct world *w, const struct store *s,
            !(v != NULL && volume_is_mirrored(v) && v->mirror->set.needs_both);
 }
 
+/* Files that have outgrown their volume need a disk that can hold them. */
+static uint64_t room_needed(struct world *w, const struct year_stack *stack)
+{
+    const char *name = stack->services[0].volume;
+    const struct sim_mirrored *v = name[0] == '\0' ? NULL : mirrored_of(w, name);
+
+    return v != NULL && v->files > v->size ? MAX(v->files, ROOMY_BYTES) : ROOMY_BYTES;
+}
+
 /* Three managers and two roomy, active machines suffice, if of any two machines one can dial the other. The rest may be
  * tiny, or only vote. This looks at what the owner has chosen, and never at where Shoal has put things. */
 static bool could_survive(struct world *w, const struct year_stack *stack)
@@ -242,7 +252,7 @@ static bool could_survive(struct world *w, const struct year_stack *stack)
 
         if (c == NULL || !c->powered || !reaches_all(c))
             return false;
-        roomy += is_active && mirrors_room(c) > ROOMY_BYTES;
+        roomy += is_active && mirrors_room(c) > room_needed(w, stack);
         on_lan += is_active && !w->is_behind_nat[c->index];
     }
     return nodes_count_managers(s) >= 3 && roomy >= 2 && is_set_up_to_survive(w, s, stack, on_lan);

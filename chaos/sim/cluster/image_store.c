@@ -82,8 +82,15 @@ void runtime_image_register(UNUSED struct runtime *rt, UNUSED const char *refere
 }
 
 /* No worker asks before it leaves. */
-int member_list_last_copies(UNUSED void *member, UNUSED const struct id *node,
-                            UNUSED struct peer_text *out)
+int member_serve_last_copies(UNUSED const struct peer_call *call)
 {
     return ERR_UNSUPPORTED;
+}
+
+void hand_over_tick(UNUSED struct member *m)
+{
+}
+
+void hand_over_close(UNUSED struct member *m)
+{
 }

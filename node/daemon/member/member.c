@@ -181,6 +181,7 @@ void member_tick(struct member *m)
     volumes_tick(m);
     own_images_turn(m);
     restore_call_workers(m);
+    hand_over_tick(m);
     if (++m->active_ticks == 2) /* everything has been opened by now */
         memory_drop_start_pages();
 }

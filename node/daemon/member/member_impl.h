@@ -117,9 +117,17 @@ struct observations {
     bool is_of_manager; /* this node was a manager when `ways` was recorded */
 };
 
-/* The nodes that recently got the leader's permission to leave the cluster; see
- * member_last_copies.c. */
-struct permitted_leaves {
+/* member_last_copies.c: on a worker that waits for the leader's permission to leave */
+struct hand_over {
+    member_done done; /* NULL: none is in progress */
+    void *owner;
+    mono_ns since;
+    mono_ns told_to_wait_at; /* 0: never */
+    bool is_asking;
+};
+
+/* member_last_copies.c: on the leader, nodes that have recently asked to leave */
+struct leaving_nodes {
     struct id nodes[64]; /* a ring buffer */
     size_t count;
     mono_ns until;
@@ -158,7 +166,8 @@ struct member {
     struct node_description description;
     struct problems problems;
     struct observations observations;
-    struct permitted_leaves permitted_leaves;
+    struct leaving_nodes asked_leaves, permitted_leaves;
+    struct hand_over hand_over;
     const struct served *https;                   /* borrowed; may be NULL */
     const struct history *history;                /* the same */
     const struct node_usage *usage;               /* the same */
@@ -299,9 +308,10 @@ void own_images_turn(struct member *m); /* call at each tick, and when m->record
 void own_images_on_registry_answer(void *member, const char *image);
 void own_images_close(struct member *m);
 
-/* member_last_copies.c: runs on the leader when the worker `node` wants to leave. Lists the volumes
- * and images that would lose their last copy. */
-NODISCARD int member_list_last_copies(void *member, const struct id *node, struct peer_text *out);
+/* member_last_copies.c: the handler of PEER_HAND_OVER and PEER_LAST_COPIES, and the worker's side */
+NODISCARD int member_serve_last_copies(const struct peer_call *call);
+void hand_over_tick(struct member *m);
+void hand_over_close(struct member *m);
 
 /* member_problems.c */
 bool problems_describe(struct member *m); /* updates m->description; true: it has changed */

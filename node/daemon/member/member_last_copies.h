@@ -5,9 +5,9 @@
 
 #include "node/daemon/member/member.h"
 
-/* Leaves the cluster like member_leave() with LEAVE_CAREFULLY. A worker first asks the leader
- * whether any volume or image would lose its last copy. If so, the worker stays in the cluster, and
- * `done` receives ERR_IN_USE. */
+/* Leaves the cluster like member_leave() with LEAVE_CAREFULLY. A worker first hands over its
+ * last copies of volumes and images. If that cannot be done, it stays in the cluster, and `done`
+ * receives ERR_IN_USE. */
 void member_leave_unless_needed(struct member *m, member_done done, void *owner);
 
 #endif /* NODE_DAEMON_MEMBER_MEMBER_LAST_COPIES_H */

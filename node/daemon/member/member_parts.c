@@ -505,7 +505,7 @@ int member_activate(struct member *m)
                                            .ports = member_report_ports,
                                            .service_images = member_list_service_images,
                                            .volume_needs = member_list_volume_needs,
-                                           .last_copies = member_list_last_copies,
+                                           .serve_last_copies = member_serve_last_copies,
                                            .read_grant = member_read_grant,
                                            .serve_history = serve_history,
                                            .serve_tokens = member_serve_tokens,
@@ -731,6 +731,7 @@ void member_close_parts(struct member *m)
     own_images_close(m);
     problems_close(m);
     observed_close(m);
+    hand_over_close(m);
     departure_end(m, ERR_CLOSED);
     close_next(m);
 }

@@ -22,6 +22,8 @@
 #include "node/worker/peer/task_files.h"
 #include "node/worker/peer/task_logs.h"
 
+FIELDS_DEFINE(hand_over_request, HAND_OVER_REQUEST_FIELDS);
+FIELDS_DEFINE(hand_over_answer, HAND_OVER_ANSWER_FIELDS);
 FIELDS_DEFINE(keep_request, KEEP_REQUEST_FIELDS);
 FIELDS_DEFINE(peer_text, PEER_TEXT_FIELDS);
 FIELDS_DEFINE(volume_files, VOLUME_FILES_FIELDS);
@@ -82,14 +84,8 @@ static int serve_needs(const struct peer_call *call)
 static int serve_last_copies(const struct peer_call *call)
 {
     const struct peer_server *s = call->server;
-    struct peer_text refusal = { 0 };
-    int rc =
-        s->last_copies == NULL ? ERR_UNAVAILABLE : s->last_copies(s->ctx, call->from, &refusal);
 
-    if (rc == 0)
-        peer_reply(call->reply, 0, &refusal);
-    fields_deinit(&peer_text_type, &refusal);
-    return rc;
+    return s->serve_last_copies == NULL ? ERR_UNAVAILABLE : s->serve_last_copies(call);
 }
 
 const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
@@ -133,8 +129,10 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                               service_images_serve },
     [PEER_VOLUME_NEEDS] = { "volume-needs", LINK_BLOBS, false, NULL, &volume_needs_type,
                             serve_needs },
-    [PEER_LAST_COPIES] = { "last-copies", LINK_BLOBS, false, NULL, &peer_text_type,
+    [PEER_LAST_COPIES] = { "last-copies", LINK_BLOBS, false, NULL, &hand_over_answer_type,
                            serve_last_copies },
+    [PEER_HAND_OVER] = { "hand-over", LINK_BLOBS, false, &hand_over_request_type,
+                         &hand_over_answer_type, serve_last_copies },
     [PEER_HISTORY] = { "history", LINK_LOGS, true, &history_type, &history_type, serve_history },
     [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
     [PEER_TASK_API] = { "task-api", LINK_BLOBS, false, &task_api_request_type, NULL,

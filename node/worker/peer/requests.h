@@ -44,12 +44,21 @@ enum peer_request {
     PEER_DOCKER_VOLUMES,
     PEER_LAST_COPIES,
     PEER_MIRROR,
+    PEER_HAND_OVER,
     PEER_REQUEST_COUNT
 };
 
 /* A reference, a digest or an id. */
 #define PEER_TEXT_FIELDS(X, S) X(S, 1, STR, LEN(4095), text, NULL, OPTIONAL)
 FIELDS_STRUCT(peer_text, PEER_TEXT_FIELDS);
+
+/* A worker repeats the request until it may leave the cluster, or is refused. */
+#define HAND_OVER_REQUEST_FIELDS(X, S) X(S, 1, U32, ANY, waited_ms, NULL, OPTIONAL)
+FIELDS_STRUCT(hand_over_request, HAND_OVER_REQUEST_FIELDS);
+#define HAND_OVER_ANSWER_FIELDS(X, S)                \
+    X(S, 1, STR, LEN(4095), refusal, NULL, OPTIONAL) \
+    X(S, 2, BOOL, ANY, must_wait, NULL, OPTIONAL)
+FIELDS_STRUCT(hand_over_answer, HAND_OVER_ANSWER_FIELDS);
 
 /* An older node reads it as a peer_text. */
 #define KEEP_REQUEST_FIELDS(X, S)                      \
@@ -131,7 +140,6 @@ struct peer_server {
     int (*service_images)(void *ctx, struct service_images *out);                    /* the same */
     int (*ports)(void *ctx, const struct port_question *q, struct node_report *out); /* the same */
     int (*volume_needs)(void *ctx, const struct id *node, struct volume_needs *out); /* the same */
-    int (*last_copies)(void *ctx, const struct id *node, struct peer_text *out);     /* the same */
     void (*read_grant)(void *ctx,
                        const struct credential *credential, /* node/worker/peer/grants.h */
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);
@@ -140,6 +148,7 @@ struct peer_server {
     struct copier *copier;                         /* node/worker/volumes/copier.h */
     int (*serve_history)(const struct peer_call *call);
     int (*serve_tokens)(const struct peer_call *call);
+    int (*serve_last_copies)(const struct peer_call *call); /* also PEER_HAND_OVER */
     int (*serve_copy)(const struct peer_call *call);
     int (*read_points)(struct copier *c, const struct id *copy, const struct files_call *call);
     struct task_api *task_api; /* node/worker/task_api/task_api.h; NULL: none */

@@ -73,7 +73,7 @@ within 60 answers || fail "a task on the manager does not answer with the secret
 
 say "-- The claim is restored, and follows its volume when the worker joins again"
 expect_match_within 30 '^data +h3 +held' shoal 4 volume ls --cluster
-expect_exit 0 shoal 3 leave --force
+expect_exit 0 shoal 3 leave --force # db may run only there, so no node can take its volume
 expect_exit 0 shoal 4 service update -d --constraint-rm node.hostname==h3 db
 expect_match_within 60 'waiting for volume data on h3' shoal 4 service why db
 expect_exit 0 join 3 worker 4

@@ -35,4 +35,4 @@ within 30 ask 1 || fail "the published port does not answer"
 availability h2 active
 loses_nothing shut_down 3
 availability h1 active
-loses_nothing shoal 2 leave --force # h1 may still be fetching the second copy of the image
+loses_nothing shoal 2 leave

@@ -119,9 +119,17 @@ static bool ranks_before(const struct rank *a, const struct rank *b)
     return order != 0 ? order < 0 : a->load < b->load;
 }
 
-/* Returns the target for the group, or NULL with the reason in `why`. */
-static const struct node *choose_target(struct plan *p, const struct group *g,
-                                        const struct volume *v, struct errmsg *why)
+static bool is_among(const struct id_list *ids, const struct id *id)
+{
+    for (size_t i = 0; ids != NULL && i < ids->count; i++)
+        if (id_equal(&ids->items[i], id))
+            return true;
+    return false;
+}
+
+const struct node *drain_choose_target(struct plan *p, const struct group *g,
+                                       const struct volume *v, const struct id_list *leaving,
+                                       struct errmsg *why)
 {
     const struct pairs *all =
         pairs_survey(p, (struct pair_needs){ .group = g, .stack = volume_stack(p, v) });
@@ -138,6 +146,10 @@ static const struct node *choose_target(struct plan *p, const struct group *g,
 
         if (n == NULL || id_equal(&n->id, &v->node_id) || check_move_target(p, g, n, why) < 0)
             continue;
+        if (is_among(leaving, &n->id)) {
+            errmsg_set(why, 0, "node %s is leaving the cluster too", node_name(n));
+            continue;
+        }
         rank = rank_of(p, all, v, n);
         if (best == NULL || ranks_before(&rank, &best_rank)) {
             best = n;
@@ -212,7 +224,7 @@ void drain_volume(struct plan *p, const struct volume *v)
     g = group_by_tasks(p, v);
     if (!is_idle(p, &g))
         return;
-    target = choose_target(p, &g, v, &why);
+    target = drain_choose_target(p, &g, v, NULL, &why);
     if (target == NULL)
         note_no_target(p, v, &why);
     else

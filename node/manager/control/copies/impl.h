@@ -124,6 +124,11 @@ const struct node *standby_choose_successor(struct plan *p, const struct volume 
 void standby_replace_lost(struct plan *p, const struct volume *v);
 void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id);
 void drain_volume(struct plan *p, const struct volume *v);
+/* Returns the target for the group of `v`, or NULL with the reason in `why`. It is none of `leaving`,
+ * which may be NULL. */
+const struct node *drain_choose_target(struct plan *p, const struct group *g,
+                                       const struct volume *v, const struct id_list *leaving,
+                                       struct errmsg *why);
 void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must have a former copy */
 void standby_leave_holder(struct plan *p, struct volume *v, const struct id *former);
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);

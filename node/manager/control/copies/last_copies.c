@@ -266,6 +266,7 @@ static int find(const struct search *q)
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
         struct last_copy copy = { .kind = LAST_COPY_OF_VOLUME,
                                   .name = v->name,
+                                  .volume = v,
                                   .service = has_last_copy_of(q, v) ? user_of(s, v) : NULL,
                                   .is_being_copied = v->move != NULL && !node_is_down(n) };
 
@@ -301,18 +302,109 @@ static void count_copy(void *ctx, const struct last_copy *copy)
         t->first = copy->text;
 }
 
+static int refuse_for(const struct tally *t, const char *action, struct errmsg *why)
+{
+    char more[64] = "";
+
+    if (t->count > 1)
+        (void)snprintf(more, sizeof(more), " In all, %zu volumes or images are at risk.", t->count);
+    errmsg_set(why, 0, "%.500s.%s To %.30s anyway, use --force", t->first.text, more, action);
+    utf8_repair(why->text);
+    return ERR_IN_USE;
+}
+
 int last_copies_check(const struct store *s, const struct node *n, const struct id_list *leaving,
                       const char *action, struct errmsg *why)
 {
     struct tally t = { .count = 0 };
-    char more[64] = "";
     int rc = find(&(struct search){ s, n, leaving, count_copy, &t });
 
-    if (rc < 0 || t.count == 0)
-        return rc;
-    if (t.count > 1)
-        (void)snprintf(more, sizeof(more), " In all, %zu volumes or images are at risk.", t.count);
-    errmsg_set(why, 0, "%.500s.%s To %.30s anyway, use --force", t.first.text, more, action);
-    utf8_repair(why->text);
-    return ERR_IN_USE;
+    return rc < 0 || t.count == 0 ? rc : refuse_for(&t, action, why);
+}
+
+/* --- Handing over */
+
+#define FAILOVER_WAIT_NS (60 * (int64_t)NS_PER_S)
+#define RENAME_WAIT_NS   (10 * (int64_t)NS_PER_S)
+
+struct handing {
+    struct plan *plan;
+    const struct leave_wish *wish;
+    struct tally stuck;
+    bool must_wait;
+};
+
+/* Unlike the move of a drain, this one accepts any pause: leaving stops the tasks anyway. */
+static int move_away(const struct handing *h, const struct volume *v, struct errmsg *why)
+{
+    struct plan *p = h->plan;
+    const struct node *target;
+    struct group g;
+    struct id move;
+
+    if (v->move != NULL) {
+        target = plan_get_node(p, &v->move->copy.node_id);
+        return target == NULL || !v->move->is_drain ? 0 : move_request(p, v, target, &move, why);
+    }
+    /* One attempt only, because each may interrupt the service. */
+    if (!str_is_empty(v->last_move.error) && v->last_move.ended_at >= h->wish->since)
+        return errmsg_set(why, ERR_CONFLICT, "its move has failed: %.300s", v->last_move.error);
+    g = group_by_tasks(p, v);
+    target = drain_choose_target(p, &g, v, h->wish->asking, why);
+    return target == NULL ? errmsg_prefix(why, ERR_CONFLICT, "no node can take it")
+                          : move_request(p, v, target, &move, why);
+}
+
+/* The holder has just gone, so this node may become the holder, and can then pass the volume on. */
+static bool awaits_failover(const struct handing *h, const struct volume *v)
+{
+    return volume_is_mirrored(v) && v->mirror->set.is_in_sync &&
+           h->plan->now.wall - h->wish->since < FAILOVER_WAIT_NS;
+}
+
+static void hand_over_copy(void *ctx, const struct last_copy *copy)
+{
+    struct handing *h = ctx;
+    const struct volume *v = copy->volume;
+    struct last_copy stuck = *copy;
+    struct errmsg why = { "" };
+
+    h->must_wait = true;
+    if (v == NULL || !id_equal(&v->node_id, &h->wish->node->id)) {
+        /* An image needs no request: image_keepers.c always wants a second copy. */
+        if (!copy->is_being_copied && (v == NULL || !awaits_failover(h, v)))
+            count_copy(&h->stuck, copy);
+    } else if (move_away(h, plan_get_volume(h->plan, &v->id), &why) < 0) {
+        errmsg_set(&stuck.text, 0,
+                   "%.64s has the last copy of volume %.150s, which service %.64s uses; %.330s",
+                   node_name(h->wish->node), v->name, copy->service, why.text);
+        count_copy(&h->stuck, &stuck);
+    }
+}
+
+/* A volume that moves to the node is about to be a last copy. One that has moved away keeps its name
+ * there until the node has renamed it, and would pass for current data in the node's next cluster. */
+static bool takes_part_in_move(const struct plan *p, const struct node *n)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
+        if ((v->move != NULL && id_equal(&v->move->copy.node_id, &n->id) &&
+             v->move->copy.phase != PHASE_WAITING) ||
+            (volume_has_leftover_on(v, &n->id) &&
+             p->now.wall - v->last_move.ended_at < RENAME_WAIT_NS))
+            return true;
+    return false;
+}
+
+int last_copies_hand_over(struct plan *p, const struct leave_wish *wish, struct errmsg *why)
+{
+    struct handing h = { .plan = p, .wish = wish, .must_wait = takes_part_in_move(p, wish->node) };
+    int rc = find(&(struct search){ p->store, wish->node, wish->permitted, hand_over_copy, &h });
+
+    if (rc < 0 || p->err < 0)
+        return rc < 0 ? rc : p->err;
+    if (h.stuck.count > 0)
+        return refuse_for(&h.stuck, "leave", why);
+    return h.must_wait ? LEAVE_MUST_WAIT : 0;
 }

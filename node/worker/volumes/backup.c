@@ -259,6 +259,8 @@ static int save(struct copy *c, const struct restic *r)
     if (rc == 0 && !str_is_empty(s->hook))
         rc = run_hook(&c->job);
     if (rc == 0)
+        rc = set_meet(c); /* another member's hook may write to this volume */
+    if (rc == 0)
         rc = make_consistent(c, &view);
     if (rc == 0)
         rc = upload(c, r);

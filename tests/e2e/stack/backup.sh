@@ -43,11 +43,11 @@ services:
   db:
     <<: *quick
     command: [httpd, -f, -h, /www]
-    volumes: ["db:/data"]
+    volumes: ["db:/data", "dumps:/dumps"]
     secrets: [token]
     deploy: {placement: {constraints: [node.hostname == h2]}, update_config: {monitor: 100ms}}
-    x-shoal: {backup: {hook: "echo dump >/data/dump", trial: {cmd: "cat /data/dump /run/secrets/token"}}}
-volumes: {files: {}, db: {}}
+    x-shoal: {backup: {hook: "echo dump >/data/dump; echo run >>/dumps/runs", trial: {cmd: "cat /data/dump /run/secrets/token"}}}
+volumes: {files: {}, db: {}, dumps: {}}
 secrets: {password: {file: password}, token: {file: token}}
 END
 deploy() { shoal 1 stack deploy -c project/compose.yaml shop; }
@@ -63,6 +63,7 @@ restore() { shoal 3 stack restore --repository "$WORK/repository" --password-fil
 say "-- the first deploy says what to keep, and is followed by a backup and a trial"
 expect_success "shoal stack restore --repository '$WORK/repository' --password-file PASSWORD shop" deploy
 expect_within 180 has_backup 1 shop
+expect_prints run restic --no-cache --no-lock -r repository/shop_dumps -p password dump latest /data/runs
 expect_exit 0 shoal 1 operation wait stack-trial:shop
 run_command shoal 1 survival --format json
 expect_json '.Stacks | length == 1 and (.[0].AllMachines | .BackedUpAt != null and .TriedAt != null and .TrialFailed != true)'
@@ -110,7 +111,7 @@ expect_success 'is restored without its placement rule `node.hostname == h2`' re
 expect_one_instant 3 shop
 expect_settled
 run_command shoal 3 survival --format json
-expect_json '.Stacks[0] | [.Backups[].BackedUpAt] - [null] == [.AllMachines.BackedUpAt, .AllMachines.BackedUpAt]'
+expect_json '.Stacks[0] | [.Backups[].BackedUpAt] - [null] == [.AllMachines | .BackedUpAt, .BackedUpAt, .BackedUpAt]'
 expect_prints token inside 3 shop_db 'cat /run/secrets/token'
 expect_within 30 host client curl -sf -o /dev/null --noproxy '*' "http://$(address 3):8080/last"
 expect_exit 0 shoal 3 image inspect base:1

@@ -81,7 +81,7 @@ FIELDS_ENUM(barrier, BARRIER_LIST);
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 
 /* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. A node before 0.14
- * skips tag 12. */
+ * skips tag 12, and one before 0.16 tag 14. */
 #define BACKUP_COMMAND_FIELDS(X, S)                                                              \
     X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                                   \
     X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                                \
@@ -95,6 +95,8 @@ FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
     X(S, 10, STR, LEN(253), as, NULL, OPTIONAL)  /* the volume to make of what is fetched */     \
     X(S, 11, BOOL, ANY, expires, NULL, OPTIONAL) /* the data that it replaces, after a day */    \
     X(S, 13, STRUCT, backup_part, part, NULL, OPTIONAL)                                          \
+    /* of a mirrored volume: changes with each rewind, and not with a failover */                \
+    X(S, 14, ID, ANY, lineage, NULL, OPTIONAL)                                                   \
     /* only their tasks may run the hook; none: any container, as for an admin's own hook */     \
     X(S, 12, LIST_ID, COUNT(HOOK_SERVICES_MAX), hook_services, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);

@@ -8,6 +8,7 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/text/parse.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
 #include "node/worker/volumes/btrfs.h"
@@ -146,11 +147,22 @@ static int write_labels(struct copy *c)
     return rc;
 }
 
+static bool take_snapshot(struct copy *c, bool (*take)(const char *data_dir, const char *dir))
+{
+    const wall_ns began = clock_wall_exact();
+
+    if (!take(copy_data_dir(c, c->report.command.volume).text, c->dir.text))
+        return false;
+    c->synced_at = began;
+    c->captured_at = clock_wall_exact();
+    return true;
+}
+
 static int renew_snapshot(void *copy)
 {
     struct copy *c = copy;
 
-    return btrfs_snapshot_renew(copy_data_dir(c, c->report.command.volume).text, c->dir.text)
+    return take_snapshot(c, btrfs_snapshot_renew)
                ? 0
                : errmsg_set(&c->job.errmsg, -EIO, "cannot take a btrfs snapshot; try again");
 }
@@ -169,7 +181,7 @@ static int make_consistent(struct copy *c, struct point_view *view)
     if (rc != 0)
         return MIN(rc, 0);
     c->taken_at = clock_wall_exact();
-    if (mirrored_is_set(data_dir.text) || !btrfs_snapshot(data_dir.text, c->dir.text))
+    if (mirrored_is_set(data_dir.text) || !take_snapshot(c, btrfs_snapshot))
         return run_send(&c->job);
     rc = set_meet(c); /* as run_send() does */
     if (rc < 0 || !(copy_is_in_set(c) || backup_is_part(c->report.command.backup)))
@@ -177,11 +189,46 @@ static int make_consistent(struct copy *c, struct point_view *view)
     return set_freeze_during(c, renew_snapshot, c);
 }
 
+/* Names the history within which a file with the same inode, size and times has the same contents.
+ * Returns "" for a copy, whose inodes are new each time. */
+static const char *lineage_of(const struct copy *c)
+{
+    if (c->point_at != 0)
+        return c->report.command.backup->lineage.text;
+    return c->captured_at != 0 ? "btrfs" : "";
+}
+
+static wall_ns time_in_tag(const struct snapshot_record *s, const char *prefix)
+{
+    return (wall_ns)MIN(leading_uint(snapshot_tag(s, prefix)), (uint64_t)INT64_MAX);
+}
+
+/* Returns the ID of the snapshot from which restic may take the files that look unchanged, or "".
+ * A file that was last written while that snapshot was captured looks unchanged too, though the
+ * snapshot may lack the write. Without a parent a backup is only slower, so errors do not count. */
+static struct path find_parent(struct copy *c, const struct restic *r)
+{
+    const struct snapshot_record *s = NULL;
+    struct backup_history h = { 0 };
+    struct path id = { "" };
+
+    if (lineage_of(c)[0] != '\0' && restic_list(r, &h) == 0)
+        s = history_parent(&h, &c->report.command.backup->cluster_id, lineage_of(c));
+    if (s != NULL &&
+        !changes_are_between(path_of("%s/data", c->dir.text).text, time_in_tag(s, TAG_SYNCED),
+                             time_in_tag(s, TAG_CAPTURED), &c->job.is_cancelled))
+        id = path_of("%s", s->id);
+    fields_deinit(&backup_history_type, &h);
+    c->job.errmsg.text[0] = '\0';
+    return id;
+}
+
 /* Saves the copy in the repository. A set is identified by the time of its freeze, and not by
  * its job's ID: a job that is repeated keeps its ID, but copies another moment. */
-static int add_snapshot(struct copy *c, const struct restic *r)
+static int add_snapshot(struct copy *c, const struct restic *r, const char *parent)
 {
     const struct backup_command *command = c->report.command.backup;
+    const struct path from_parent = path_of("--parent=%s", parent);
     struct set_members all = { 0 };
     int rc = copy_is_in_set(c) ? set_find_all(c, &all) : 0;
     struct buf tags;
@@ -195,6 +242,9 @@ static int add_snapshot(struct copy *c, const struct restic *r)
              tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled));
     if (backup_is_part(command))
         buf_putf(&tags, "," TAG_BACKUP "%s", command->part.of.text);
+    if (lineage_of(c)[0] != '\0')
+        buf_putf(&tags, "," TAG_LINEAGE "%s," TAG_SYNCED "%" PRId64 "," TAG_CAPTURED "%" PRId64,
+                 lineage_of(c), c->synced_at, c->captured_at);
     if (copy_is_in_set(c))
         buf_putf(&tags, "," TAG_SET "%" PRId64, c->taken_at);
     for (size_t i = 0; i < all.volumes.count; i++)
@@ -203,8 +253,8 @@ static int add_snapshot(struct copy *c, const struct restic *r)
     if (rc == 0)
         rc = buf_error(&tags);
     if (rc == 0)
-        rc = RESTIC(r, "backup", "--host", "shoal", "--tag", (const char *)tags.ptr, "data",
-                    "labels");
+        rc = RESTIC(r, "backup", "--host", "shoal", "--tag", (const char *)tags.ptr,
+                    parent[0] != '\0' ? from_parent.text : "--force", "data", "labels");
     buf_deinit(&tags);
     fields_deinit(&set_members_type, &all);
     return rc;
@@ -213,9 +263,14 @@ static int add_snapshot(struct copy *c, const struct restic *r)
 static int upload(struct copy *c, const struct restic *r)
 {
     const struct path tag = path_of(TAG_JOB "%s", c->id.text);
-    int rc = add_snapshot(c, r);
+    const struct path parent = find_parent(c, r);
+    int rc = add_snapshot(c, r, parent.text);
     struct errmsg cause;
 
+    /* A damaged parent must not fail every later backup. */
+    if (rc == -ENODATA && parent.text[0] != '\0' &&
+        RESTIC(r, "forget", "--tag", tag.text, "latest") == 0)
+        rc = add_snapshot(c, r, "");
     if (rc == 0 && set_meet(c) < 0)
         rc = -ENODATA; /* its set lacks a volume */
     cause = c->job.errmsg;
@@ -419,7 +474,7 @@ int run_backup(struct background_job *bg)
     const struct backup_command *command = c->report.command.backup;
     int rc = command == NULL ? ERR_MALFORMED : trial_clear(c);
 
-    c->taken_at = c->point_at = 0;
+    c->taken_at = c->point_at = c->synced_at = c->captured_at = 0;
     if (rc < 0)
         return rc;
     if (!str_is_empty(command->as) &&

@@ -81,10 +81,13 @@ static int await_point(struct copy *c, const char *dir, wall_ns time)
 
 static int take_point(struct copy *c, const char *dir, wall_ns time)
 {
-    const int rc = mark(dir, time);
+    int rc = mark(dir, time);
 
+    if (rc >= 0)
+        rc = await_point(c, dir, time);
     c->point_at = time;
-    return rc < 0 ? rc : await_point(c, dir, time);
+    c->captured_at = clock_wall_exact();
+    return rc;
 }
 
 struct frozen_point {
@@ -98,8 +101,10 @@ struct frozen_point {
 static int take_frozen_point(void *arg)
 {
     const struct frozen_point *f = arg;
-    const int rc = file_system_sync(copy_data_dir(f->c, f->c->report.command.volume).text);
+    int rc;
 
+    f->c->synced_at = clock_wall_exact();
+    rc = file_system_sync(copy_data_dir(f->c, f->c->report.command.volume).text);
     return rc < 0 ? rc : take_point(f->c, f->dir, clock_wall_exact() + FROZEN_LEAD_NS);
 }
 
@@ -123,6 +128,7 @@ int mirror_mount_for_backup(struct copy *c, struct point_view *view)
     /* Sync before saving the rewind point, which captures only data that has reached the disk
      * image. A backup hook may have just written a database dump that is still in the page
      * cache. */
+    c->synced_at = clock_wall_exact();
     rc = file_system_sync(copy_data_dir(c, c->report.command.volume).text);
     if (rc == 0)
         rc = set_meet(c);

@@ -19,6 +19,7 @@
 /* Times of files come from a coarse clock, and some file systems keep only seconds. */
 #define MARGIN_NS     (1200 * (int64_t)NS_PER_MS)
 #define CLOCK_STEP_NS (100 * (int64_t)NS_PER_MS)
+#define TICK_NS       (20 * (int64_t)NS_PER_MS) /* by which a ctime may be early */
 #define BLOCK_LEN     4096
 #define SMALLEST_HOLE 1024 /* the smallest block of ext4 */
 
@@ -27,6 +28,7 @@ struct walk {
     const atomic_bool *is_cancelled;
     FILE *list;
     struct changes *out;
+    wall_ns stop_from, stop_to; /* a file with a ctime between these ends the walk with 1 */
     char path[PATH_MAX];
 };
 
@@ -80,9 +82,14 @@ static void note_file(struct walk *w, int dir_fd, const char *name, const struct
         (void)fwrite(w->path, 1, strlen(w->path) + 1, w->list); /* changes_find() asks for errors */
 }
 
+static wall_ns ctime_of(const struct stat *st)
+{
+    return st->st_ctim.tv_sec * (int64_t)NS_PER_S + st->st_ctim.tv_nsec;
+}
+
 static bool has_changed(const struct baseline *since, const struct stat *st)
 {
-    return st->st_ctim.tv_sec * (int64_t)NS_PER_S + st->st_ctim.tv_nsec >= since->time - MARGIN_NS;
+    return ctime_of(st) >= since->time - MARGIN_NS;
 }
 
 static int walk_dir(struct walk *w, int fd, size_t len);
@@ -101,6 +108,8 @@ static int walk_entry(struct walk *w, int dir_fd, size_t dir_len, const char *na
     memcpy(w->path + dir_len + 1, name, len - dir_len);
     if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return errno == ENOENT ? 0 : -errno;
+    if (S_ISREG(st.st_mode) && w->stop_to != 0)
+        return w->stop_from <= ctime_of(&st) && ctime_of(&st) <= w->stop_to;
     w->out->inodes += S_ISDIR(st.st_mode) ? 1 : 1 / (double)MAX(st.st_nlink, 1u);
     if (S_ISREG(st.st_mode) && (has_moved || has_changed(w->since, &st)))
         note_file(w, dir_fd, name, &st);
@@ -204,6 +213,22 @@ struct tree_size changes_size(const char *dir, const atomic_bool *is_cancelled)
     IGNORE(changes_find(dir, &(struct baseline){ 0 }, CHANGES_ONLY, is_cancelled, NULL, &all));
     baseline_clear(&all.next);
     return (struct tree_size){ all.bytes, (uint64_t)(all.inodes + 0.5), all.block_bytes };
+}
+
+bool changes_are_between(const char *dir, wall_ns from, wall_ns to, const atomic_bool *is_cancelled)
+{
+    struct changes all = { .is_everything = true };
+    struct walk w = { .since = &(struct baseline){ 0 },
+                      .is_cancelled = is_cancelled,
+                      .out = &all,
+                      .stop_from = from - TICK_NS,
+                      .stop_to = to,
+                      .path = "." };
+    const int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool are = fd < 0 || walk_dir(&w, fd, 1) != 0;
+
+    baseline_clear(&all.next);
+    return are;
 }
 
 void baseline_clear(struct baseline *b)

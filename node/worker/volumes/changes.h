@@ -49,6 +49,10 @@ struct tree_size {
 /* What a copy of `dir` takes, as far as it can be read. */
 struct tree_size changes_size(const char *dir, const atomic_bool *is_cancelled);
 
+/* Whether the ctime of any file in `dir` lies between the two times. True if that is not known. */
+bool changes_are_between(const char *dir, wall_ns from, wall_ns to,
+                         const atomic_bool *is_cancelled);
+
 /* `is_baseline`: they were found CHANGES_WITH_BASELINE, and are all copied and on disk. */
 void changes_end(struct changes *c, struct baseline *b, bool is_baseline);
 void baseline_clear(struct baseline *b);

@@ -85,6 +85,9 @@ struct copy {
     wall_ns taken_at;
     /* If a backup reads its files from a rewind point, this is that point's time. Otherwise 0. */
     wall_ns point_at;
+    /* A backup's point or btrfs snapshot has all writes from before `synced_at`, and none from after
+     * `captured_at`. Both are 0 if the backup reads a copy. */
+    wall_ns synced_at, captured_at;
 
     /* A mirrored copy */
     struct process_child server, mounter, loss_finder, write_back;

@@ -26,6 +26,18 @@ bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster)
     return strcmp(str_or(snapshot_tag(s, TAG_CLUSTER), uncounted), cluster->text) == 0;
 }
 
+const struct snapshot_record *history_parent(const struct backup_history *h,
+                                             const struct id *cluster, const char *lineage)
+{
+    for (size_t i = h->list.count; lineage[0] != '\0' && i-- > 0;) {
+        const struct snapshot_record *s = &h->list.items[i];
+
+        if (snapshot_is_of(s, cluster) && s->time <= h->listed_at + SKEW_NS)
+            return strcmp(snapshot_tag(s, TAG_LINEAGE), lineage) == 0 ? s : NULL;
+    }
+    return NULL;
+}
+
 /* In local time, as restic counts. */
 static bool is_same_period(enum keep_period period, wall_ns a, wall_ns b)
 {

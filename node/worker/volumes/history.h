@@ -22,6 +22,11 @@
 #define TAG_MEMBER "member-"
 #define TAG_JOB    "job-"
 #define TAG_SIZE   "size-"
+/* These three are on a snapshot whose files have the inodes and ctimes that they had in the volume.
+ * A file whose ctime lies between the two times may lack a write that this ctime stands for. */
+#define TAG_LINEAGE  "lineage-"
+#define TAG_SYNCED   "synced-"
+#define TAG_CAPTURED "captured-"
 
 #define HISTORY_MAX 200000
 
@@ -55,6 +60,11 @@ static inline const char *snapshot_tag(const struct snapshot_record *s, const ch
 }
 
 bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster);
+
+/* Borrows the snapshot from which a backup may take unchanged files: the cluster's newest, if it has
+ * this lineage. NULL: none. */
+const struct snapshot_record *history_parent(const struct backup_history *h,
+                                             const struct id *cluster, const char *lineage);
 
 enum keep_period { KEEP_LAST, KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY };
 

@@ -35,6 +35,13 @@ in_db() { shoal "$at" exec "${STACK:-blog}_db.1" sh -c "$1"; }
 table_is() { [ "$(in_db 'cat /db/table /uploads/photo 2>/dev/null || true' | xargs)" = "$1" ]; }
 set_table() { expect_within 60 in_db "echo $1 >/db/table; echo $1 >/uploads/photo; busybox sync /db/table /uploads/photo"; }
 point_of_deploy() { api "$at" GET /stacks/blog | jq -er '.Revisions[-1].PointAt'; }
+on_backups() { RESTIC_PASSWORD=hidden-word restic -q --no-cache -r repository/blog_db "$@"; }
+expect_backup() { # HAS_PARENT TABLE
+    expect_exit 0 shoal "$at" volume backup blog_db
+    expect_exit 0 on_backups snapshots --json
+    expect_json "(max_by(.time) | has(\"parent\")) == $1"
+    expect_prints "$2" on_backups dump latest /data/table
+}
 at=1
 expect_exit 0 shoal 1 image import image.tar web:1
 
@@ -119,7 +126,7 @@ mkdir repository
 expect_exit 0 shoal 1 secret create word - <<<"hidden-word"
 since=$(date +%s)
 expect_exit 0 shoal 1 volume backup --repository "$WORK/repository" --password-secret word --hook 'echo dumped >/db/dump' blog_db
-RESTIC_PASSWORD=hidden-word expect_prints dumped restic -q --no-cache -r repository/blog_db dump latest /data/dump
+expect_prints dumped on_backups dump latest /data/dump
 expect_success ' backup [0-9a-f]{8}$' shoal 1 volume points blog_db
 expect_absent pause docker_on "$(holder_of blog_db "$at")" events --since "$since" --until "$(date +%s)"
 
@@ -133,13 +140,16 @@ expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack re
 
 say "-- the points survive the loss of the holder, and going back can be undone"
 expect_match_within 60 '^blog survives|fails over' shoal 1 survival blog
+expect_exit 0 shoal "$at" volume backup blog_db
 lost=$(holder_of blog_db "$at")
 host_kill "$lost"
 at=$((lost % 3 + 1))
 expect_within 90 running_off "$at" blog_db 1 "$lost"
 expect_within 30 table_is 'two two'
+expect_backup true two
 expect_exit 0 shoal "$at" stack rewind --yes --to "$before" blog
 expect_within 60 table_is 'one one'
+expect_backup false one
 expect_exit 0 shoal "$at" stack rewind --yes --undo blog
 expect_within 60 table_is 'two two'
 expect_success 'has no errors' shoal "$at" volume fsck blog_db

@@ -111,11 +111,27 @@ static void test_a_hole_is_found_also_where_reserved_blocks_outweigh_it(UNUSED v
     close(fd);
 }
 
+static void test_a_write_between_two_times_is_found(UNUSED void **state)
+{
+    const wall_ns minute = 60 * (int64_t)NS_PER_S, now = clock_wall_exact();
+    const atomic_bool is_cancelled = false;
+
+    assert_int_equal(mkdir("top", 0700), 0);
+    assert_int_equal(mkdir("top/d", 0700), 0);
+    assert_false(changes_are_between("top", now - minute, now + minute, &is_cancelled));
+    put("top/d/f", "1");
+    assert_true(changes_are_between("top", now - minute, now + minute, &is_cancelled));
+    assert_false(changes_are_between("top", 1, now - minute, &is_cancelled));
+    assert_false(changes_are_between("top", now + minute, INT64_MAX, &is_cancelled));
+    assert_true(changes_are_between("absent", 1, 2, &is_cancelled));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_changes_that_keep_size_and_mtime_are_found),
         cmocka_unit_test(test_a_hole_is_found_also_where_reserved_blocks_outweigh_it),
+        cmocka_unit_test(test_a_write_between_two_times_is_found),
     };
     int failed;
 

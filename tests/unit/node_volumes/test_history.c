@@ -42,6 +42,17 @@ static void assert_chosen(const char *id, const char *volume, int result, const 
     assert_string_equal(s == NULL ? "" : s->id, expected);
 }
 
+TEST(test_only_the_clusters_newest_snapshot_of_the_same_lineage_is_a_parent)
+{
+    ADD(a, "1", "cluster-c");
+    assert_null(history_parent(a, &cluster, ""));
+    ADD(a, "2", "cluster-c", "lineage-x");
+    ADD(a, "3", "part-c", "lineage-y");
+    ADD(a, "4", "cluster-other", "lineage-y");
+    assert_ptr_equal(history_parent(a, &cluster, "y"), &a->list.items[2]);
+    assert_null(history_parent(a, &cluster, "x"));
+}
+
 TEST(test_the_snapshots_around_a_shrink_stay)
 {
     ADD(a, "1", "cluster-c", "size-400");
@@ -136,6 +147,9 @@ static int tear_down(UNUSED void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_only_the_clusters_newest_snapshot_of_the_same_lineage_is_a_parent, set_up,
+            tear_down),
         cmocka_unit_test_setup_teardown(test_future_dates_take_no_places_and_are_restored_last,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_the_snapshots_around_a_shrink_stay, set_up, tear_down),

@@ -109,7 +109,8 @@ static size_t length_of_backup(struct plan *p, const struct backup_command *comm
                                   s->trial_cmd,         command->snapshot,  command->as,
                                   command->part.source, command->part.stack };
     size_t len = BACKUP_COMMAND_FIXED_LEN + command->hook_services.count * LISTED_ID_LEN +
-                 (backup_is_part(command) ? PART_LEN : 0);
+                 (backup_is_part(command) ? PART_LEN : 0) +
+                 (id_is_none(&command->lineage) ? 0 : LISTED_ID_LEN);
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         len += strlen(str_or_empty(texts[i]));
@@ -187,6 +188,13 @@ static int find_hook_services(const struct plan *p, const struct volume *v, cons
                       " any more; correct the labels that `shoal doctor` names");
 }
 
+static struct id lineage_of(const struct volume *v)
+{
+    if (!volume_is_mirrored(v))
+        return (struct id){ "" };
+    return id_is_none(&v->mirror->points.rewind.id) ? v->id : v->mirror->points.rewind.id;
+}
+
 int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
                  const struct id *node, const struct backup_command *like, struct errmsg *why)
 {
@@ -219,6 +227,7 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
         if (find_hook_services(p, v, &g, settings->hook, &job.command.hook_services, why) < 0)
             return ERR_CONFLICT;
         spare_proven(p, v, &job.command);
+        job.command.lineage = lineage_of(v);
     }
     if (check_room(p, node, &job.command, why) < 0)
         return ERR_CONFLICT;

@@ -124,10 +124,11 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
         mirror.points = m->command->mirror->points;
         as_read.mirror = &mirror;
     }
-    if (command->backup != NULL && m->command->backup != NULL &&
-        m->command->backup->hook_services.count == 0) { /* nodes before 0.14 drop these fields */
+    if (command->backup != NULL && m->command->backup != NULL) {
         backup = *command->backup;
-        backup.hook_services.count = 0;
+        if (m->command->backup->hook_services.count == 0) /* nodes before 0.14 drop it */
+            backup.hook_services.count = 0;
+        backup.lineage = m->command->backup->lineage; /* nodes before 0.16 drop it */
         as_read.backup = &backup;
     }
     as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */

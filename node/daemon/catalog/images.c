@@ -1,5 +1,4 @@
-/* Saves and restores the container images in a stack's backup. A backup includes only images that
- * cannot be pulled from a registry.
+/* Saves and restores the container images in a stack's backup.
  *
  * The images are packed into one archive, which gets its own restic snapshot. Backups with the same
  * images share that snapshot. The archive contains no image names, so loading it never changes an
@@ -16,6 +15,7 @@
 #include "node/daemon/catalog/entries.h"
 #include "node/daemon/catalog/job.h"
 #include "node/shared/object/image_name.h"
+#include "node/worker/agent/login.h"
 
 #define ARCHIVE       "images.tar"
 #define INDEX_LEN_MAX (4 * MIB)
@@ -65,11 +65,36 @@ static bool is_here(struct catalog_job *j, const char *name)
 
 /* --- Saving */
 
+/* Finds the credentials of a service that runs the image, or else of one from the same registry.
+ * Without any, the registry decides. */
+static void find_login(const struct stack_manifest *m, const char *reference,
+                       struct image_login *out)
+{
+    const struct bytes *found = NULL;
+
+    for (size_t i = 0; i < m->services.count; i++) {
+        const struct service_spec *spec = m->services.items[i].spec;
+        const struct task_container *c = spec->task.container;
+
+        if (c != NULL && spec->image_login.len > 0 && login_applies(c->image, reference) &&
+            (found == NULL || strcmp(c->image, reference) == 0))
+            found = &spec->image_login;
+    }
+    if (found != NULL)
+        IGNORE(fields_decode(&image_login_type, bytes_slice(found), out, NULL));
+}
+
 static void fetch(struct background_job *bg, void *reference)
 {
+    struct image_login login = { 0 };
+    struct registry_auth auth;
+
+    find_login(&job_of(bg)->manifest, reference, &login);
+    auth = login_auth(&login);
     if (job_manager(bg) != NULL)
-        member_fetch_image(job_of(bg)->catalog->cfg.member, reference, NULL, NULL,
+        member_fetch_image(job_of(bg)->catalog->cfg.member, reference, &auth, NULL,
                            background_job_on_done, bg);
+    fields_deinit(&image_login_type, &login);
 }
 
 static void on_index_open(void *call, int err, const char *message, struct blob_reader *reader,
@@ -289,6 +314,26 @@ static int restore_image(struct catalog_job *j, struct catalog_image *image)
                   : 0;
 }
 
+/* If the archive is for another architecture, the registries may have the images for this one. */
+static int load_images(struct catalog_job *j, const bool *lacks)
+{
+    const struct catalog_image_list *all = &j->manifest.images;
+    const int loaded = background_job_call(&j->bg, load_archive, NULL);
+    const struct errmsg cause = j->bg.errmsg;
+    int rc = loaded == ERR_UNSUPPORTED ? 0 : loaded;
+
+    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+        if (!lacks[i])
+            continue;
+        if (loaded == 0)
+            rc = restore_image(j, &all->items[i]);
+        else if ((rc = background_job_call(&j->bg, fetch, all->items[i].reference)) < 0)
+            errmsg_prefix(&j->bg.errmsg, rc, "%.300s, and image %s cannot be pulled", cause.text,
+                          image_short_name(all->items[i].reference).text);
+    }
+    return rc;
+}
+
 /* Loads container images from the backup, unless this node has them already.
  *
  * A trial restore (a test of the backup) downloads the image archive to check that it can be read,
@@ -314,9 +359,7 @@ int catalog_restore_images(struct catalog_job *j)
         rc = is_trial ? ERR_NOT_FOUND : str_list_append(&j->answer.warnings, j->bg.errmsg.text);
     }
     if (rc == 0 && lacks_any && (rc = fetch_archive(j)) == 0 && !is_trial)
-        rc = background_job_call(&j->bg, load_archive, NULL);
-    for (size_t i = 0; rc == 0 && !is_trial && i < all->count; i++)
-        rc = lacks[i] ? restore_image(j, &all->items[i]) : 0;
+        rc = load_images(j, lacks);
     free(lacks);
     return rc;
 }

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/control/copies/image_sources.h"
 #include "node/manager/control/explain/impl.h"
 #include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/operations/operations.h"
@@ -133,6 +134,23 @@ TEST(test_a_deploy_before_the_freeze_restarts_the_backup_and_one_after_it_is_lef
     site_run(20);
     assert_int_equal(manifest_capture(site.w.store, site_stack(), &m, &world_error), 0);
     assert_string_equal(str_map_get(&m.services.items[0].spec->labels, "version"), "2");
+    fields_deinit(&stack_manifest_type, &m);
+}
+
+TEST(test_an_image_is_saved_though_its_registry_has_answered)
+{
+    struct node n = *store_node(site.w.store, &site.w.nodes[0]); /* borrows */
+    uint64_t key = image_registry_key("web:1");
+    struct stack_manifest m;
+
+    n.description.images.in_registry = (struct u64_list){ &key, 1 };
+    assert_int_equal(world_apply(&site.w, transaction_update(world_admit(&site.w)->out, OBJECT_NODE,
+                                                             node_object(&n))),
+                     0);
+    back_up();
+    assert_true(image_is_in_registry(site.w.store, "web:1"));
+    assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);
+    assert_int_equal(m.images.count, 1);
     fields_deinit(&stack_manifest_type, &m);
 }
 
@@ -369,6 +387,7 @@ int main(void)
         CASE(test_a_volume_that_fails_ends_the_whole_backup_which_is_repeated_later),
         CASE(test_a_backup_that_the_catalog_lacks_does_not_count),
         CASE(test_a_deploy_before_the_freeze_restarts_the_backup_and_one_after_it_is_left_out),
+        CASE(test_an_image_is_saved_though_its_registry_has_answered),
         CASE(test_a_lost_holder_fails_the_backup),
         CASE(test_only_the_running_backup_can_be_cancelled),
         CASE(test_a_backup_is_recorded_only_with_all_its_parts_whatever_happens),

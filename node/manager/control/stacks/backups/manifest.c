@@ -249,32 +249,33 @@ int manifest_add_references(const struct store *s, const struct service_spec *sp
 
 /* --- Images */
 
-static int add_image(const struct store *s, const char *reference, struct stack_manifest *m)
+static int add_image(const char *reference, struct stack_manifest *m)
 {
     struct catalog_image *added;
 
     for (size_t i = 0; i < m->images.count; i++)
         if (strcmp(m->images.items[i].reference, reference) == 0)
             return 0;
-    if (image_is_in_registry(s, reference))
-        return 0;
     return (added = LIST_ADD(&m->images)) == NULL ? -ENOMEM : str_set(&added->reference, reference);
 }
 
 /* Adds two kinds of container image to the manifest: those that the stack and its HTTPS proxy run,
- * and their base images (FROM), which the next deploy needs for its builds. An image of either kind
- * is left out if it can be pulled from a registry. */
+ * and their base images (FROM), which the next deploy needs for its builds. Only a base image
+ * is left to its registry: a restore does not need it, and no node may have it any more. */
 static int add_images(const struct store *s, struct stack_manifest *m)
 {
     struct str_list names = { 0 };
+    size_t used;
     int rc = m->proxy == NULL ? 0 : image_needs_of_task(&m->proxy->task, &names);
 
     for (size_t i = 0; rc == 0 && i < m->services.count; i++)
         rc = image_needs_of_task(&m->services.items[i].spec->task, &names);
-    for (size_t i = 0, used = names.count; rc == 0 && i < used; i++)
+    used = names.count;
+    for (size_t i = 0; rc == 0 && i < used; i++)
         rc = image_needs_bases(s, names.items[i], &names);
     for (size_t i = 0; rc == 0 && i < names.count; i++)
-        rc = add_image(s, names.items[i], m);
+        if (i < used || !image_is_in_registry(s, names.items[i]))
+            rc = add_image(names.items[i], m);
     str_list_clear(&names);
     return rc;
 }

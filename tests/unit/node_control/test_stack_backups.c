@@ -13,6 +13,17 @@
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_stack_backups.h"
 
+#define OF_STACK                                                                      \
+    "'" STACK_LABEL "':'s','" LABEL_BACKUP_STACK "':'true','" LABEL_BACKUP_REPOSITORY \
+    "':'/b','" LABEL_BACKUP_PASSWORD_SECRET "':'word'"
+
+static void remove_named(const char *service)
+{
+    const struct id id = store_find_name(site.w.store, OBJECT_SERVICE, service)->id;
+
+    assert_int_equal(world_apply(&site.w, admit_service_remove(world_admit(&site.w), &id)), 0);
+}
+
 static const struct backup_job *job_of(const char *volume)
 {
     return claim_of(&site.w, volume)->backup.job;
@@ -377,6 +388,41 @@ TEST(test_each_mount_whose_data_is_not_saved_is_named)
     }
 }
 
+TEST(test_a_volume_is_named_whatever_keeps_it_out_of_the_backup)
+{
+    static const struct {
+        const char *mode, *mount;
+    } rows[] = {
+        { "'Replicated':{'Replicas':0}", "'Source':'media2'" },
+        { "'Global':{}", "'Source':'media2','ReadOnly':true" },
+        { "'Replicated':{'Replicas':2}", "'Source':'media{{.Task.Slot}}','ReadOnly':true" },
+        { "'Replicated':{}", "'Source':'share','ReadOnly':true" },
+        { "'Replicated':{}",
+          "'Source':'c','VolumeOptions':{'Labels':{'" LABEL_VOLUME_CACHE "':'true'}}" },
+    };
+
+    list_volume(&site.w, &site.w.nodes[0], &(struct node_volume){ .name = unconst("media2") });
+    list_volume(&site.w, &site.w.nodes[1],
+                &(struct node_volume){ .name = unconst("share"), .has_options = true });
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct str_list named = { 0 };
+        char json[512];
+        struct id id;
+
+        (void)snprintf(json, sizeof(json),
+                       "'Name':'s_c%zu','Labels':{" OF_STACK "},'Mode':{%s},'TaskTemplate':{"
+                       "'ContainerSpec':{'Mounts':[{'Type':'volume','Target':'/d',%s}]}}",
+                       i, rows[i].mode, rows[i].mount);
+        assert_int_equal(create_from(&site.w, json, &id), 0);
+        assert_int_equal(
+            stack_backup_omissions(site.w.store, &store_service(site.w.store, &id)->spec, &named),
+            0);
+        if (named.count != 1)
+            fail_msg("%s", json);
+        str_list_clear(&named);
+    }
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -398,6 +444,7 @@ int main(void)
         CASE(test_a_trial_passes_once_its_copy_runs_and_then_removes_only_that_copy),
         CASE(test_a_failed_trial_proves_nothing_and_is_repeated_with_the_next_backup),
         CASE(test_each_mount_whose_data_is_not_saved_is_named),
+        CASE(test_a_volume_is_named_whatever_keeps_it_out_of_the_backup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

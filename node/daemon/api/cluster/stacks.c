@@ -177,8 +177,8 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     if (rc == 0)
         rc = warnings_add_all(r, follow_warn(request_store(r), s->spec, &texts), &texts, s->name);
     if (rc == 0 && str_map_get(&s->spec->labels, LABEL_BACKUP_STACK) != NULL)
-        rc = warnings_add_all(r, stack_backup_omissions(request_store(r), s->spec, &texts), &texts,
-                              NULL);
+        rc =
+            warnings_add_all(r, stack_backup_warn(request_store(r), s->spec, &texts), &texts, NULL);
     if (rc == 0 && login != NULL)
         rc = images_read_login(login, s->spec);
     if (rc == ERR_TOO_LARGE)

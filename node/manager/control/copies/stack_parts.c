@@ -35,14 +35,28 @@ static bool is_worth_saving(const struct volume *v)
            (v->protection.backups != ORIGIN_COMMAND || v->backup.settings != NULL);
 }
 
+static bool is_saved_with(const struct service *s, const char *stack)
+{
+    return protection_is_of_stack(&s->spec) && strcmp(stack_of(&s->spec), stack) == 0;
+}
+
+bool parts_include(struct plan *p, const char *stack, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+        if (is_saved_with(s, stack) && protection_has_data_in(p, s, v))
+            return is_worth_saving(v);
+    return false;
+}
+
 static struct group volumes_of_stack(struct plan *p, const char *stack)
 {
     struct group g = group_new(p);
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
-        if (g.services != NULL && protection_is_of_stack(&s->spec) &&
-            strcmp(stack_of(&s->spec), stack) == 0)
+        if (g.services != NULL && is_saved_with(s, stack))
             g.services[g.service_count++] = s->id;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         for (size_t i = 0; i < g.service_count && is_worth_saving(v); i++)

@@ -13,6 +13,9 @@
 
 /* --- Saving: stack_parts.c */
 
+/* Whether a backup of the stack that began now would save the volume. */
+bool parts_include(struct plan *p, const char *stack, const struct volume *v);
+
 /* Records the stack's volumes in `saving`, and starts a backup job for each. After an error the
  * caller must discard the plan `p`. */
 NODISCARD int parts_begin(struct plan *p, const struct stack *st, struct stack_saving *saving,

@@ -34,6 +34,9 @@ struct errmsg stack_keys_problem(const struct stack *st);
 /* Appends a sentence for each mount of the service that the stack's backups leave out. -ENOMEM */
 NODISCARD int stack_backup_omissions(const struct store *s, const struct service_spec *spec,
                                      struct str_list *out);
+/* The same for a spec that is about to be deployed. */
+NODISCARD int stack_backup_warn(const struct store *s, const struct service_spec *spec,
+                                struct str_list *out);
 
 /* --- The leader's jobs */
 

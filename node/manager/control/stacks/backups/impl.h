@@ -67,6 +67,12 @@ NODISCARD int manifest_add_part(struct stack_manifest *m, unsigned kind,
 NODISCARD int manifest_add_references(const struct store *s, const struct service_spec *spec,
                                       struct stack_manifest *m, struct errmsg *why);
 
+/* --- omissions.c */
+
+/* Names in the manifest what the service mounts and the manifest's volumes lack. */
+NODISCARD int omissions_record(const struct store *s, const struct service_spec *spec,
+                               struct stack_manifest *m);
+
 /* --- adapt.c: both change the manifest of a restore, and add warnings to its answer */
 
 NODISCARD int adapt_to_copy(struct restore *r, struct errmsg *why);

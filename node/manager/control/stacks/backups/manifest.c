@@ -1,170 +1,15 @@
 /* Builds the manifest of a backup: everything from the store that a new cluster needs to run the
- * stack. Also lists the data that a backup leaves out. */
+ * stack. */
 #include <errno.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/utf8.h"
 #include "node/manager/control/copies/image_needs.h"
 #include "node/manager/control/copies/image_sources.h"
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/policy/data_versions.h"
 #include "node/manager/control/stacks/backups/impl.h"
-#include "node/manager/control/volumes/claim.h"
 #include "node/shared/https/hosts.h"
-#include "node/shared/object/sidecar.h"
-
-/* --- What is left out */
-
-static int omit(const struct service_spec *spec, const char *source, const char *reason,
-                struct str_list *out)
-{
-    struct errmsg text;
-
-    errmsg_set(&text, 0, "the stack's backups leave out %.300s (mounted by service %s), because %s",
-               source, spec->name, reason);
-    utf8_repair(text.text);
-    return out->count < STACK_PARTS_MAX ? str_list_append(out, text.text) : 0;
-}
-
-/* Returns whether the path belongs to the operating system or is a socket. Every machine provides
- * such paths itself, so they need no backup. */
-static bool is_path_of_system(const char *path)
-{
-    static const char *const all[] = {
-        "/dev",  "/etc/localtime", "/etc/timezone", "/etc/ssl/certs", "/lib/modules",
-        "/proc", "/run/dbus",      "/run/udev",     "/sys",           "/usr/share/zoneinfo"
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(all); i++)
-        if (strncmp(path, all[i], strlen(all[i])) == 0 && strcspn(path + strlen(all[i]), "/") == 0)
-            return true;
-    return strcmp(path, "/") == 0 || strcmp(str_or_empty(strrchr(path, '.')), ".sock") == 0;
-}
-
-static const char *why_mount_is_omitted(struct plan *p, const struct service *s,
-                                        const struct mount *m)
-{
-    const struct driver *driver =
-        m->volume_options == NULL ? NULL : m->volume_options->driver_config;
-
-    if (mount_is_cache(m))
-        return NULL;
-    if (m->type == MOUNT_BIND)
-        return is_path_of_system(m->source) ? NULL : "it is a bind mount from the host";
-    if (m->type != MOUNT_VOLUME)
-        return NULL;
-    if (str_is_empty(m->source))
-        return "it is an anonymous volume";
-    if (driver != NULL && driver->options.count > 0)
-        return "that volume has driver options (`driver_opts`)";
-    return !m->read_only && mount_is_per_node(p, s, m) ? "each node has its own volume of that name"
-                                                       : NULL;
-}
-
-static int omit_mounts(struct plan *p, const struct service *s, const struct task_container *c,
-                       struct str_list *out)
-{
-    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
-        const struct mount *m = &c->mounts.items[i];
-        const char *reason = why_mount_is_omitted(p, s, m);
-
-        if (reason != NULL && omit(&s->spec, str_or(m->source, m->target), reason, out) < 0)
-            return -ENOMEM;
-    }
-    return 0;
-}
-
-static bool has_mount_at(const struct task_container *c, const char *path)
-{
-    for (size_t i = 0; i < c->mounts.count; i++)
-        if (strcmp(c->mounts.items[i].target, path) == 0)
-            return true;
-    return false;
-}
-
-/* Appends a "not backed up" notice for each volume that the image declares and the service does not
- * mount. The paths come from a task's status, because only the task's node knows them. */
-static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
-{
-    const struct str_map *paths = NULL;
-    struct store_iter it;
-
-    STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
-        if (task_is_live(t) && t->status.container != NULL)
-            paths = &t->status.container->volumes;
-    for (size_t i = 0; paths != NULL && i < paths->count; i++)
-        if (!has_mount_at(s->spec.task.container, paths->items[i].key) &&
-            omit(&s->spec, paths->items[i].key,
-                 "it is an anonymous volume that the image declares; mount a named "
-                 "volume there",
-                 out) < 0)
-            return -ENOMEM;
-    return 0;
-}
-
-static bool is_on_any_node(const struct store *s, const char *volume)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (node_copy(n, volume) != NULL)
-            return true;
-    return false;
-}
-
-static const char *why_volume_is_omitted(const struct plan *p, const struct service *s,
-                                         const struct wanted_volume *w)
-{
-    const struct volume *v = volume_named(p, w->name);
-
-    if (w->is_cache)
-        return NULL;
-    if (w->is_read_only && v == NULL)
-        return is_on_any_node(p->store, w->name) ? "no service writes to that volume. To back up "
-                                                   "the volume, remove `ro` from one of its mounts"
-                                                 : NULL;
-    if (!protection_is_of_stack(&s->spec))
-        return "that service is not in the stack's Compose file";
-    if (w->is_shared && !w->is_read_only)
-        return "each node has its own volume of that name; set `survive: true` to make the "
-               "replicas share one volume";
-    if (!volume_may_be_claimed(p, w->name))
-        return "that volume has driver options (`driver_opts`)";
-    return v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL
-               ? "`shoal volume backup --off` has excluded that volume"
-               : NULL;
-}
-
-int stack_backup_omissions(const struct store *s, const struct service_spec *spec,
-                           struct str_list *out)
-{
-    const struct service *live = service_named(s, spec->name);
-    const struct service service = { .id = live == NULL ? (struct id){ "" } : live->id,
-                                     .spec = *spec }; /* borrows */
-    struct wanted_volumes named;
-    struct sidecar_list sidecars;
-    struct plan p;
-    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
-
-    plan_init(&p, s, (struct control_time){ 0 }, NULL);
-    if (rc != -ENOMEM)
-        rc = omit_mounts(&p, &service, spec->task.container, out);
-    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = omit_mounts(&p, &service, &sidecars.items[i].container, out);
-    if (rc == 0 && live != NULL && spec->task.container != NULL && !service_is_job(spec))
-        rc = omit_declared(s, &service, out);
-    named = volumes_of_slot(&p, &service, 1);
-    for (size_t i = 0; rc == 0 && i < named.count; i++) {
-        const char *reason = why_volume_is_omitted(&p, &service, &named.items[i]);
-
-        rc = reason == NULL ? 0 : omit(spec, named.items[i].name, reason, out);
-    }
-    rc = p.err < 0 ? p.err : rc;
-    plan_deinit(&p);
-    sidecars_clear(&sidecars);
-    return rc;
-}
 
 /* --- Networks, secrets and configs */
 
@@ -343,7 +188,7 @@ int manifest_capture(const struct store *s, const struct stack *st, struct stack
         if (rc == 0)
             rc = manifest_add_references(s, spec, out, why);
         if (rc == 0)
-            rc = stack_backup_omissions(s, spec, &out->omissions);
+            rc = omissions_record(s, spec, out);
     }
     if (rc == 0)
         rc = proxy_capture(s, out, why);

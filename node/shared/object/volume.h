@@ -56,6 +56,8 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     /* gets a new holder. */                                                                       \
     X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                             \
     X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                              \
+    /* Of the volume's own backups, after their labels were removed. */                            \
+    X(S, 13, STRUCT, backup_life, former_life, NULL, OPTIONAL)                                     \
     X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                           \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);

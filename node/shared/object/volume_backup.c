@@ -22,6 +22,21 @@ FIELDS_DEFINE(installation, INSTALLATION_FIELDS);
 FIELDS_DEFINE(backup_job, BACKUP_JOB_FIELDS);
 FIELDS_DEFINE(volume_backup, VOLUME_BACKUP_FIELDS);
 FIELDS_DEFINE(backup_request, BACKUP_REQUEST_FIELDS);
+FIELDS_DEFINE(backup_life, BACKUP_LIFE_FIELDS);
+
+struct backup_life backup_life_of(const struct backup_settings *s)
+{
+    return (struct backup_life){ .schedule = s->schedule,
+                                 .keep_last = s->keep_last,
+                                 .keep_daily = s->keep_daily,
+                                 .keep_weekly = s->keep_weekly,
+                                 .keep_monthly = s->keep_monthly };
+}
+
+bool backup_life_ends(const struct backup_life *life)
+{
+    return (life->keep_last | life->keep_daily | life->keep_weekly | life->keep_monthly) != 0;
+}
 
 static const char *after(const char *text, const char *prefix)
 {

@@ -38,6 +38,18 @@ FIELDS_STRUCT(volume_set, VOLUME_SET_FIELDS);
     X(S, 13, DURATION, RANGE(0, TRIAL_TIMEOUT_NS_MAX), trial_timeout, "TrialTimeout", OPTIONAL)
 FIELDS_STRUCT(backup_settings, BACKUP_SETTINGS_FIELDS);
 
+/* Those of the settings that decide how long a backup stays. Zeros: for ever. */
+#define BACKUP_LIFE_FIELDS(X, S)                     \
+    X(S, 1, STR, LEN(256), schedule, NULL, OPTIONAL) \
+    X(S, 2, U32, ANY, keep_last, NULL, OPTIONAL)     \
+    X(S, 3, U32, ANY, keep_daily, NULL, OPTIONAL)    \
+    X(S, 4, U32, ANY, keep_weekly, NULL, OPTIONAL)   \
+    X(S, 5, U32, ANY, keep_monthly, NULL, OPTIONAL)
+FIELDS_STRUCT(backup_life, BACKUP_LIFE_FIELDS);
+
+struct backup_life backup_life_of(const struct backup_settings *s); /* borrows */
+bool backup_life_ends(const struct backup_life *life);
+
 /* The names in JSON are also restic's, but for their case. */
 #define BACKUP_SNAPSHOT_FIELDS(X, S)             \
     X(S, 1, STR, LEN(1, 64), id, "ID", REQUIRED) \

@@ -49,6 +49,13 @@ PLACE=$WORK/theirs expect_error 'only an admin may choose' ci stack deploy
 expect_exit 1 ci stack restore --as shop-copy shop
 expect_prints '' ls theirs
 
+say "-- nor can it shorten the life of backups, though its requests succeed"
+sed 's/password-secret: password/&, keep-last: 1/' compose.yaml >short.yaml
+sed '/^x-shoal/d' compose.yaml >none.yaml
+for file in none short; do WORD=second expect_success 'keeps some of its backup settings' ci stack deploy -c $file.yaml shop; done
+expect_success 'keeps some of its backup settings' ci service update -d --backup-keep-last 1 shop_web
+expect_absent keep-last shoal 1 service inspect shop_web
+
 say "-- the backup has the certificates of the stack alone"
 expect_exit 0 shoal 1 stack backup shop
 expect_exit 0 restic --no-cache -r repository/_stacks -p password dump --tag stack-shop latest /stack.json

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/control/explain/impl.h"
+#include "node/manager/control/stacks/backups/life.h"
 #include "node/shared/object/operation.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/support/unit.h"
@@ -125,6 +126,44 @@ static void assert_finding(const char *text)
     if (text != NULL && strstr(health.findings.items[0].message, text) == NULL)
         fail_msg("%s", health.findings.items[0].message);
     fields_deinit(&cluster_health_type, &health);
+}
+
+/* Creates a service like `model` with a short life of backups, as a pipeline. */
+static void create_as_pipeline(struct service_spec *model, const char *name)
+{
+    struct admit *a = world_admit(&w);
+    struct str_list warnings = { 0 };
+
+    assert_int_equal(str_set(&model->name, name), 0);
+    assert_int_equal(str_map_set(&model->labels, LABEL_BACKUP_KEEP_LAST, "1"), 0);
+    assert_int_equal(str_map_set(&model->labels, LABEL_BACKUP_SCHEDULE, "@every 5s"), 0);
+    assert_int_equal(admit_service_create(a, model, &db), 0);
+    assert_int_equal(world_apply(&w, backup_life_keep_in(w.store, a->out, &warnings)), 0);
+    str_list_clear(&warnings);
+    pass(&w, 5);
+}
+
+TEST(test_a_pipeline_shortens_no_life_by_replacing_the_service)
+{
+    struct service_spec spec;
+    struct id first;
+
+    deploy(DB(HOURLY ",'shoal.backup.keep-last':'5'"));
+    answer(COPY_LIST, NO_REPOSITORY);
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    answer(COPY_SAVE, "");
+    first = db;
+    assert_int_equal(fields_copy(&service_spec_type, &store_service(w.store, &db)->spec, &spec), 0);
+    create_as_pipeline(&spec, "second");
+    assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &first)), 0);
+    pass(&w, 5);
+    assert_int_equal(data()->backup.settings->keep_last, 5);
+    store_label(NULL, NULL);
+    assert_null(data()->backup.settings);
+    create_as_pipeline(&spec, "third");
+    assert_int_equal(data()->backup.settings->keep_last, 5);
+    assert_string_equal(data()->backup.settings->schedule, "@every 1h");
+    fields_deinit(&service_spec_type, &spec);
 }
 
 TEST(test_labels_that_cannot_work_are_refused)
@@ -519,6 +558,7 @@ int main(void)
         IN_WORLD(test_going_back_with_one_volume_keeps_the_way_back_of_the_others),
         IN_WORLD(test_an_interrupted_trial_does_not_show_the_result_of_the_last),
         IN_WORLD(test_a_trial_that_cannot_begin_fails_once_and_begins_when_it_can),
+        IN_WORLD(test_a_pipeline_shortens_no_life_by_replacing_the_service),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

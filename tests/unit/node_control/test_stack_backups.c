@@ -9,6 +9,7 @@
 #include "node/manager/control/operations/cancel.h"
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/scope/scope.h"
+#include "node/manager/control/stacks/backups/life.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_stack_backups.h"
@@ -319,6 +320,69 @@ TEST(test_a_pipeline_cannot_choose_the_repository_or_the_password)
     assert_int_equal(update_as_pipeline(LABEL_BACKUP_PASSWORD_SECRET, "other"), ERR_FORBIDDEN);
 }
 
+TEST(test_a_pipeline_can_only_lengthen_the_life_of_backups)
+{
+    static const struct {
+        const char *keep_last, *key, *asked, *stored;
+    } rows[] = {
+        { "0", LABEL_BACKUP_KEEP_LAST, "100", "" },
+        { "0", LABEL_BACKUP_SCHEDULE, "@hourly", "@hourly" },
+        { "3", LABEL_BACKUP_KEEP_LAST, "2", "3" },
+        { "3", LABEL_BACKUP_KEEP_LAST, "4", "4" },
+        { "3", LABEL_BACKUP_KEEP_LAST, "", "" },
+        { "3", LABEL_BACKUP_KEEP_DAILY, "1", "1" },
+        { "3", LABEL_BACKUP_SCHEDULE, "@hourly", "@every 24h" },
+        { "3", LABEL_BACKUP_STACK, "", "true" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct service_spec spec;
+        struct stack_service asked = { .spec = &spec };
+        struct str_list warnings = { 0 };
+
+        site_deploy(LABEL_BACKUP_KEEP_LAST, rows[i].keep_last);
+        site_run(20);
+        assert_int_equal(
+            fields_copy(&service_spec_type,
+                        &object_service(store_find_name(site.w.store, OBJECT_SERVICE, "s_a"))->spec,
+                        &spec),
+            0);
+        str_map_remove(&spec.labels, rows[i].key);
+        assert_true(rows[i].asked[0] == '\0' ||
+                    str_map_set(&spec.labels, rows[i].key, rows[i].asked) == 0);
+        assert_int_equal(
+            backup_life_keep(site.w.store, &(struct stack_service_list){ &asked, 1 }, &warnings),
+            0);
+        assert_string_equal(str_or_empty(str_map_get(&spec.labels, rows[i].key)), rows[i].stored);
+        assert_int_equal(warnings.count, strcmp(rows[i].asked, rows[i].stored) != 0);
+        str_list_clear(&warnings);
+        fields_deinit(&service_spec_type, &spec);
+    }
+}
+
+TEST(test_the_labels_of_a_service_that_was_left_out_shorten_no_life)
+{
+    struct stack_service unchanged = { 0 };
+    struct str_list warnings = { 0 };
+
+    assert_int_equal(create_from(&site.w,
+                                 "'Name':'s_old','Labels':{" OF_STACK ",'" LABEL_BACKUP_KEEP_LAST
+                                 "':'1'}",
+                                 &(struct id){ "" }),
+                     0);
+    remove_named("s_a");
+    remove_named("s_b");
+    site_run(20);
+    assert_int_equal(site_backups()->settings->keep_last, 0);
+    assert_int_equal(str_set(&unchanged.name, "s_old"), 0);
+    assert_int_equal(
+        backup_life_keep(site.w.store, &(struct stack_service_list){ &unchanged, 1 }, &warnings),
+        0);
+    assert_null(str_map_get(&unchanged.spec->labels, LABEL_BACKUP_KEEP_LAST));
+    str_list_clear(&warnings);
+    fields_deinit(&stack_service_type, &unchanged);
+}
+
 /* --- Trials */
 
 TEST(test_a_trial_passes_once_its_copy_runs_and_then_removes_only_that_copy)
@@ -441,6 +505,8 @@ int main(void)
         CASE(test_a_new_repository_gets_a_backup_at_once_and_a_new_schedule_does_not),
         CASE(test_backups_end_with_their_labels),
         CASE(test_a_pipeline_cannot_choose_the_repository_or_the_password),
+        CASE(test_a_pipeline_can_only_lengthen_the_life_of_backups),
+        CASE(test_the_labels_of_a_service_that_was_left_out_shorten_no_life),
         CASE(test_a_trial_passes_once_its_copy_runs_and_then_removes_only_that_copy),
         CASE(test_a_failed_trial_proves_nothing_and_is_repeated_with_the_next_backup),
         CASE(test_each_mount_whose_data_is_not_saved_is_named),

@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
+#include "node/daemon/api/cluster/services.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 
@@ -105,11 +106,15 @@ void handle_service_rollback(struct request *r)
     const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
     struct admit a = { 0 };
     uint64_t version, revision;
+    int rc;
 
     if (s == NULL || !request_version(r, &version) || !request_revision(r, s, &revision))
         return;
     request_admit(r, &a);
-    request_commit(r, admit_service_restore(&a, &s->id, version, revision), MHD_HTTP_OK,
+    rc = admit_service_restore(&a, &s->id, version, revision);
+    if (rc == 0)
+        rc = services_keep_backups(r);
+    request_commit(r, rc, MHD_HTTP_OK,
                    json_pack("{s:I}", "Revision", (json_int_t)s->spec_version + 1));
 }
 

@@ -1,4 +1,6 @@
 /* node/daemon/api/cluster/services.c - This file answers the requests below /services. */
+#include "node/daemon/api/cluster/services.h"
+
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/time/time_text.h"
@@ -19,6 +21,7 @@
 #include "node/manager/control/explain/node_report.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/follow/follow.h"
+#include "node/manager/control/stacks/backups/life.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/shared/object/work.h"
@@ -172,6 +175,16 @@ static int warn_of_rollback(struct request *r, const struct service *s)
         r, exposure_warn_of_rollback(request_store(r), s->previous_spec, &texts), &texts, NULL);
 }
 
+int services_keep_backups(struct request *r)
+{
+    struct str_list texts = { 0 };
+
+    if (!role_has_scope(r->role))
+        return 0;
+    return warnings_add_all(r, backup_life_keep_in(request_store(r), &r->txn, &texts), &texts,
+                            NULL);
+}
+
 void handle_service_create(struct request *r)
 {
     struct service_spec spec = { 0 };
@@ -195,6 +208,8 @@ void handle_service_create(struct request *r)
     if (rc == 0)
         rc = warn_of_names(r, NULL, &spec);
     fields_deinit(&service_spec_type, &spec);
+    if (rc == 0)
+        rc = services_keep_backups(r);
     request_commit(r, rc, MHD_HTTP_CREATED,
                    json_pack("{s:s,s:o}", "ID", id.text, "Warnings", request_warnings(r)));
 }
@@ -283,6 +298,8 @@ void handle_service_update(struct request *r)
             rc = warn_of_names(r, s, &spec);
         fields_deinit(&service_spec_type, &spec);
     }
+    if (rc == 0)
+        rc = services_keep_backups(r);
     request_commit(r, rc, MHD_HTTP_OK,
                    json_pack("{s:o,s:I}", "Warnings", request_warnings(r), "Revision",
                              (json_int_t)s->spec_version + 1));

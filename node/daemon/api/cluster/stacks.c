@@ -21,6 +21,7 @@
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/stacks/backups/backups.h"
+#include "node/manager/control/stacks/backups/life.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/shared/object/answers.h"
 #include "node/shared/object/capability.h"
@@ -238,6 +239,9 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
         return errmsg_set(&r->err, ERR_FORBIDDEN,
                           "Rewind: a rollback that also rewinds volumes needs the role admin");
     request_admit(r, &a);
+    if (rc == 0 && role_has_scope(r->role))
+        rc = warnings_add_all(r, backup_life_keep(request_store(r), &request->services, &texts),
+                              &texts, NULL);
     for (size_t i = 0; rc == 0 && i < request->services.count; i++)
         if (request->services.items[i].spec != NULL)
             rc = complete_spec(r, json_array_get(json_object_get(r->json, "Services"), i),

@@ -61,14 +61,11 @@ static const struct wanted_volume *mount_in_slot(struct plan *p, const struct se
  * the number of a slot. The number cannot be taken from the service's tasks, because a slot that
  * was removed by scaling down has data but no task. So every run of digits in the name is tried as
  * the slot. */
-static const struct wanted_volume *mount_of(struct plan *p, const struct service *s,
-                                            const struct volume *v)
+static const struct wanted_volume *mount_in_any_slot(struct plan *p, const struct service *s,
+                                                     const struct volume *v)
 {
-    const struct wanted_volume *w;
+    const struct wanted_volume *w = mount_in_slot(p, s, 1, v->name);
 
-    if (!id_is_none(&s->checks) || (v->state != VOLUME_UNBOUND && !volume_serves(v, s->spec.name)))
-        return NULL;
-    w = mount_in_slot(p, s, 1, v->name);
     for (const char *from = v->name; w == NULL && *from != '\0'; from++) {
         uint64_t slot = 0;
 
@@ -79,6 +76,22 @@ static const struct wanted_volume *mount_of(struct plan *p, const struct service
         }
     }
     return w;
+}
+
+/* The same, but NULL if the service has another volume of that name. */
+static const struct wanted_volume *mount_of(struct plan *p, const struct service *s,
+                                            const struct volume *v)
+{
+    if (!id_is_none(&s->checks) || (v->state != VOLUME_UNBOUND && !volume_serves(v, s->spec.name)))
+        return NULL;
+    return mount_in_any_slot(p, s, v);
+}
+
+bool protection_may_reach(struct plan *p, const struct service *s, const struct volume *v)
+{
+    const struct wanted_volume *mount = mount_in_any_slot(p, s, v);
+
+    return mount != NULL && !mount->is_cache;
 }
 
 bool protection_has_data_in(struct plan *p, const struct service *s, const struct volume *v)
@@ -231,6 +244,18 @@ static bool must_change(enum protection_origin *origin, const struct requester *
     return *origin == ORIGIN_LABELS && !is_same;
 }
 
+/* A volume's own backups outlast their labels, so their life is recorded when those go. */
+static void note_former_life(struct plan *p, struct volume *v, const struct wish *w)
+{
+    const struct backup_life life = backup_life_of(v->backup.settings);
+
+    fields_deinit(&backup_life_type, &v->protection.former_life);
+    if (v->protection.backups == ORIGIN_LABELS && backup_life_ends(&life) &&
+        (w->backups.service == NULL || w->is_saved_with_stack) &&
+        fields_copy(&backup_life_type, &life, &v->protection.former_life) < 0)
+        p->err = -ENOMEM;
+}
+
 static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
 {
     struct volume_protection *own = &v->protection;
@@ -246,6 +271,8 @@ static void follow_backups(struct plan *p, struct volume *v, struct wish *w)
         backup_keys_follow(p, v, &w->settings);
     else
         backup_keys_forget(v);
+    if (b->settings != NULL && !own->is_saved_with_stack)
+        note_former_life(p, v, w);
     if (p->err < 0)
         return;
     changes = must_change(&own->backups, &w->backups, b->settings != NULL,

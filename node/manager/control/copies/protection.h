@@ -39,6 +39,9 @@ enum write_mode protection_write_mode(struct plan *p, const struct volume *v);
 /* Whether any replica of the service keeps data in the volume. */
 bool protection_has_data_in(struct plan *p, const struct service *s, const struct volume *v);
 
+/* Whether the service's labels would apply to the volume, once any replica has used it. */
+bool protection_may_reach(struct plan *p, const struct service *s, const struct volume *v);
+
 /* Whether Shoal chooses the mirrored volume's size automatically, because no label fixes it. */
 bool protection_chooses_size(struct plan *p, const struct volume *v);
 

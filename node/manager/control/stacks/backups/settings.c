@@ -148,6 +148,25 @@ static int follow_labels(struct backup_pass *b, const struct backup_settings *wa
     return replace(&keys->settings, wanted);
 }
 
+/* Whether the labels of a service that the last good deploy may have left out would shorten the life
+ * of backups. A pipeline can make them count, by removing the others or by a deploy that fails. */
+static bool is_outdated(struct stack *st, const struct service *s,
+                        const struct backup_settings *wanted)
+{
+    const struct backup_settings *set = st->backups.settings;
+    struct backup_life was, next;
+
+    if (!is_same_repository(set, wanted) ||
+        (!st->deploy.is_undoing && steps_find(&st->deploy.steps, s->spec.name) != NULL))
+        return false;
+    was = backup_life_of(set);
+    next = backup_life_of(wanted);
+    return backup_life_ends(&next) &&
+           (!backup_life_ends(&was) || strcmp(was.schedule, next.schedule) != 0 ||
+            next.keep_last < was.keep_last || next.keep_daily < was.keep_daily ||
+            next.keep_weekly < was.keep_weekly || next.keep_monthly < was.keep_monthly);
+}
+
 int settings_follow(struct backup_pass *b)
 {
     const struct service *service;
@@ -165,7 +184,8 @@ int settings_follow(struct backup_pass *b)
     rc = protection_read_backups(&p, service, &wanted, &(struct errmsg){ "" });
     plan_deinit(&p);
     wanted.hook = NULL;
-    return rc < 0 ? 0 : follow_labels(b, &wanted); /* `shoal doctor` reports invalid labels */
+    /* `shoal doctor` reports invalid labels. */
+    return rc < 0 || is_outdated(&b->st, service, &wanted) ? 0 : follow_labels(b, &wanted);
 }
 
 int settings_end_test(struct backup_pass *b, const char *error)

@@ -445,6 +445,27 @@ const char *process_own_program(void)
 
 #endif
 
+bool process_find(const char *name, char *out, size_t cap)
+{
+    const char *path = getenv("PATH");
+
+    if (name[0] == '/') {
+        (void)snprintf(out, cap, "%s", name);
+        return strlen(name) < cap && access(name, X_OK) == 0;
+    }
+    if (path == NULL)
+        path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+    while (*path != '\0') {
+        size_t len = strcspn(path, ":");
+
+        if (len > 0 && snprintf(out, cap, "%.*s/%s", (int)len, path, name) < (int)cap &&
+            access(out, X_OK) == 0)
+            return true;
+        path += len + (path[len] == ':');
+    }
+    return false;
+}
+
 struct path process_companion(const char *name)
 {
     char own[PATH_TEXT_MAX / 2] = "";

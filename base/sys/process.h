@@ -76,6 +76,9 @@ NODISCARD int process_child_start(struct process_child *child, const char *const
 NODISCARD int process_child_poll(struct process_child *child, struct errmsg *why);
 void process_child_forget(struct process_child *child); /* it may continue to run */
 
+/* A program in PATH, or an absolute path. False: not found. */
+bool process_find(const char *name, char *out, size_t cap);
+
 /* The path by which this process finds its own program. */
 #ifdef __APPLE__
 const char *process_own_program(void);

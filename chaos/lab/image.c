@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/process.h"
 
 enum { BLOCK = 512, CHECKSUM_AT = 148, CHECKSUM_LEN = 8 };
 
@@ -68,16 +69,6 @@ out:
     return rc;
 }
 
-static const char *find_busybox(void)
-{
-    static const char *const paths[] = { "/usr/bin/busybox", "/bin/busybox" };
-
-    for (size_t i = 0; i < ARRAY_LEN(paths); i++)
-        if (access(paths[i], X_OK) == 0)
-            return paths[i];
-    return NULL;
-}
-
 int image_make(struct buf *tar, struct errmsg *why)
 {
     static const char *const folders[] = {
@@ -87,18 +78,18 @@ int image_make(struct buf *tar, struct errmsg *why)
                                            "mkdir", "cat",   "true", "nc",    "hostname" };
     static const char page[BLOCK + 1] = "A service of a lab.\n";
     static const uint8_t end[2 * BLOCK];
-    const char *busybox = find_busybox();
+    struct path busybox;
     char name[64];
     int rc = 0;
 
-    if (busybox == NULL)
+    if (!process_find("busybox", busybox.text, sizeof(busybox.text)))
         return errmsg_set(why, ERR_UNSUPPORTED,
                           "busybox is not installed, of which the services' image is made: install "
                           "busybox-static, or name images in the scenario");
     for (size_t i = 0; i < ARRAY_LEN(folders) && rc == 0; i++)
         rc = put_header(tar, folders[i], '5', "", 0);
     if (rc == 0)
-        rc = put_file(tar, "bin/busybox", busybox);
+        rc = put_file(tar, "bin/busybox", busybox.text);
     if (rc == 0)
         rc = put_header(tar, "www/index.html", '0', "", strlen(page));
     if (rc == 0)

@@ -7,6 +7,7 @@
  * The first runs on libuv's pool because our own threads enter the mount namespace that it creates.
  * The runtime may be closed between any two of them. */
 #include "runtime/container/opening.h"
+#include "base/sys/process.h"
 
 #include <fcntl.h>
 #include <string.h>
@@ -72,7 +73,7 @@ static void find_init(struct runtime *rt)
         return;
     }
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        if (oci_find_program(names[i], rt->init_path, sizeof(rt->init_path)))
+        if (process_find(names[i], rt->init_path, sizeof(rt->init_path)))
             return;
     }
     rt->init_path[0] = '\0';

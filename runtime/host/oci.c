@@ -27,27 +27,6 @@
 #define LOCK_FD  4
 #define START_FD 5
 
-bool oci_find_program(const char *name, char *out, size_t cap)
-{
-    const char *path = getenv("PATH");
-
-    if (name[0] == '/') {
-        (void)snprintf(out, cap, "%s", name);
-        return strlen(name) < cap && access(name, X_OK) == 0;
-    }
-    if (path == NULL)
-        path = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-    while (*path != '\0') {
-        size_t len = strcspn(path, ":");
-
-        if (len > 0 && snprintf(out, cap, "%.*s/%s", (int)len, path, name) < (int)cap &&
-            access(out, X_OK) == 0)
-            return true;
-        path += len + (path[len] == ':');
-    }
-    return false;
-}
-
 static void read_version(struct oci *oci)
 {
     const char *argv[] = { program_to_run(&oci->runtime), "--version", NULL };
@@ -119,14 +98,14 @@ int oci_init(struct oci *oci, const char *runtime, const char *conmon, const cha
     bool found;
     int rc;
 
-    found = oci_find_program(runtime == NULL ? "crun" : runtime, path, sizeof(oci->runtime.path));
+    found = process_find(runtime == NULL ? "crun" : runtime, path, sizeof(oci->runtime.path));
     if (!found && runtime == NULL)
-        found = oci_find_program("runc", path, sizeof(oci->runtime.path));
+        found = process_find("runc", path, sizeof(oci->runtime.path));
     if (!found)
         return errmsg_set(f, ERR_NOT_FOUND,
                           "OCI runtime %s: not found in PATH; install crun or runc",
                           runtime == NULL ? "crun" : runtime);
-    if (!oci_find_program(conmon == NULL ? "conmon" : conmon, oci->conmon, sizeof(oci->conmon)))
+    if (!process_find(conmon == NULL ? "conmon" : conmon, oci->conmon, sizeof(oci->conmon)))
         return errmsg_set(f, ERR_NOT_FOUND, "%s: not found in PATH; install conmon",
                           conmon == NULL ? "conmon" : conmon);
     oci->root = path_of("%s/oci", run_dir);

@@ -29,9 +29,6 @@ NODISCARD int oci_init(struct oci *oci, const char *runtime, const char *conmon,
                        const char *run_dir, struct errmsg *f);
 void oci_deinit(struct oci *oci); /* also after a failed oci_init() */
 
-/* A program in PATH, or an absolute path. False: not found. */
-bool oci_find_program(const char *name, char *out, size_t cap);
-
 struct oci_create {
     const char *id;
     const char *bundle;     /* directory with config.json */

@@ -60,7 +60,7 @@ start_shoal() {
 
 load_image() { # the programs that ours has
     mkdir -p "$work/root/bin" "$work/root/tmp"
-    cp /bin/busybox "$work/root/bin/"
+    cp "$(command -v busybox)" "$work/root/bin/"
     for name in sh sleep; do ln -sf busybox "$work/root/bin/$name"; done
     tar -C "$work/root" -cf "$work/root.tar" .
     api 200 -- -X POST -H 'Content-Type: application/x-tar' -T "$work/root.tar" \

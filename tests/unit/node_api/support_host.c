@@ -62,7 +62,7 @@ void world_open_host(struct world *w)
         (void)uv_run(&w->loop, UV_RUN_ONCE);
     world_open_api(w);
     world_make_cluster(w, &spec);
-    free(run_script(w, "mkdir -p $DIR/root/bin && cp /bin/busybox $DIR/root/bin/ && "
+    free(run_script(w, "mkdir -p $DIR/root/bin && cp $(command -v busybox) $DIR/root/bin/ && "
                        "for p in sh cat echo sleep; do ln -s busybox $DIR/root/bin/$p; done; "
                        "tar -C $DIR/root -c . | docker import - busybox:latest"));
 }

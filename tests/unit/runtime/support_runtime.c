@@ -13,9 +13,15 @@
 #include <archive_entry.h>
 
 #include "base/err.h"
+#include "base/sys/process.h"
 #include "tests/support/unit.h"
 
-#define BUSYBOX "/bin/busybox"
+static struct path find_busybox(void)
+{
+    struct path found;
+
+    return process_find("busybox", found.text, sizeof(found.text)) ? found : (struct path){ "" };
+}
 
 const char *fixture_missing(void)
 {
@@ -25,7 +31,7 @@ const char *fixture_missing(void)
         return "needs crun or runc";
     if (access("/usr/bin/conmon", X_OK) < 0)
         return "needs conmon";
-    if (access(BUSYBOX, X_OK) < 0)
+    if (access(find_busybox().text, X_OK) < 0)
         return "needs busybox-static";
     return NULL;
 }
@@ -239,7 +245,7 @@ void write_busybox_tar(const char *path)
     struct stat st;
     char name[64];
     void *bytes;
-    int fd = open(BUSYBOX, O_RDONLY);
+    int fd = open(find_busybox().text, O_RDONLY);
 
     assert_true(fd >= 0 && fstat(fd, &st) == 0);
     bytes = malloc((size_t)st.st_size);

@@ -388,7 +388,7 @@ static void write_other_tar(void)
 
     (void)snprintf(command, sizeof(command),
                    "mkdir -p %s/other/etc && seq 200000 >%s/other/etc/numbers && "
-                   "cp /bin/busybox %s/other/ && tar -C %s/other -cf %s/other.tar .",
+                   "cp $(command -v busybox) %s/other/ && tar -C %s/other -cf %s/other.tar .",
                    fx.dir, fx.dir, fx.dir, fx.dir, fx.dir);
     assert_int_equal(system(command), 0);
 }

@@ -29,20 +29,6 @@ cleanup() {
 trap cleanup EXIT
 mkdir -p "$work"
 
-install_etcd() {
-    local need=''
-    for p in etcd-server etcd-client golang-go golang-etcd-server-dev; do
-        dpkg-query -W -f '${Status}' $p 2>/dev/null | grep -q 'ok installed' || need="$need $p"
-    done
-    [ -z "$need" ] && return 0
-    echo "bench: installing:$need"
-    local policy=/usr/sbin/policy-rc.d made=''
-    if [ ! -e $policy ]; then printf '#!/bin/sh\nexit 101\n' >$policy; chmod +x $policy; made=1; fi
-    apt-get update -qq && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $need \
-        >"$work/apt.log" 2>&1 || { cat "$work/apt.log" >&2; exit 1; }
-    [ -z "$made" ] || rm -f $policy
-}
-
 build_etcd_load() {
     cp "$SHOAL_SOURCE/tests/bench/raft/etcd_load.go" "$work/"
     (cd "$work" && HOME=$work GO111MODULE=off GOPATH=/usr/share/gocode GOFLAGS=-p=2 GOCACHE=$SHOAL_BUILD/go-cache \
@@ -114,7 +100,6 @@ bench_etcd() {
 }
 
 if [ -n "$peers" ]; then
-    install_etcd
     build_etcd_load
 fi
 echo "machine: $(nproc) cores, load $(cut -d' ' -f1 /proc/loadavg)"

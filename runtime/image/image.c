@@ -384,6 +384,21 @@ int image_find_layers(struct image_store *store, struct image *image, struct err
     return 0;
 }
 
+int image_only_layer(struct image_store *store, struct image *image, struct path *out,
+                     struct errmsg *f)
+{
+    const int rc = image_find_layers(store, image, f);
+
+    if (rc < 0)
+        return rc;
+    if (image->layer_count != 1)
+        return errmsg_set(f, ERR_INVALID,
+                          "the image has %zu layers, so it is not one of project files",
+                          image->layer_count);
+    *out = layer_root(&store->layers, image->layers[0].number);
+    return 0;
+}
+
 static void take_meaning(const struct image_reference *r, struct image *out)
 {
     out->manifest = digest_from(r->manifest);

@@ -68,6 +68,9 @@ NODISCARD int image_check_platform(struct image_store *store, const struct diges
                                    struct errmsg *f);
 /*   ERR_CORRUPT: a layer is not unpacked (half of the state directory was lost) */
 NODISCARD int image_find_layers(struct image_store *store, struct image *image, struct errmsg *f);
+/* Finds the folder that has all files of an image with one layer.  ERR_INVALID, ERR_CORRUPT */
+NODISCARD int image_only_layer(struct image_store *store, struct image *image, struct path *out,
+                               struct errmsg *f);
 
 /* Unpacks those layers of a complete image that are not yet, several at a time, and verifies
  * them against the config. */

@@ -1,12 +1,15 @@
 /* Fills a volume with the files of a Compose project, and updates them on later deploys.
  *
- * The state is kept in two extended attributes:
+ * The state is kept in extended attributes:
  *   - VERSION_ATTRIBUTE, on the volume's root, says which version of the files the volume has.
  *     During the initial copy (the "first fill"), its value is FILLING.
  *   - DIGEST_ATTRIBUTE, on each updatable file, is the digest of the file that the deploy sent. A
  *     file that still matches this digest is "pristine": the application has not changed it.
+ *   - Each folder has the names that deploys have put there: sent_names.h. Where that record is
+ *     incomplete, as in a volume of 0.15.0, the files of the volume's version stand in for it.
  *
  * Invariants:
+ *   - An entry that was sent and is missing stays missing: the application has deleted it.
  *   - After the first fill, only pristine files are replaced.
  *   - When a file disappears from the project, it is deleted from the volume only if all files
  *     there are pristine. If the application writes to the volume, the file may be part of its
@@ -26,6 +29,7 @@
 #include "base/sys/file.h"
 #include "runtime/host/digest.h"
 #include "runtime/host/tree.h"
+#include "runtime/volume/sent_names.h"
 
 #define VERSION_ATTRIBUTE "trusted.shoal_files"
 #define DIGEST_ATTRIBUTE  "trusted.shoal_sent"
@@ -36,8 +40,9 @@
 
 struct walk {
     const struct sent_files *s;
-    bool is_first;    /* the application has not used the volume yet */
-    bool is_pristine; /* no entry visited so far was changed by the application */
+    bool is_first;     /* the application has not used the volume yet */
+    bool knows_before; /* the files of the volume's present version are known */
+    bool is_pristine;  /* no entry visited so far was changed by the application */
     /* If true, the container's user becomes the owner of copied files that belonged to `sender`.
      * `sender` is the owner of the source tree's root. All other files keep their owner. */
     bool gives_away;
@@ -48,11 +53,12 @@ struct walk {
 };
 
 /* One directory level of the walk: `from` is the source folder, and `to` the matching folder in the
- * volume. `from` is -1 if the folder exists only in the volume. */
+ * volume. `from` is -1 if the folder exists only in the volume. `before` is the source folder of the volume's present version, or -1. */
 struct level {
     struct walk *w;
-    int from, to;
+    int from, to, before;
     int (*visit)(const struct level *l, const char *name);
+    struct sent_names *names; /* of `to`, while entries are copied */
 };
 
 static struct path path_at(int dir, const char *name)
@@ -62,11 +68,21 @@ static struct path path_at(int dir, const char *name)
 
 static int open_dir(int dir, const char *name)
 {
-    int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int fd;
 
+    if (dir < 0)
+        return dir;
+    fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return -errno;
     return fd;
+}
+
+static bool has_entry(int dir, const char *name)
+{
+    struct stat st;
+
+    return dir >= 0 && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 static int visit_entry(void *level, UNUSED int dir_fd, const char *name)
@@ -156,6 +172,57 @@ static int record_digest(int dir, const char *name, const struct digest *d)
 static bool is_same(const struct digest *a, const struct digest *b)
 {
     return a->text[0] != '\0' && strcmp(a->text, b->text) == 0;
+}
+
+/* Whether two folders have a file or link of that name with the same content. */
+static bool is_same_in(const struct walk *w, int dir, int other_dir, const char *name)
+{
+    struct digest one, other;
+    struct stat st;
+
+    return digest_entry(w, dir, name, &st, &one) == 0 &&
+           digest_entry(w, other_dir, name, &st, &other) == 0 && is_same(&one, &other);
+}
+
+/* --- Entries that the volume lacks */
+
+#define COPY_IT ". To add it anyway, use `shoal cp`"
+
+/* Whether `name` is the journal of a database that has other contents in the volume. The application
+ * creates and deletes such files itself, and would apply this one to the wrong database. */
+static bool is_foreign_journal(const struct level *l, const char *name)
+{
+    static const char *const endings[] = { "-wal", "-shm", "-journal", ".wal" };
+
+    for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
+        const size_t len = strlen(name) - MIN(strlen(name), strlen(endings[i]));
+        struct path database;
+
+        if (strcmp(name + len, endings[i]) != 0)
+            continue;
+        database = path_of("%.*s", (int)len, name);
+        return !l->w->is_pristine && has_entry(l->to, database.text) &&
+               !is_same_in(l->w, l->from, l->to, database.text);
+    }
+    return false;
+}
+
+/* Returns why the project's entry `name` must not be added to the volume, or NULL. */
+static const char *why_withheld(const struct level *l, const char *name)
+{
+    const struct walk *w = l->w;
+
+    if (w->is_first || has_entry(l->to, name))
+        return NULL;
+    if (sent_names_have(l->names, name) ||
+        (!l->names->record.is_complete && has_entry(l->before, name)))
+        return "the application has deleted it" COPY_IT;
+    if (!l->names->record.is_complete && !w->knows_before && !w->is_pristine)
+        return "the application may have deleted it: the volume does not record what was "
+               "sent" COPY_IT;
+    if (is_foreign_journal(l, name))
+        return "it is the journal of a database that the application has changed";
+    return NULL;
 }
 
 /* --- Copying */
@@ -262,24 +329,46 @@ static int update_file(const struct level *l, const char *from_name, const char 
 
 static int copy_entry(const struct level *l, const char *name);
 
+/* Copies the entries of `l.from`, and records their names; after a failure, those that it has copied. */
+static int copy_entries(struct level l)
+{
+    struct sent_names names = { 0 };
+    int rc, written;
+
+    if (!l.w->is_first)
+        sent_names_read(l.to, &names);
+    l.names = &names;
+    l.visit = copy_entry;
+    rc = each_entry(l, l.from);
+    if (rc == 0 && names.count < SENT_NAMES_MAX)
+        names.record.is_complete = true;
+    written = sent_names_write(l.to, &names);
+    return rc < 0 ? rc : written;
+}
+
 static int copy_folder(const struct level *l, const char *name, struct stat st)
 {
     const bool is_new = mkdirat(l->to, name, 0700) == 0;
     int rc = is_new || errno == EEXIST ? 0 : -errno;
-    const int from = open_dir(l->from, name), to = open_dir(l->to, name);
+    const int from = open_dir(l->from, name), to = open_dir(l->to, name),
+              before = open_dir(l->before, name);
 
     /* Set the owner and mode now. If this update fails, the next one finds the folder and leaves
      * its metadata alone. The second call restores the time, which copying changes. */
     if (is_new && to >= 0)
         rc = set_metadata(to, &st);
+    if (rc == 0 && is_new && to >= 0)
+        rc = sent_names_write(to, &(struct sent_names){ .record.is_complete = true });
     if (rc == 0 && (to == -ENOTDIR || to == -ELOOP))
         rc = report_kept(l->w,
                          "this path is a folder in the project, but a file or link in the volume");
     else if (rc == 0)
         rc = MIN(from, to) < 0 ? MIN(from, to)
-                               : each_entry((struct level){ l->w, from, to, copy_entry }, from);
+                               : copy_entries((struct level){
+                                     .w = l->w, .from = from, .to = to, .before = before });
     if (rc == 0 && to >= 0 && (is_new || l->w->is_first))
         rc = set_metadata(to, &st);
+    fd_close(before);
     fd_close(to);
     fd_close(from);
     return rc;
@@ -287,7 +376,7 @@ static int copy_folder(const struct level *l, const char *name, struct stat st)
 
 /* Copies or updates one folder, file or symlink in the volume. Other types are skipped; images of
  * project files contain no devices, pipes or sockets. */
-static int copy_entry(const struct level *l, const char *name)
+static int copy_by_type(const struct level *l, const char *name)
 {
     struct stat st;
 
@@ -302,13 +391,30 @@ static int copy_entry(const struct level *l, const char *name)
                : install(l, name, name, with_new_owner(l->w, st), &(struct digest){ "" });
 }
 
+static int copy_entry(const struct level *l, const char *name)
+{
+    const char *reason = why_withheld(l, name);
+    int rc = 0;
+
+    if (reason == NULL)
+        rc = copy_by_type(l, name);
+    else if (!is_same_in(l->w, l->from, l->before, name))
+        rc = report_kept(l->w, reason);
+    if (rc == 0)
+        sent_names_add(l->names, name);
+    return rc;
+}
+
 /* --- Files that are no longer sent */
 
 /* Calls `l->visit` for each entry of the volume's subfolder `name`. */
 static int descend(const struct level *l, const char *name)
 {
     const int to = open_dir(l->to, name), from = open_dir(l->from, name);
-    const int rc = to < 0 ? 0 : each_entry((struct level){ l->w, from, to, l->visit }, to);
+    const int rc =
+        to < 0 ? 0
+               : each_entry((struct level){ .w = l->w, .from = from, .to = to, .visit = l->visit },
+                            to);
 
     fd_close(from);
     fd_close(to);
@@ -328,29 +434,44 @@ static int check_pristine(const struct level *l, const char *name)
         return 0;
     if (S_ISDIR(st.st_mode))
         return descend(l, name);
-    l->w->is_pristine = sent.text[0] == '\0' ? st.st_size == 0
-                                             : digest_entry(l->w, l->to, name, &st, &now) == 0 &&
-                                                   is_same(&now, &sent);
+    l->w->is_pristine =
+        sent.text[0] == '\0'
+            ? st.st_size == 0 || is_same_in(l->w, l->from, l->to, name)
+            : digest_entry(l->w, l->to, name, &st, &now) == 0 && is_same(&now, &sent);
     return 0;
+}
+
+/* The name is forgotten first, so that a crash cannot make this look like the application's work. */
+static int delete_file(const struct level *l, const char *name)
+{
+    struct sent_names names;
+    int rc;
+
+    sent_names_read(l->to, &names);
+    sent_names_remove(&names, name);
+    rc = sent_names_write(l->to, &names);
+    if (rc < 0)
+        return rc;
+    l->w->s->on_deleted(l->w->s->ctx, l->w->path);
+    return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
 static int remove_unsent(const struct level *l, const char *name)
 {
-    const bool is_sent = l->from >= 0 && faccessat(l->from, name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     struct stat st;
 
     if (fstatat(l->to, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return 0;
     if (S_ISDIR(st.st_mode))
         return descend(l, name);
-    if (is_sent || sent_digest(l->to, name).text[0] == '\0')
+    if (has_entry(l->from, name) || sent_digest(l->to, name).text[0] == '\0')
         return 0;
     if (!l->w->is_pristine)
         return report_kept(
             l->w,
             "Shoal does not delete files from a volume that the application writes to. The file is "
             "no longer in the Compose project, so delete it yourself if it is not needed");
-    return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
+    return delete_file(l, name);
 }
 
 /* --- The whole */
@@ -398,8 +519,20 @@ static int start_empty(struct walk *w, int volume)
     return set_metadata(volume, &st);
 }
 
-static int copy_top(struct walk *w, int volume)
+/* Opens the source folder of the version that the volume has. */
+static int open_before(struct walk *w, const char *version)
 {
+    const int dir = w->is_first ? -1 : w->s->open_version(w->s->ctx, version);
+    const int before = open_dir(dir, w->s->from_name);
+
+    fd_close(dir);
+    w->knows_before = before >= 0 || strcmp(version, SENT_FILES_NONE) == 0;
+    return before;
+}
+
+static int copy_top(struct walk *w, int volume, const char *had)
+{
+    const int before = open_before(w, had);
     const int from = open_dir(w->s->from_dir, w->s->from_name);
     struct stat st = { 0 };
     int rc = from < 0 ? from : fstat(from, &st) < 0 ? -errno : 0;
@@ -408,13 +541,16 @@ static int copy_top(struct walk *w, int volume)
     st = with_new_owner(w, st);
     w->is_pristine = true;
     if (rc == 0 && !w->is_first)
-        rc = each_entry((struct level){ w, from, volume, check_pristine }, volume);
+        rc = each_entry(
+            (struct level){ .w = w, .from = from, .to = volume, .visit = check_pristine }, volume);
     if (rc == 0 && !w->is_first)
-        rc = each_entry((struct level){ w, from, volume, remove_unsent }, volume);
+        rc = each_entry(
+            (struct level){ .w = w, .from = from, .to = volume, .visit = remove_unsent }, volume);
     if (rc == 0)
-        rc = each_entry((struct level){ w, from, volume, copy_entry }, from);
+        rc = copy_entries((struct level){ .w = w, .from = from, .to = volume, .before = before });
     if (rc == 0 && w->is_first)
         rc = set_metadata(volume, &st);
+    fd_close(before);
     fd_close(from);
     return rc;
 }
@@ -432,7 +568,7 @@ static int apply_folder(struct walk *w, int volume)
         return 0;
     rc = is_new ? record_version(volume, FILLING) : 0;
     if (rc == 0)
-        rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume);
+        rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume, had);
     /* After a failure, remove the files copied so far. Otherwise a container that mounts this as an
      * ordinary volume would mistake them for the application's data. */
     if (rc < 0 && is_new)
@@ -443,7 +579,7 @@ static int apply_folder(struct walk *w, int volume)
 static int apply_file(struct walk *w, int volume)
 {
     const struct sent_files *s = w->s;
-    const struct level l = { w, s->from_dir, volume, NULL };
+    const struct level l = { .w = w, .from = s->from_dir, .to = volume };
     const bool exists = faccessat(volume, s->to_name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     struct stat st;
 

@@ -13,6 +13,8 @@
 #include "base/attr.h"
 #include "base/errmsg.h"
 
+#define SENT_FILES_NONE "none" /* the version if there are no files */
+
 struct sent_files {
     /* The source directory; -1 if there are no files, and the volume starts empty. */
     int from_dir;
@@ -33,9 +35,12 @@ struct sent_files {
      * copy, a new volume may take this directory's owner and mode. For the conditions, see
      * start_empty() in sent_files.c. */
     int hidden_dir;
-    /* Called for each path that the deploy would have replaced or deleted, but that is left alone
+    /* Called for each path that the deploy would have added, replaced or deleted, but that is left alone
      * to protect the application's data. */
     void (*on_kept)(void *ctx, const char *path, const char *reason);
+    void (*on_deleted)(void *ctx, const char *path);
+    /* Opens the `from_dir` of an earlier version. Returns a negative number if it is gone. */
+    int (*open_version)(void *ctx, const char *version);
     void *ctx;
 };
 

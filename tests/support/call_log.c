@@ -101,6 +101,13 @@ static int logged(int rc, const char *verb, int fd, const char *path)
     return rc;
 }
 
+static int logged_attribute(int rc, int fd, const char *path, const char *attribute)
+{
+    if (rc == 0 && log_fd >= 0)
+        add_line("attribute", name_of(fd, path).text, attribute);
+    return rc;
+}
+
 static bool is_file(int fd)
 {
     struct stat st;
@@ -215,17 +222,17 @@ int symlink(const char *target, const char *path)
 
 int setxattr(const char *path, const char *name, const void *value, size_t len, int flags)
 {
-    return logged(REAL(setxattr)(path, name, value, len, flags), "attribute", AT_FDCWD, path);
+    return logged_attribute(REAL(setxattr)(path, name, value, len, flags), AT_FDCWD, path, name);
 }
 
 int fsetxattr(int fd, const char *name, const void *value, size_t len, int flags)
 {
-    return logged(REAL(fsetxattr)(fd, name, value, len, flags), "attribute", fd, NULL);
+    return logged_attribute(REAL(fsetxattr)(fd, name, value, len, flags), fd, NULL, name);
 }
 
 int removexattr(const char *path, const char *name)
 {
-    return logged(REAL(removexattr)(path, name), "attribute", AT_FDCWD, path);
+    return logged_attribute(REAL(removexattr)(path, name), AT_FDCWD, path, name);
 }
 
 int umount(const char *path)

@@ -3,7 +3,7 @@
  *     write FILE        also a change of its length      flush FILE        fsync, fdatasync, or a write with O_DSYNC
  *     create NAME       a directory or a link            syncfs FILE
  *     rename FROM TO                                     write-back FILE   sync_file_range
- *     remove NAME       attribute FILE                   unmount DIRECTORY
+ *     remove NAME       attribute FILE NAME              unmount DIRECTORY
  *
  * flushes.h and tests/e2e/flushes/lib_flushes.sh judge the order. */
 #ifndef TESTS_SUPPORT_CALL_LOG_H

@@ -18,7 +18,7 @@
 #include "runtime/container/launch.h"
 #include "runtime/volume/sent_files.h"
 
-#define REPORTS_MAX 100 /* for one mount */
+#define REPORTS_MAX 100 /* of files that were not updated, for one mount */
 
 struct reports {
     const struct container *c;
@@ -26,17 +26,17 @@ struct reports {
     unsigned count;
 };
 
-/* Notes in the container's log that a file was not updated. Users look in that log when a changed
+/* Notes in the container's log what became of a file. Users look in that log when a changed
  * configuration file has no effect after a deploy. Writing to the log directly is safe, because
  * conmon, which normally writes it, has not opened it yet. */
-static void on_kept(void *reports, const char *path, const char *reason)
+static void report(const struct reports *r, const char *path, const char *outcome,
+                   const char *reason)
 {
-    struct reports *r = reports;
     struct path name = path_of("%.1000s%.1000s", r->target, path);
     char now[TIME_TEXT_MAX];
     int fd;
 
-    if (r->c->record.spec.log_none || r->count++ >= REPORTS_MAX)
+    if (r->c->record.spec.log_none)
         return;
     for (char *at = name.text; *at != '\0'; at++)
         *at = (unsigned char)*at < ' ' ? '?' : *at;
@@ -44,9 +44,39 @@ static void on_kept(void *reports, const char *path, const char *reason)
     fd = open(path_of("%s/log", r->c->state_dir.text).text,
               O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd >= 0)
-        (void)dprintf(fd, "%s stderr F shoal: %s was not updated by the deploy, because %s\n", now,
-                      name.text, reason);
+        (void)dprintf(fd, "%s stderr F shoal: %s was %s by the deploy, because %s\n", now,
+                      name.text, outcome, reason);
     fd_close(fd);
+}
+
+static void on_kept(void *reports, const char *path, const char *reason)
+{
+    struct reports *r = reports;
+
+    if (r->count++ < REPORTS_MAX)
+        report(r, path, "not updated", reason);
+}
+
+static void on_deleted(void *reports, const char *path)
+{
+    report(reports, path, "deleted", "it is no longer in the Compose project");
+}
+
+static int open_version(void *reports, const char *version)
+{
+    struct image_store *store = &((struct reports *)reports)->c->rt->images;
+    struct errmsg ignored = { "" };
+    struct digest manifest;
+    struct image image;
+    struct path root;
+    int rc;
+
+    if (digest_parse(slice_of_str(version), &manifest) < 0 ||
+        image_open(store, &manifest, &image, &ignored) < 0)
+        return -1;
+    rc = image_only_layer(store, &image, &root, &ignored);
+    image_deinit(&image);
+    return rc < 0 ? rc : open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 static int find_user(const struct container *c, int root_fd, struct sent_files *s, struct errmsg *f)
@@ -124,11 +154,13 @@ int bundle_fill_volume(const struct container *c, size_t index, int root_fd, con
     struct sent_files s = { .from_dir = -1,
                             .from_name = str_or_empty(m->fill_subpath),
                             .to_name = str_or_empty(m->fill_name),
-                            .version = "none",
+                            .version = SENT_FILES_NONE,
                             .updates = m->fill == CONTAINER_FILL_UPDATE,
                             .hidden_dir =
                                 file_open_in_root(root_fd, m->target, O_RDONLY | O_DIRECTORY, 0),
                             .on_kept = on_kept,
+                            .on_deleted = on_deleted,
+                            .open_version = open_version,
                             .ctx = &(struct reports){ c, m->target, 0 } };
     int rc = find_user(c, root_fd, &s, f);
 

@@ -37,9 +37,14 @@ TEST(test_marks_are_on_disk_when_they_are_set_or_cleared)
     stranded_set_all(".");
     expect_saved("v", "stranded");
     incomplete_set("v/_data");
-    expect_flush("attribute */_data", "flush */_data", NULL);
+    expect_flush("attribute */_data *", "flush */_data", NULL);
     assert_int_equal(incomplete_clear("v/_data"), 0);
-    expect_flush("attribute */_data", "flush */_data", NULL);
+    expect_flush("attribute */_data *", "flush */_data", NULL);
+}
+
+static int open_nothing(UNUSED void *ctx, UNUSED const char *version)
+{
+    return -1;
 }
 
 static void send_version(const char *version)
@@ -50,6 +55,7 @@ static void send_version(const char *version)
                                   .to_name = "",
                                   .version = version,
                                   .updates = true,
+                                  .open_version = open_nothing,
                                   .hidden_dir = -1 };
 
     assert_int_equal(file_write("files/a", slice_of_str(version), 0600), 0);
@@ -64,8 +70,8 @@ TEST(test_sent_files_are_on_disk_before_their_version_is)
     assert_int_equal(dir_make("v", 0700), 0);
     assert_int_equal(dir_make("files", 0700), 0);
     send_version("1");
-    expect_flush("rename * */v/a", "syncfs */v", "attribute */v");
-    expect_flush("attribute */v", "flush */v", NULL);
+    expect_flush("rename * */v/a", "syncfs */v", "attribute */v trusted.shoal_files");
+    expect_flush("attribute */v *", "flush */v", NULL);
     send_version("2");
     expect_flush(NULL, "flush */v/*", "rename * */v/a");
 }

@@ -17,16 +17,20 @@
 /* The scripts run in a folder that has "files", which is sent, and "v", the volume. */
 struct row {
     const char *why;
-    const char *first;  /* prepares both for the first call */
-    const char *second; /* and for a second call, of another version; NULL: there is none */
-    const char *holds;  /* must succeed in the end */
-    const char *kept;   /* the paths that are reported */
-    const char *name;   /* of a single file */
+    const char *first;   /* prepares both for the first call */
+    const char *second;  /* and for a second call, of another version; NULL: there is none */
+    const char *third;   /* the same */
+    const char *holds;   /* must succeed in the end */
+    const char *kept;    /* the paths that are reported */
+    const char *name;    /* of a single file */
+    const char *deleted; /* the paths that are reported as deleted */
     bool is_once, is_same_version;
+    bool lacks_names; /* the top folder, after the first call, as with 0.15.0 */
     uid_t uid;
 };
 
 static char dir[64];
+static struct path deleted;
 
 static void run(const char *script)
 {
@@ -51,6 +55,16 @@ static void on_kept(void *kept, const char *path, UNUSED const char *reason)
     *all = path_of("%.1000s%.1000s;", all->text, path);
 }
 
+static void on_deleted(UNUSED void *kept, const char *path)
+{
+    on_kept(&deleted, path, "");
+}
+
+static int open_version(UNUSED void *kept, const char *version)
+{
+    return open(path_of("%s/sent.%s", dir, version).text, O_RDONLY | O_CLOEXEC);
+}
+
 static int try_apply(const struct row *row, const char *version, struct path *kept,
                      struct errmsg *why)
 {
@@ -65,6 +79,8 @@ static int try_apply(const struct row *row, const char *version, struct path *ke
                                   .gid = row->uid,
                                   .hidden_dir = openat(top, "hidden", O_RDONLY | O_CLOEXEC),
                                   .on_kept = on_kept,
+                                  .on_deleted = on_deleted,
+                                  .open_version = open_version,
                                   .ctx = kept };
     const int rc = sent_files_apply(&s, volume, why);
 
@@ -80,6 +96,7 @@ static void apply(const struct row *row, const char *version, struct path *kept)
 
     if (try_apply(row, version, kept, &why) < 0)
         fail_msg("%s", why.text);
+    run(path_of("mkdir -p sent.%s; [ ! -e files ] || cp -a files sent.%s", version, version).text);
 }
 
 static void check(const struct row *rows, size_t count)
@@ -91,12 +108,20 @@ static void check(const struct row *rows, size_t count)
         assert_int_equal(dir_clear(dir), 0);
         run("mkdir v");
         run(row->first);
+        deleted = kept;
         apply(row, "1", &kept);
+        if (row->lacks_names)
+            assert_int_equal(removexattr(path_of("%s/v", dir).text, "trusted.shoal_names"), 0);
         if (row->second != NULL) {
             run(row->second);
             apply(row, row->is_same_version ? "1" : "2", &kept);
         }
+        if (row->third != NULL) {
+            run(row->third);
+            apply(row, "3", &kept);
+        }
         run(row->holds);
+        assert_string_equal(deleted.text, str_or_empty(row->deleted));
         assert_string_equal(kept.text, str_or_empty(row->kept));
     }
 }
@@ -163,7 +188,8 @@ TEST(test_settings_replace_only_what_the_application_has_not_written)
         { .why = "changed, new and removed files",
           .first = TWO_FILES,
           .second = "echo 2 >files/a; echo 2 >files/c; rm -r files/d",
-          .holds = "is a 2; is c 2; [ ! -e v/d/b ]" },
+          .holds = "is a 2; is c 2; [ ! -e v/d/b ]",
+          .deleted = "/d/b;" },
         { .why = "a file that was changed in place",
           .first = TWO_FILES,
           .second = "echo own >v/d/b; echo 2 | tee files/a >files/d/b",
@@ -231,6 +257,62 @@ TEST(test_settings_replace_only_what_the_application_has_not_written)
     check(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_what_the_application_has_deleted_stays_deleted)
+{
+    static const struct row rows[] = {
+        { .why = "a file, while a new one arrives",
+          .first = TWO_FILES,
+          .second = "rm -r v/d/b sent.1; echo 2 >files/d/c",
+          .holds = "[ ! -e v/d/b ]; is d/c 2",
+          .kept = "/d/b;" },
+        { .why = "a file that the project has changed",
+          .first = TWO_FILES,
+          .second = "rm v/a; echo 2 >files/a",
+          .holds = "[ ! -e v/a ]",
+          .kept = "/a;" },
+        { .why = "a folder",
+          .first = TWO_FILES,
+          .second = "rm -r v/d",
+          .holds = "[ ! -e v/d ]",
+          .kept = "/d;" },
+        { .why = "after a version without it, as in a rollback",
+          .first = TWO_FILES,
+          .second = "rm v/a files/a",
+          .third = "echo 1 >files/a",
+          .holds = "[ ! -e v/a ]",
+          .kept = "/a;" },
+        { .why = "what a deploy has deleted does return",
+          .first = TWO_FILES,
+          .second = "rm files/a",
+          .third = "echo 1 >files/a",
+          .holds = "is a 1",
+          .deleted = "/a;" },
+        { .why = "in a folder with more names than are recorded",
+          .first = "mkdir files; cd files; touch $(seq 600)",
+          .second = "rm v/*; echo 2 >files/c",
+          .holds = "[ \"$(ls v)\" = c ]" },
+        { .why = "in a volume without names",
+          .lacks_names = true,
+          .first = TWO_FILES,
+          .second = "rm v/a; echo own >v/d/b; echo 2 >files/c",
+          .holds = "[ ! -e v/a ]; is c 2" },
+        { .why = "whose files are gone too",
+          .lacks_names = true,
+          .first = TWO_FILES,
+          .second = "rm -r v/a sent.1; echo own >v/d/b",
+          .third = "rm -r sent.2 files/a; mkdir files/e; echo 2 >files/e/c",
+          .holds = "[ ! -e v/a ]; is e/c 2",
+          .kept = "/a;" },
+        { .why = "a journal that was never sent",
+          .first = TWO_FILES,
+          .second = "echo own >v/a; echo 2 | tee files/a-wal >files/my-journal",
+          .holds = "[ ! -e v/a-wal ]; is my-journal 2",
+          .kept = "/a-wal;" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 TEST(test_an_interrupted_first_copy_is_completed)
 {
     struct path kept = { "" };
@@ -264,6 +346,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_data_is_copied_once),
         cmocka_unit_test(test_settings_replace_only_what_the_application_has_not_written),
+        cmocka_unit_test(test_what_the_application_has_deleted_stays_deleted),
         cmocka_unit_test(test_an_interrupted_first_copy_is_completed),
         cmocka_unit_test(test_a_folder_from_a_failed_update_has_its_owner_and_mode),
     };

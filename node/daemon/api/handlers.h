@@ -121,6 +121,7 @@ void handle_image_list(struct request *r);
 void handle_image_inspect(struct request *r);
 void handle_image_history(struct request *r);
 void handle_image_tag(struct request *r);
+void handle_image_files(struct request *r);
 void handle_image_share(struct request *r);
 void handle_image_layers(struct request *r);
 void handle_image_push(struct request *r);

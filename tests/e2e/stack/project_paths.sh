@@ -63,8 +63,10 @@ say "-- changed settings are sent, also by a pipeline, and what the application 
 mkdir data
 echo other >data/seed
 echo 2 | tee app.conf own.conf >site/index.html
+rm site/empty
 TOKEN=$(shoal 1 access grant pipeline --role deploy --stack shop --image web --token)
 SHOAL_ACCESS_TOKEN=$TOKEN expect_exit 0 shoal 1 stack deploy
+expect_match '^- file \./site/empty is no longer in the project'
 expect_app_has 'seed more note 2 own'
 expect_prints 2 inside front 'cat /site/index.html'
 expect_match_within 30 '/etc/own.conf was not updated by the deploy, because the application has changed it' shoal 1 service logs shop_app
@@ -86,6 +88,8 @@ files=$(shoal 1 service inspect shop_front | jq -r '.[0].Spec.TaskTemplate.Conta
 TOKEN=$(shoal 1 access grant other --role deploy --stack blog --image web --token)
 SHOAL_ACCESS_TOKEN=$TOKEN expect_error 'shop-project-files' shoal 1 service create -d --name blog_spy \
     --label com.docker.stack.namespace=blog --container-label "shoal.files=$files" web:1 sleep 1d
+expect_prints 403 curl -so /dev/null -w '%{http_code}' -H "Authorization: Bearer $TOKEN" --unix-socket "$WORK/1/run/shoal.sock" \
+    "http://shoal/images/$(jq -r '.[0].Image' <<<"$files")/files"
 
 say "-- a rollback brings the former settings back"
 expect_exit 0 shoal 1 stack rollback shop

@@ -12,6 +12,7 @@
 
 #include "base/sys/file.h"
 #include "base/text/cluster_registry.h"
+#include "node/client/cli/output/printable.h"
 #include "node/client/stack/build/request.h"
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/progress.h"
@@ -183,6 +184,32 @@ static bool build(struct stack_api *api, const char *source, const json_t *root,
     return is_good;
 }
 
+/* Names the files that the last deploy has sent in `root`, and that the project lacks now. */
+static void print_removed(struct stack_api *api, const char *source, const json_t *root)
+{
+    const char *path = text_at(root, "Path");
+    json_auto_t *sent = NULL;
+    struct stat st;
+
+    if (at(root, "Image") == NULL || stat(source, &st) < 0 || !S_ISDIR(st.st_mode))
+        return;
+    if (exit_of(stack_api_try(api, "GET", "images", text_at(root, "Image"), "/files", NULL,
+                              &sent)) != EXIT_OK)
+        (void)stack_report("warning: the services lose the files of %s that your copy lacks, and "
+                           "this manager cannot list them: %s",
+                           path, api->why);
+    EACH_ITEM (file, at(sent, "Files")) {
+        json_auto_t *local = json_sprintf("%s%s", source, text_at(file.value, ""));
+
+        if (lstat(text_at(local, ""), &st) < 0 && strstr(text_at(file.value, ""), "/.git/") == NULL)
+            printable_printf(stdout, "- file %s%s is no longer in the project, and is deleted%s\n",
+                             path, text_at(file.value, ""),
+                             at(root, "Volume") == NULL
+                                 ? ""
+                                 : " unless the application has written to that path");
+    }
+}
+
 static bool send_path(struct stack_api *api, const char *repository, const char *source,
                       json_t *root, bool is_dry)
 {
@@ -199,6 +226,8 @@ static bool send_path(struct stack_api *api, const char *repository, const char 
      * because a node that fetched it from another node may lack the tag. */
     if (stack_is_same_tag(text_at(root, "Image"), text_at(name, "")))
         digest = stack_api_own_digest(api, text_at(root, "Image"));
+    else
+        print_removed(api, source, root);
     if (digest != NULL)
         return true;
     digest = stack_api_own_digest(api, text_at(name, ""));

@@ -274,6 +274,7 @@ static const struct deploy_route {
     { "POST", "configs/*/rotate", NULL },
 
     { "GET", "distribution/**/json", check_image },
+    { "GET", "images/**/files", check_image },
     { "POST", "images/**/share", check_image },
     { "POST", "images/**/tag", check_tag },
     { "POST", "build", NULL },

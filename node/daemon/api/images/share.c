@@ -1,9 +1,11 @@
-/* node/daemon/api/images/share.c - Serves POST /images/NAME/share and GET /images/layers, which `shoal
- * stack deploy` and `shoal image send` need beyond Docker's API. */
+/* node/daemon/api/images/share.c - Serves POST /images/NAME/share, GET /images/NAME/files and
+ * GET /images/layers, which `shoal stack deploy` and `shoal image send` need beyond Docker's API. */
 #include "base/err.h"
 #include "base/fields/json_each.h"
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
+#include "node/shared/object/project_files.h"
+#include "runtime/image_files.h"
 
 /* --- POST /images/{name}/share */
 
@@ -22,6 +24,28 @@ void handle_image_share(struct request *r)
     }
     request_hold(r);
     b->share_image(b->ctx, r->args[0], image_namer_of(scoped_tenant(r).text), on_shared, r);
+}
+
+/* --- GET /images/{name}/files */
+
+/* JSON cannot hold a path that is not UTF-8, so that is left out. */
+static void on_files(void *owner, int err, const char *message, const struct str_list *paths)
+{
+    json_t *files = json_array();
+
+    for (size_t i = 0; i < paths->count; i++)
+        (void)json_array_append_new(files, json_string(paths->items[i]));
+    reply_result_json(owner, err, message, MHD_HTTP_OK, json_pack("{s:o}", "Files", files));
+}
+
+void handle_image_files(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+
+    if (rt == NULL)
+        return;
+    request_hold(r);
+    runtime_image_files(rt, r->args[0], PROJECT_FILES_ENTRY, on_files, r);
 }
 
 /* --- GET /images/layers */

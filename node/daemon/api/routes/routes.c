@@ -152,6 +152,7 @@ static const struct route routes[] = {
     { "GET", "images/**/json", ROUTE_ANY_PLATFORM, handle_image_inspect, ACCESS_DISCOVER },
     { "GET", "images/**/history", ROUTE_ANY_PLATFORM, handle_image_history, ACCESS_ADMIN },
     { "GET", "images/**/get", ROUTE_LOCAL, handle_image_save, ACCESS_ADMIN },
+    { "GET", "images/**/files", ROUTE_LOCAL, handle_image_files, ACCESS_ADMIN },
     { "POST", "images/**/tag", ROUTE_LOCAL, handle_image_tag, ACCESS_ADMIN },
     { "POST", "images/**/share", ROUTE_LOCAL, handle_image_share, ACCESS_ADMIN },
     { "POST", "images/**/push", ROUTE_PROGRESS, handle_image_push, ACCESS_ADMIN },

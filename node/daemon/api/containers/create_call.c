@@ -14,6 +14,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/manager/control/plan/names.h"
+#include "node/shared/object/host_access.h"
 #include "node/worker/local/local.h"
 #include "node/worker/local/ports.h"
 #include "runtime/spec/shared_mounts.h"
@@ -146,6 +147,28 @@ static int check_host(struct request *r, struct runtime *rt, const struct create
     return rc < 0 ? rc : take_volumes_from(rt, &host->volumes_from, spec, &r->err);
 }
 
+/* Watchtower and Portainer replace a container by a copy with the same labels and mounts. If it was a
+ * task's, the managers replace it too, and both successors would write to its files. */
+static int check_is_no_second_writer(const struct container_spec *spec, struct errmsg *err)
+{
+    if (str_map_get(&spec->labels, "com.docker.swarm.task.id") == NULL)
+        return 0;
+    for (size_t i = 0; i < spec->mounts.count; i++) {
+        const struct container_mount *m = &spec->mounts.items[i];
+
+        if (!m->read_only && !str_is_empty(m->source) &&
+            (m->kind == CONTAINER_MOUNT_VOLUME ||
+             (m->kind == CONTAINER_MOUNT_BIND && !host_access_is_system_path(m->source))))
+            return errmsg_set(
+                err, ERR_CONFLICT,
+                "this container is a copy of a task, and would write to %.200s beside its service. "
+                "Use `shoal service update` to replace a task, or leave out the label "
+                "com.docker.swarm.task.id if two writers are safe",
+                m->source);
+    }
+    return 0;
+}
+
 /* Other requests count too: the runtime gets their containers only after the record has been saved. */
 static bool is_name_taken(const struct request *r, const char *name)
 {
@@ -184,6 +207,8 @@ static int build_spec(struct request *r, struct runtime *rt, const char *id,
     rc = container_create_sent(r->json, &msg->host, spec);
     if (rc == 0)
         rc = check_host(r, rt, &msg->host, spec);
+    if (rc == 0)
+        rc = check_is_no_second_writer(spec, &r->err);
     if (rc < 0)
         fields_deinit(&container_spec_type, spec);
     return rc;

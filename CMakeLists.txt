@@ -424,7 +424,7 @@ shoal_library(node_stack_file DIR node/client/stack/file
              service.c settings.c stack.c)
 shoal_library(node_stack_plan DIR node/client/stack/plan
   USES base base_sys node_object node_https node_cli_output node_cli_client node_cli_spec
-       node_stack_compose node_stack_file PURE_FILES diff.c kept.c point_rows.c rewind_rules.c warnings.c)
+       node_stack_compose node_stack_file PURE_FILES diff.c kept.c point_rows.c renames.c rewind_rules.c warnings.c)
 shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_object node_cli_output node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE)

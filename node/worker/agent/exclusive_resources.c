@@ -6,11 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
 
 /* A name that cannot be expanded is left out: its task is rejected. */
-static int add_volume(const struct template_context *context, const char *source,
+static int add_source(const struct template_context *context, const char *source,
                       struct str_list *out)
 {
     struct buf name;
@@ -26,8 +27,8 @@ static int add_volume(const struct template_context *context, const char *source
     return rc == -ENOMEM ? rc : 0;
 }
 
-static int add_volumes(const struct template_context *context, const struct task_container *c,
-                       struct str_list *out)
+static int add_mounts(const struct template_context *context, const struct task_container *c,
+                      struct exclusive_resources *out)
 {
     int rc = 0;
 
@@ -35,7 +36,10 @@ static int add_volumes(const struct template_context *context, const struct task
         const struct mount *m = &c->mounts.items[i];
 
         if (mount_is_named_volume(m) && !m->read_only)
-            rc = add_volume(context, m->source, out);
+            rc = add_source(context, m->source, &out->volumes);
+        else if (m->type == MOUNT_BIND && !m->read_only &&
+                 !host_access_is_system_path(str_or_empty(m->source)))
+            rc = add_source(context, str_or_empty(m->source), &out->binds);
     }
     return rc;
 }
@@ -72,9 +76,9 @@ int exclusive_resources_read(const struct task *t, const struct id *node_id,
     int rc = sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" });
 
     if (rc != -ENOMEM)
-        rc = add_volumes(&context, t->spec.container, &f.volumes);
+        rc = add_mounts(&context, t->spec.container, &f);
     for (size_t i = 0; i < sidecars.count && rc == 0; i++)
-        rc = add_volumes(&context, &sidecars.items[i].container, &f.volumes);
+        rc = add_mounts(&context, &sidecars.items[i].container, &f);
     sidecars_clear(&sidecars);
     if (rc == 0)
         rc = add_host_ports(t, &f.host_ports);
@@ -88,15 +92,16 @@ int exclusive_resources_read(const struct task *t, const struct id *node_id,
 void exclusive_resources_deinit(struct exclusive_resources *f)
 {
     str_list_clear(&f->volumes);
+    str_list_clear(&f->binds);
     free(f->host_ports.items);
     f->host_ports = (struct port_list){ 0 };
 }
 
-static bool share_a_volume(const struct exclusive_resources *a, const struct exclusive_resources *b)
+static bool overlap(const struct str_list *a, const struct str_list *b)
 {
-    for (size_t i = 0; i < a->volumes.count; i++)
-        for (size_t k = 0; k < b->volumes.count; k++)
-            if (strcmp(a->volumes.items[i], b->volumes.items[k]) == 0)
+    for (size_t i = 0; i < a->count; i++)
+        for (size_t k = 0; k < b->count; k++)
+            if (strcmp(a->items[i], b->items[k]) == 0)
                 return true;
     return false;
 }
@@ -105,13 +110,15 @@ bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_
                                    const struct exclusive_resources *other,
                                    enum other_task_state state)
 {
-    bool has_same_slot = own->slot == other->slot && id_equal(&own->service_id, &other->service_id);
+    const bool is_same_service = id_equal(&own->service_id, &other->service_id);
+    const bool has_same_slot = is_same_service && own->slot == other->slot;
 
     if (t->sharing == TASK_SHARING_BESIDE)
         return false;
     if (!other->is_known) /* its row was gone before this daemon started */
         return true;
     if (state == OTHER_TASK_STOPS)
-        return has_same_slot || share_a_volume(own, other);
+        return has_same_slot || overlap(&own->volumes, &other->volumes) ||
+               (!is_same_service && overlap(&own->binds, &other->binds));
     return has_same_slot && t->sharing == TASK_SHARING_ALONE;
 }

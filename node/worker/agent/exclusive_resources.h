@@ -16,6 +16,7 @@ struct exclusive_resources {
     struct id service_id;
     uint64_t slot;
     struct str_list volumes; /* named volumes that the task or its sidecars write to; owned */
+    struct str_list binds;   /* the same for host paths, apart from the system's own */
     /* The ports that the task binds on the host. This struct owns the list. The name and address of
      * each port are left unset. */
     struct port_list host_ports;

@@ -7,7 +7,7 @@ enum { OLD = 1, NEW = 2 };
 
 struct shape {
     unsigned service, slot;
-    const char *volume; /* NULL: none */
+    const char *volume; /* or a host path; NULL: none */
     bool read_only;
     enum task_sharing sharing;
 };
@@ -24,7 +24,7 @@ static void add(struct assign *f, unsigned n, enum task_state desired, struct sh
         return;
     m = LIST_ADD(&t->spec.container->mounts);
     assert_non_null(m);
-    m->type = MOUNT_VOLUME;
+    m->type = shape.volume[0] == '/' ? MOUNT_BIND : MOUNT_VOLUME;
     m->read_only = shape.read_only;
     assert_int_equal(str_set(&m->source, shape.volume), 0);
     assert_int_equal(str_set(&m->target, "/data"), 0);
@@ -82,6 +82,9 @@ TEST(test_which_tasks_wait)
         { { .volume = "a" }, TASK_REMOVE, { .service = 1, .volume = "a" }, true },
         { { .volume = "a" }, TASK_REMOVE, { .service = 1, .volume = "b" }, false },
         { { .volume = "a" }, TASK_RUNNING, { .service = 1, .volume = "a" }, false },
+        { { .volume = "/srv" }, TASK_REMOVE, { .service = 1, .volume = "/srv" }, true },
+        { { .volume = "/srv" }, TASK_REMOVE, { .slot = 1, .volume = "/srv" }, false },
+        { { .volume = "/run/a" }, TASK_REMOVE, { .service = 1, .volume = "/run/a" }, false },
         { { .volume = "a", .read_only = true },
           TASK_REMOVE,
           { .service = 1, .volume = "a" },

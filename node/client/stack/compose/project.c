@@ -22,8 +22,9 @@ struct loader {
     const struct compose_value *files, *env_files; /* lists of paths */
     const char *dir;                               /* NULL: that of the first file */
     struct compose_scope given;                    /* the environment and .env */
-    struct compose_scope scope; /* those, and the project's name from its files */
-    const char *env_dir;        /* whose .env is in `given.outer` already; may be NULL */
+    struct compose_scope scope;     /* those, and the project's name from its files */
+    const char *env_dir;            /* whose .env is in `given.outer` already; may be NULL */
+    struct compose_value *inactive; /* see struct compose_project; only at depth 0 */
     unsigned depth;
 };
 
@@ -413,7 +414,8 @@ static int complete(struct loader *l, struct compose_value *root)
         if (is_active(l, s))
             rc = complete_service(l, s);
         else if (l->depth == 0)
-            (void)compose_remove(services, s->key);
+            rc = compose_add(l->c, l->inactive,
+                             compose_new(l->c, COMPOSE_NULL, compose_remove(services, s->key)));
         if (l->depth == 0)
             (void)compose_remove(s, "profiles");
     }
@@ -595,9 +597,10 @@ int compose_load(struct compose *c, const struct compose_request *request,
                         .profiles = &request->profiles,
                         .files = &files,
                         .env_files = &env_files,
+                        .inactive = compose_new(c, COMPOSE_MAP, &files),
                         .given.outer = &outer };
     struct loader here = l;
-    int rc = add_environment(c, request, &environment);
+    int rc = l.inactive == NULL ? ERR_TOO_LARGE : add_environment(c, request, &environment);
 
     if (rc == 0)
         rc = add_paths(c, &request->files, &files);
@@ -614,6 +617,7 @@ int compose_load(struct compose *c, const struct compose_request *request,
         rc = load(&l, &out->root);
     if (rc < 0)
         return rc;
+    out->inactive = l.inactive;
     out->reading = request->reading;
     out->home = compose_lookup(&l.scope, slice_of_str("HOME"));
     out->name = compose_lookup(&l.scope, slice_of_str(NAME_VARIABLE));

@@ -43,6 +43,7 @@ struct compose_project {
     const char *name; /* "": it has none */
     const char *home; /* for paths that start with '~'; may be NULL */
     struct compose_value *root;
+    struct compose_value *inactive; /* has the services of inactive profiles as keys */
     enum compose_reading reading;
 };
 

@@ -475,6 +475,11 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
     stack_file_own_settings(&r);
     read_definitions(&r);
     stack_file_backups(&r);
+    COMPOSE_EACH (service, project->inactive) {
+        json_auto_t *name = reader_scoped(&r, service->key);
+
+        (void)json_object_set_new(spec_object(r.stack, "Inactive"), text_at(name, ""), json_true());
+    }
     if (project->reading == COMPOSE_AS_COMPOSE)
         describe_project(&r);
     COMPOSE_EACH (service, services) {

@@ -96,3 +96,19 @@ int stack_normalize(const struct fields *type, json_t *spec, struct errmsg *why)
     free(object);
     return rc;
 }
+
+json_t *stack_containers(const json_t *spec)
+{
+    json_auto_t *sidecars = stack_get_sidecars(spec);
+    json_t *all = json_object();
+
+    (void)json_object_set_new(all, text_at(spec, "Name"),
+                              json_deep_copy(at(spec, STACK_CONTAINER)));
+    EACH_ITEM (s, sidecars) {
+        json_auto_t *name =
+            json_sprintf("%s_%s", stack_label(spec, STACK_LABEL), text_at(s.value, "Name"));
+
+        (void)json_object_set(all, text_at(name, ""), spec_at(s.value, "ContainerSpec"));
+    }
+    return all;
+}

@@ -6,6 +6,7 @@
  *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
  *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies; false: it only has to run
  *       "RelativeBinds": { PATH: as it was written },  only from files
+ *       "Inactive": { SERVICE: true },                 only from files: those of profiles that are not active
  *       "Dir": of the project,                         these four only from files that are read as Compose does
  *       "PathSettings": { PATH: "data", "settings" or "bind" },
  *       "DeclaredVolumes": { NAME: true },
@@ -60,6 +61,10 @@ void stack_drop_autoscaled(json_t *spec);
 /* The array in a service's label. Get returns owned, or NULL; put takes it. */
 json_t *stack_get_sidecars(const json_t *spec);
 void stack_put_sidecars(json_t *spec, json_t *sidecars);
+
+/* Returns an owned map of the spec's containers, the main one first and then the sidecars. Each key
+ * is the container's service name in the stack. */
+json_t *stack_containers(const json_t *spec);
 
 /* Validates `spec` and rewrites it in the form in which the API would return it. Fails with
  * ERR_INVALID or -ENOMEM. */

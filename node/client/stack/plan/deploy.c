@@ -161,6 +161,25 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
     return json_built(&b);
 }
 
+/* The managers remove services only by pruning. To remove just the renamed ones, the request prunes,
+ * and lists everything else that the stack has. */
+static void prune_only_renamed(const struct stack_plan *plan, json_t *request)
+{
+    EACH_FIELD (m, at(plan->current, "services")) {
+        if (stack_get(plan->wanted, "services", m.key) == NULL &&
+            json_object_get(plan->removed, m.key) == NULL)
+            (void)json_array_append_new(spec_array(request, "Services"),
+                                        json_pack("{s:s}", "Name", m.key));
+    }
+    for (size_t i = 0; i < ARRAY_LEN(part_kinds); i++)
+        EACH_FIELD (m, at(plan->current, part_kinds[i])) {
+            if (stack_get(plan->wanted, part_kinds[i], m.key) == NULL)
+                (void)json_array_append_new(spec_array(request, "Parts"),
+                                            part_json(part_kinds[i], m.key));
+        }
+    spec_put(request, "Settings.Prune", json_true());
+}
+
 static json_t *request_json(struct stack_api *api, const struct stack_plan *plan,
                             const struct stack_status *status, const struct stack_submission *s)
 {
@@ -181,6 +200,8 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
         return NULL;
     }
     spec_put(request, "Settings", settings);
+    if (!plan->prunes && json_object_size(plan->removed) > 0)
+        prune_only_renamed(plan, request);
     spec_put(request, "Created", json_incref(s->created));
     spec_put(request, "Sequence", json_integer((json_int_t)status->stack.sequence));
     spec_put(request, "Token", json_string(s->token));

@@ -20,24 +20,6 @@ static json_t *held_spec(const struct stack_plan *plan, const json_t *spec)
     return stack_get(plan->current, "services", text_at(spec, "Name"));
 }
 
-/* Returns an owned map of the spec's containers, the main one first and then the sidecars. Each key
- * is the container's service name in the stack. */
-static json_t *containers_of(const json_t *spec)
-{
-    json_auto_t *sidecars = stack_get_sidecars(spec);
-    json_t *all = json_object();
-
-    (void)json_object_set_new(all, text_at(spec, "Name"),
-                              json_deep_copy(at(spec, STACK_CONTAINER)));
-    EACH_ITEM (s, sidecars) {
-        json_auto_t *name =
-            json_sprintf("%s_%s", stack_label(spec, STACK_LABEL), text_at(s.value, "Name"));
-
-        (void)json_object_set(all, text_at(name, ""), spec_at(s.value, "ContainerSpec"));
-    }
-    return all;
-}
-
 /* --- Names */
 
 /* Adds the network alias STACK-SERVICE-1 to a service with one replica and no autoscaling. Compose
@@ -161,7 +143,7 @@ static json_t *look_up(const struct stack_cluster *cluster, const char *image)
 static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct stack_plan *plan,
                                const json_t *spec)
 {
-    json_auto_t *containers = is_read_as_compose(spec) ? containers_of(spec) : NULL;
+    json_auto_t *containers = is_read_as_compose(spec) ? stack_containers(spec) : NULL;
     json_t *declared = json_array();
 
     EACH_FIELD (c, containers) {
@@ -220,7 +202,7 @@ static int list_taken(const json_t *stack, struct str_list *out)
     EACH_FIELD (v, at(stack, "DeclaredVolumes"))
         rc = rc < 0 ? rc : str_list_append(out, v.key);
     EACH_FIELD (s, at(stack, "services")) {
-        json_auto_t *containers = containers_of(s.value);
+        json_auto_t *containers = stack_containers(s.value);
 
         EACH_FIELD (c, containers) {
             EACH_ITEM (m, at(c.value, "Mounts"))
@@ -313,8 +295,8 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
 
     if (!is_read_as_compose(spec))
         return true;
-    given = containers_of(spec);
-    held = containers_of(held_spec(plan, spec));
+    given = stack_containers(spec);
+    held = stack_containers(held_spec(plan, spec));
     rc = list_taken(plan->wanted, &taken);
     if (rc == 0)
         rc = list_taken(plan->current, &taken);
@@ -328,7 +310,7 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
     }
     if (rc == 0)
         rc = rewrite(in, held_spec(plan, spec), spec, &why);
-    wanted = rc == 0 ? containers_of(spec) : NULL;
+    wanted = rc == 0 ? stack_containers(spec) : NULL;
     EACH_FIELD (c, wanted)
         note_changes(plan, c.key, json_object_get(given, c.key), json_object_get(held, c.key),
                      c.value);

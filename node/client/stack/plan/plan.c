@@ -6,6 +6,7 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/kept.h"
+#include "node/client/stack/plan/renames.h"
 #include "node/client/stack/plan/warnings.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
@@ -292,6 +293,27 @@ static bool plan_service(struct stack_api *api, struct stack_plan *plan, const c
     return true;
 }
 
+/* Decides what becomes of a service that is not in the files. */
+static void plan_orphan(struct stack_plan *plan, const char *name, json_t *spec)
+{
+    const struct stack_successor next =
+        plan->prunes ? (struct stack_successor){ 0 }
+                     : stack_find_successor(plan->current, plan->wanted, name);
+
+    if (next.is_renamed)
+        (void)json_array_append_new(
+            plan->notes, json_sprintf("note: service %s takes the place of %s, which stops first "
+                                      "because both would write to the same files",
+                                      next.service, name));
+    if (plan->prunes || next.is_renamed)
+        (void)json_object_set(plan->removed, name, spec);
+    else
+        (void)stack_report(
+            "warning: service %s is not in the files and keeps running; --prune removes it%s%s",
+            name, next.service == NULL ? "" : ". It writes to the same files as ",
+            str_or_empty(next.service));
+}
+
 static void warn_of_mounts(const struct stack_plan *plan)
 {
     json_auto_t *warnings = stack_diff_shares(plan->current, plan->wanted);
@@ -322,14 +344,8 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
         is_good = is_good && stack_complete(&cluster, plan, s.key, done) &&
                   plan_service(api, plan, s.key, s.value);
     EACH_FIELD (s, at(plan->current, "services")) {
-        if (stack_get(plan->wanted, "services", s.key) != NULL)
-            continue;
-        if (plan->prunes)
-            (void)json_object_set(plan->removed, s.key, s.value);
-        else
-            (void)stack_report(
-                "warning: service %s is not in the files and keeps running; --prune removes it",
-                s.key);
+        if (is_good && stack_get(plan->wanted, "services", s.key) == NULL)
+            plan_orphan(plan, s.key, s.value);
     }
     warn_of_mounts(plan);
     return is_good && check_references(api, plan);

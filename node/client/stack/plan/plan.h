@@ -10,8 +10,8 @@ struct stack_plan {
     json_t *current;
     json_t *created; /* collection -> name -> spec, without services */
     json_t *changed; /* service -> the lines of its diff; none for a new one */
-    json_t *removed; /* service -> spec */
-    json_t *notes;   /* array of lines to print about anonymous and image-declared volumes */
+    json_t *removed; /* service -> spec; without `prunes`, only those that were renamed */
+    json_t *notes;   /* array of lines to print before the changes */
 };
 
 /* Reads the cluster and adapts `wanted` to it: digests of images, versions of secrets and configs.

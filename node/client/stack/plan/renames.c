@@ -1,0 +1,152 @@
+/* A Compose file does not say that a service was renamed, and some users deploy several files into
+ * one stack. So a service counts as the new name of another only if it begins to write to that one's
+ * files, and one of these holds too:
+ *   - Both have the same network alias, such as a `container_name`.
+ *   - It mounts the files at the same path, and runs the same command from the same repository.
+ *   - It mounts the files at the same path, no other service has written to them, and the Compose
+ *     files have some of the stack's present services, so that they are no separate set. */
+#include "node/client/stack/plan/renames.h"
+
+#include <string.h>
+
+#include "base/text/cluster_registry.h"
+#include "base/text/reference.h"
+#include "node/shared/object/host_access.h"
+
+/* What two services have in common; each value includes those before it. */
+enum likeness { UNRELATED, SAME_FILES, SAME_MOUNT, SAME_PROGRAM };
+
+static bool keeps_running(const json_t *spec)
+{
+    const json_t *replicas = at(spec, "Mode.Replicated.Replicas");
+
+    return spec != NULL && !stack_is_job(spec) &&
+           (replicas == NULL || json_integer_value(replicas) > 0);
+}
+
+static bool writes_data(const json_t *mount)
+{
+    const char *source = text_at(mount, "Source");
+
+    /* A template that names the service or the task gives each service another volume. */
+    if (json_is_true(at(mount, "ReadOnly")) || *source == '\0' ||
+        strstr(source, ".Service.") != NULL || strstr(source, ".Task.ID") != NULL ||
+        strstr(source, ".Task.Name") != NULL)
+        return false;
+    return text_is(mount, "Type", "volume") ||
+           (text_is(mount, "Type", "bind") && !host_access_is_system_path(source));
+}
+
+static bool agree_on(const json_t *a, const json_t *b, const char *member)
+{
+    return at(a, member) == at(b, member) || json_equal(at(a, member), at(b, member));
+}
+
+/* Built images are named after their services, so they all count as one repository. */
+static struct slice repository_of(const json_t *container)
+{
+    const char *image = text_at(container, "Image");
+
+    return slice_equal(reference_registry(image), slice_of_str(CLUSTER_REGISTRY))
+               ? reference_registry(image)
+               : reference_untagged(reference_familiar(image));
+}
+
+static enum likeness compare_mounts(const json_t *a, const json_t *b)
+{
+    if (!writes_data(a) || !writes_data(b) || !agree_on(a, b, "Source") ||
+        !text_is(a, "VolumeOptions.Subpath", text_at(b, "VolumeOptions.Subpath")))
+        return UNRELATED;
+    return slice_equal(stack_mount_target(a), stack_mount_target(b)) ? SAME_MOUNT : SAME_FILES;
+}
+
+static enum likeness compare_containers(const json_t *a, const json_t *b)
+{
+    enum likeness most = UNRELATED;
+
+    EACH_ITEM (ours, at(a, "Mounts")) {
+        EACH_ITEM (theirs, at(b, "Mounts")) {
+            const enum likeness found = compare_mounts(ours.value, theirs.value);
+
+            most = MAX(most, found);
+        }
+    }
+    return most == SAME_MOUNT && slice_equal(repository_of(a), repository_of(b)) &&
+                   agree_on(a, b, "Command") && agree_on(a, b, "Args")
+               ? SAME_PROGRAM
+               : most;
+}
+
+static enum likeness compare_services(const json_t *a, const json_t *b)
+{
+    json_auto_t *of_a = keeps_running(a) ? stack_containers(a) : NULL,
+                *of_b = keeps_running(b) ? stack_containers(b) : NULL;
+    enum likeness most = UNRELATED;
+
+    EACH_FIELD (ours, of_a) {
+        EACH_FIELD (theirs, of_b) {
+            const enum likeness found = compare_containers(ours.value, theirs.value);
+
+            most = MAX(most, found);
+        }
+    }
+    return most;
+}
+
+static bool has_alias(const json_t *spec, const json_t *alias)
+{
+    EACH_ITEM (network, at(spec, "TaskTemplate.Networks")) {
+        EACH_ITEM (own, at(network.value, "Aliases")) {
+            if (json_equal(own.value, alias))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool share_an_alias(const json_t *a, const json_t *b)
+{
+    EACH_ITEM (network, at(a, "TaskTemplate.Networks")) {
+        EACH_ITEM (alias, at(network.value, "Aliases")) {
+            if (has_alias(b, alias.value))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Whether `wanted` is an edit of the stack that drops the only writer of some files. */
+static bool drops_only_writer(const json_t *current, const json_t *wanted, const json_t *left)
+{
+    bool is_edit = false;
+
+    EACH_FIELD (s, at(current, "services")) {
+        if (s.value != left && compare_services(s.value, left) != UNRELATED)
+            return false;
+        is_edit = is_edit || stack_get(wanted, "services", s.key) != NULL;
+    }
+    return is_edit;
+}
+
+struct stack_successor stack_find_successor(const json_t *current, const json_t *wanted,
+                                            const char *name)
+{
+    const json_t *left = stack_get(current, "services", name);
+    struct stack_successor found = { 0 };
+
+    EACH_FIELD (s, at(wanted, "services")) {
+        const enum likeness likeness = compare_services(left, s.value);
+
+        if (likeness == UNRELATED)
+            continue;
+        found.service = s.key;
+        found.is_renamed =
+            stack_get(wanted, "Inactive", name) == NULL &&
+            compare_services(left, stack_get(current, "services", s.key)) == UNRELATED &&
+            (likeness == SAME_PROGRAM || share_an_alias(left, s.value) ||
+             (likeness == SAME_MOUNT && drops_only_writer(current, wanted, left)));
+        if (found.is_renamed)
+            return found;
+    }
+    return found;
+}

@@ -356,6 +356,29 @@ static const char *list_lost(const struct record *r, size_t probe, mono_ns from,
     return out;
 }
 
+struct limits { /* as in struct scenario */
+    int64_t lost;
+    mono_ns outage;
+};
+
+/* `lost` and `outage` are for the clients of services. They are for the loads of Shoal's own store only if there
+ * are no such clients, since services must go on while managers cannot. No limit is left without a client. */
+static struct limits limits_of(const struct scenario *s, enum probe_kind kind)
+{
+    const bool has_probe = scenario_has_client(s, PROBE_HTTP, PROBE_DNS);
+    const bool has_data = scenario_has_client(s, PROBE_VALUES, PROBE_DATA_REGISTER);
+    struct limits limits = { .lost = s->lost, .outage = s->outage };
+
+    if (kind < PROBE_WRITES)
+        return limits;
+    if (kind < PROBE_VALUES && (has_probe || has_data))
+        return (struct limits){ .lost = -1, .outage = s->write_outage };
+    if (s->write_outage > 0)
+        limits.outage =
+            has_probe || s->outage == 0 ? s->write_outage : MIN(s->outage, s->write_outage);
+    return limits;
+}
+
 void judge_requests(struct record *r)
 {
     mono_ns from = r->phase_count == 0 ? r->began : r->phases[0].began;
@@ -364,21 +387,25 @@ void judge_requests(struct record *r)
     char title[2 * SCENARIO_NAME_MAX];
 
     for (size_t i = 0; i < s->probe_count; i++) {
-        bool writes = s->probes[i].kind >= PROBE_WRITES;
+        const struct limits limits = limits_of(s, s->probes[i].kind);
         struct probe_summary sum;
         size_t lost;
 
+        if (limits.lost < 0 && limits.outage == 0)
+            continue;
         summarize(r, i, from, r->ended, &sum);
         (void)probe_title(s, i, title, sizeof(title));
-        judge_outage(r, title, &sum, writes ? s->write_outage : s->outage);
+        judge_outage(r, title, &sum, limits.outage);
         lost = sum.failed + sum.unknown;
-        if (!writes && s->lost >= 0 && lost * 1000000 > (uint64_t)s->lost * sum.sent)
+        if (limits.lost >= 0 && lost * 1000000 > (uint64_t)limits.lost * sum.sent)
             record_finding(r, RULE_REQUESTS, r->ended,
                            "%s: %zu of %zu requests were lost (%s), allowed are %.2f%%", title,
                            lost, sum.sent, list_lost(r, i, from, lost_ones, sizeof(lost_ones)),
-                           (double)s->lost / 10000);
-        if (sum.sent > 0 && (writes ? s->write_outage > 0 : s->lost >= 0 || s->outage > 0))
+                           (double)limits.lost / 10000);
+        if (sum.sent > 0)
             record_checked(r, RULE_REQUESTS, "%zu of %s", sum.sent, title);
+        else
+            r->incomplete = true;
     }
 }
 

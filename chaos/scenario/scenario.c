@@ -203,10 +203,10 @@ static int parse_expect(struct scenario *s, struct words *w, struct errmsg *why)
 {
     const struct value_def defs[] = {
         { "recovery", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->recovery },
-        { "replicas", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->replicas },
+        { "replicas", VALUE_DURATION, 1, (int64_t)(3600 * NS_PER_S), &s->replicas },
         { "lost", VALUE_SHARE, 0, 1000000, &s->lost },
-        { "outage", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->outage },
-        { "write-outage", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->write_outage },
+        { "outage", VALUE_DURATION, 1, (int64_t)(3600 * NS_PER_S), &s->outage },
+        { "write-outage", VALUE_DURATION, 1, (int64_t)(3600 * NS_PER_S), &s->write_outage },
         { "elections", VALUE_NUMBER, 0, 1000000, &s->elections },
         { "down", VALUE_NUMBER, 0, 1000000, &s->down },
     };
@@ -329,6 +329,28 @@ static bool has_service(const struct scenario *s, const char *name)
         if (strcmp(s->services[i].name, name) == 0)
             return true;
     return false;
+}
+
+bool scenario_has_client(const struct scenario *s, enum probe_kind first, enum probe_kind last)
+{
+    for (size_t i = 0; i < s->probe_count; i++)
+        if (s->probes[i].kind >= first && s->probes[i].kind <= last)
+            return true;
+    return false;
+}
+
+int scenario_check_limits(const struct scenario *s, struct errmsg *why)
+{
+    if (s->probe_count == 0 && (s->lost >= 0 || s->outage > 0))
+        return errmsg_set(
+            why, ERR_INVALID,
+            "expect %s= cannot be checked without a client; add a 'probe', 'data' or 'load' line",
+            s->outage > 0 ? "outage" : "lost");
+    if (s->write_outage > 0 && !scenario_has_client(s, PROBE_WRITES, PROBE_DATA_REGISTER))
+        return errmsg_set(why, ERR_INVALID,
+                          "expect write-outage= cannot be checked without a client that writes; "
+                          "add a 'data' or 'load' line, or use outage=");
+    return 0;
 }
 
 static int check_whole(const struct scenario *s, bool has_stack, struct errmsg *why)

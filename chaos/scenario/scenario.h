@@ -219,6 +219,12 @@ NODISCARD int scenario_parse_for_stack(struct slice text, struct scenario *out, 
 /* A statement other than a fault that only a lab can carry out, borrowed from `s`; NULL = none. */
 const char *scenario_needs_lab(const struct scenario *s);
 
+/* ERR_INVALID: a limit of `expect` applies to none of its clients */
+NODISCARD int scenario_check_limits(const struct scenario *s, struct errmsg *why);
+
+/* Whether it has a client of a kind from `first` to `last`. */
+bool scenario_has_client(const struct scenario *s, enum probe_kind first, enum probe_kind last);
+
 const char *fault_word(enum fault_kind kind);
 unsigned fault_flags(enum fault_kind kind);
 const char *probe_word(enum probe_kind kind);

@@ -112,6 +112,8 @@ static int read_scenario(const char *path, bool has_stack, struct buf *text, str
             rc = errmsg_set(
                 &why, ERR_INVALID,
                 "has no fault and checks nothing; add a line such as: at 2s power worker for 10s");
+        if (rc == 0)
+            rc = scenario_check_limits(out, &why);
         if (rc < 0)
             (void)fprintf(stderr, "shoal: %s: %s\n", path, why.text);
         result = rc < 0 ? EXIT_USAGE : EXIT_OK;

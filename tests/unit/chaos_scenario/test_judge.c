@@ -77,6 +77,53 @@ TEST(test_lost_requests_and_outages_are_counted)
     assert_non_null(strstr(r.findings[0].text, "nothing was answered for 1.1s, allowed are 1s"));
 }
 
+#define DATA "data db write put $N\ndata db list all\n"
+
+TEST(test_limits_hold_for_every_kind_of_client)
+{
+    static const struct {
+        const char *text;
+        size_t findings;
+    } rows[] = {
+        { DATA "expect outage=1s lost=0%", 2 },
+        { DATA "expect outage=3s lost=20%", 0 },
+        { DATA "expect outage=1s write-outage=3s", 1 },
+        { DATA "expect outage=3s write-outage=1s", 1 },
+        { DATA "probe http web\nexpect outage=1s", 2 },
+        { DATA "probe http web\nexpect outage=1s write-outage=3s", 1 },
+        { "data db get get $KEY\ndata db set set $KEY $N\nexpect outage=1s lost=0%", 2 },
+        { "load writes\nload register\nexpect outage=1s lost=0%", 4 },
+        { "load writes\nprobe http web\nexpect outage=1s lost=0%", 2 },
+    };
+    struct errmsg why;
+
+    for (unsigned i = 0; i < 200; i++) { /* two probes fail for 2 of 10 s */
+        struct record_op op = op_at(i / 2, i % 2, i / 40 == 2 ? ANSWER_FAILED : ANSWER_OK);
+
+        record_op(&r, &op);
+    }
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        assert_int_equal(scenario_parse(slice_of_str(rows[i].text), scenario, &why), 0);
+        r.finding_count = 0;
+        judge_requests(&r);
+        assert_int_equal(r.finding_count, rows[i].findings);
+    }
+}
+
+TEST(test_a_limit_that_nothing_checks_does_not_pass)
+{
+    static const char *const refused[] = { "expect lost=0%", "expect outage=1s",
+                                           "probe http web\nexpect write-outage=1s",
+                                           "probe http web\nexpect outage=0s" };
+    struct errmsg why;
+
+    judge_requests(&r); /* no client has sent anything */
+    assert_false(record_passed(&r));
+    for (size_t i = 0; i < ARRAY_LEN(refused); i++)
+        assert_true(scenario_parse(slice_of_str(refused[i]), scenario, &why) < 0 ||
+                    scenario_check_limits(scenario, &why) < 0);
+}
+
 static void record_running(uint64_t tenth, uint32_t running, uint32_t wanted)
 {
     const struct record_replicas c = { .at = r.began + tenth * 100 * NS_PER_MS,
@@ -256,6 +303,10 @@ TEST(test_two_reports_are_compared)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_limits_hold_for_every_kind_of_client, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_limit_that_nothing_checks_does_not_pass, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_lost_requests_and_outages_are_counted, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_replicas_may_be_missing_only_so_long, set_up,

@@ -150,6 +150,49 @@ static size_t report_fate(struct record *r, size_t probe, const struct ledger *l
     return count;
 }
 
+/* --- The likely cause of a loss */
+
+enum { WRITE_BACK_S = 65 }; /* by then the kernel or a mirror has flushed a write unasked */
+
+static bool is_just_before_power_cut(const struct record *r, const struct ledger_value *v)
+{
+    for (const struct record_fault *f = r->faults; f < r->faults + r->fault_count; f++)
+        if (v->called <= f->powerless && f->began <= v->missed &&
+            f->powerless <= v->due + WRITE_BACK_S * NS_PER_S)
+            return true;
+    return false;
+}
+
+static bool is_during_fault(const struct record *r, mono_ns at)
+{
+    for (const struct record_fault *f = r->faults; f < r->faults + r->fault_count; f++)
+        if (f->hurts && f->began <= at && (f->ended == 0 || at <= f->ended))
+            return true;
+    return false;
+}
+
+/* Judges by the oldest value that is lost; there must be one. */
+static const char *likely_cause(const struct record *r, const struct ledger *l)
+{
+    const struct ledger_value *v = l->values;
+    bool keeps_older = false;
+
+    for (; noticed(v, FATE_LOST) == 0; v++)
+        keeps_older |= v->copies > 0;
+    if (is_just_before_power_cut(r, v))
+        return keeps_older ? "the last writes before a power cut were not flushed; call fsync "
+                             "before acknowledging"
+                           : "even the oldest value went with a power cut; keep the data in a "
+                             "volume, and call fsync before acknowledging";
+    if (!keeps_older)
+        return "the service began again without its data; keep the data in a volume";
+    if (is_during_fault(r, v->due))
+        return "a replica that was out of reach went on acknowledging; wait for the other replicas "
+               "before acknowledging";
+    return "the service went back to an older state; write to the volume before acknowledging, and "
+           "list from the primary";
+}
+
 void judge_ledger(struct record *r, size_t probe, const struct ledger *l)
 {
     struct record_values *sum = &r->values[probe];
@@ -165,6 +208,7 @@ void judge_ledger(struct record *r, size_t probe, const struct ledger *l)
         last = v->outcome == ANSWER_OK ? MAX(last, v->due) : last;
     }
     sum->lost = report_fate(r, probe, l, FATE_LOST);
+    sum->cause = sum->lost > 0 ? likely_cause(r, l) : NULL;
     sum->resurrected = report_fate(r, probe, l, FATE_BACK);
     sum->resurrected += report_fate(r, probe, l, FATE_REFUSED);
     sum->duplicated = report_fate(r, probe, l, FATE_DOUBLED);

@@ -145,7 +145,8 @@ struct record_harm { /* a value of the user that is lost, resurrected or duplica
 
 struct record_values {
     size_t acknowledged, failed, unknown, lost, resurrected, duplicated;
-    bool is_complete; /* they were listed at the end; else more may be lost */
+    bool is_complete;  /* they were listed at the end; else more may be lost */
+    const char *cause; /* the likely one of the first loss, with advice; NULL = none is lost */
 };
 
 struct record {

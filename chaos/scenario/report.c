@@ -58,7 +58,39 @@ void summarize_phase(const struct record *r, size_t phase, struct phase_summary 
         out->recovered = MAX(p->recovered - p->faults_ended, NS_PER_MS);
 }
 
+struct outage longest_outage(const struct record *r)
+{
+    struct outage of_services = { 0 }, of_loads = { 0 };
+
+    for (size_t i = 0; i < r->scenario->probe_count; i++) {
+        struct outage *longest =
+            r->scenario->probes[i].target[0] == '\0' ? &of_loads : &of_services;
+        struct probe_summary s;
+
+        summarize(r, i, record_load_began(r), r->ended, &s);
+        if (s.outage > longest->length)
+            *longest = (struct outage){ .length = s.outage, .at = s.outage_at, .probe = i };
+    }
+    return of_services.length > 0 ? of_services : of_loads;
+}
+
 /* --- Text */
+
+static void put_what_clients_saw(const struct record *r, struct buf *out)
+{
+    const struct outage o = longest_outage(r);
+    char title[2 * SCENARIO_NAME_MAX], length[24], cause[240];
+
+    if (o.length > 0)
+        buf_putf(out, "  longest outage for clients: %s (%s), %s\n", time_text(o.length, length),
+                 probe_title(r->scenario, o.probe, title, sizeof(title)),
+                 cause_text(r, o.at + o.length / 2, cause, sizeof(cause)));
+    for (size_t i = 0; i < r->scenario->probe_count; i++)
+        if (r->values[i].cause != NULL)
+            buf_putf(out, "  %s lost %zu of %zu values. Likely cause: %s\n",
+                     r->scenario->probes[i].target, r->values[i].lost, r->values[i].acknowledged,
+                     r->values[i].cause);
+}
 
 static void put_faults(const struct record *r, struct buf *out)
 {
@@ -167,13 +199,14 @@ int report_text(const struct record *r, struct buf *out)
 {
     char ready[24], took[24];
 
-    buf_putf(out, "\n%s: %s\n  %s\n  ready in %s, ran for %s, seed %llu\n", r->name,
+    buf_putf(out, "\n%s: %s\n  %s\n", r->name,
              record_passed(r)        ? "passed"
              : r->finding_count == 0 ? "incomplete"
                                      : "FAILED",
-             r->scenario->title[0] == '\0' ? "no title" : r->scenario->title,
-             time_text(r->ready_in, ready), time_text(r->ended - r->began, took),
-             (unsigned long long)r->seed);
+             r->scenario->title[0] == '\0' ? "no title" : r->scenario->title);
+    put_what_clients_saw(r, out);
+    buf_putf(out, "  ready in %s, ran for %s, seed %llu\n", time_text(r->ready_in, ready),
+             time_text(r->ended - r->began, took), (unsigned long long)r->seed);
     topology_describe(&r->scenario->topology, r->nodes, "  ", out);
     put_faults(r, out);
     put_clients(r, out);

@@ -62,12 +62,15 @@ static void put_figure(struct buf *out, const char *value, const char *name, boo
 
 static void put_figures(const struct record *r, struct buf *out)
 {
+    const mono_ns unanswered = longest_outage(r).length;
     mono_ns detected = 0, recovered = 0, outage = 0;
     size_t sent = 0, lost = 0, values = 0, values_lost = 0;
     bool lasted = true;
     char text[24];
 
     buf_put_str(out, "<section class=\"figures\">");
+    if (unanswered > 0)
+        put_figure(out, time_text(unanswered, text), "longest outage for clients", false);
     for (size_t i = 0; i < r->phase_count; i++) {
         struct phase_summary s;
 
@@ -96,13 +99,25 @@ static void put_figures(const struct record *r, struct buf *out)
         put_figure(out, text, "of your values lost", values_lost > 0);
     put_figure(out, time_text(r->ready_in, text), "cluster ready", false);
     put_figure(out, time_text(detected, text), "slowest detection", false);
-    put_figure(out, lasted ? time_text(recovered, text) : "never", "slowest recovery", !lasted);
+    put_figure(out, lasted ? time_text(recovered, text) : "never", "to settle after a fault ended",
+               !lasted);
     if (outage > 0)
         put_figure(out, time_text(outage, text), "longest without a write", false);
     (void)snprintf(text, sizeof(text), "%zu", lost);
     if (sent > 0)
         put_figure(out, text, "requests unanswered", lost > 0 && r->scenario->lost == 0);
     buf_put_str(out, "</section>\n");
+}
+
+static void put_causes(const struct record *r, struct buf *out)
+{
+    for (size_t i = 0; i < r->scenario->probe_count; i++) {
+        if (r->values[i].cause == NULL)
+            continue;
+        buf_put_str(out, "<p><b>");
+        put_escaped(out, r->scenario->probes[i].target);
+        buf_putf(out, " lost values.</b> Likely cause: %s.</p>\n", r->values[i].cause);
+    }
 }
 
 /* --- Rules */
@@ -271,6 +286,7 @@ int report_html(const struct record *r, struct buf *out)
 
     put_head(r, out);
     put_figures(r, out);
+    put_causes(r, out);
     rc = put_timeline(r, out);
     if (rc < 0)
         return rc;

@@ -12,6 +12,13 @@ void put_escaped(struct buf *out, const char *text);
 enum verdict { VERDICT_BROKEN, VERDICT_HELD, VERDICT_NOT_CHECKED, VERDICT_COUNT };
 enum verdict verdict_of(const struct record *r, enum rule rule);
 
+struct outage {
+    mono_ns length, at; /* length 0: no client has sent anything */
+    size_t probe;
+};
+/* The longest time without an answer for the clients of a service; without such clients, for a load. */
+struct outage longest_outage(const struct record *r);
+
 /* The drawing of nodes, faults, replicas and clients over time. */
 NODISCARD int put_timeline(const struct record *r, struct buf *out);
 

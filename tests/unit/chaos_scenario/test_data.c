@@ -129,6 +129,28 @@ static void write_at(unsigned second, enum answer_kind outcome)
     ledger_end(&ledger, ledger_begin(&ledger, 1, at(second)), outcome, at(second) + 10);
 }
 
+TEST(test_a_loss_has_a_likely_cause)
+{
+    static const char *const rows[][2] = {
+        { "1000001 1000002 1000003", "call fsync" },
+        { "1000001 1000002", "older state" },
+        { "1000001 1000003 1000004", "out of reach" },
+        { "", "without its data" },
+    };
+
+    (void)record_fault(&r, &(struct record_fault){ .began = at(100), .powerless = at(100) });
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        ledger_deinit(&ledger);
+        write_at(1, ANSWER_OK);
+        write_at(10, ANSWER_OK); /* while h2 is cut off */
+        write_at(20, ANSWER_OK);
+        write_at(99, ANSWER_OK);
+        ledger_list(&ledger, at(110), at(111), slice_of_str(rows[i][0]));
+        judge_ledger(&r, VALUES, &ledger);
+        assert_non_null(strstr(r.values[VALUES].cause, rows[i][1]));
+    }
+}
+
 static void list_at(unsigned second, const char *answer)
 {
     ledger_list(&ledger, at(second), at(second) + 20, slice_of_str(answer));
@@ -513,6 +535,7 @@ TEST(test_requests_that_fail_for_long_must_be_noticed)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_loss_has_a_likely_cause, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_former_holder_of_a_mirrored_volume_may_run_on_only_out_of_reach, set_up,
             tear_down),

@@ -17,7 +17,7 @@
 #include "chaos/lab/zone.h"
 #include "chaos/scenario/judge.h"
 
-enum { LIST_EVERY_S = 2, RETRY_MS = 300, OPS_OF_KEY = 100, SAID_MAX = 160 };
+enum { LIST_EVERY_S = 2, RETRY_MS = 300, HASTY_LOOK_MS = 20, OPS_OF_KEY = 100, SAID_MAX = 160 };
 #define OUTPUT_MAX (64 * MIB)
 
 static const struct scenario_data *data_of(const struct lab *lab, size_t probe)
@@ -241,6 +241,8 @@ static enum answer_kind write_value(struct lab *lab, struct record_op *op, struc
     (void)pthread_mutex_lock(&lab->lock);
     ledger_end(ledger, v.value, outcome, clock_mono());
     (void)pthread_mutex_unlock(&lab->lock);
+    if (outcome == ANSWER_OK)
+        lab->acknowledged_at[op->probe] = clock_mono();
     return outcome;
 }
 
@@ -286,6 +288,65 @@ static void *keep_listing(void *ctx)
     }
     buf_deinit(&output);
     return NULL;
+}
+
+/* --- Before a power cut
+ *
+ * A mirrored volume flushes by itself several times a second. A server that never syncs would lose nothing
+ * if that happened between its last write and the cut, so one more client writes without a pause until then.
+ * Its values are judged, but its requests do not count for `expect`. */
+
+struct hasty_client {
+    struct lab *lab;
+    size_t probe;
+};
+
+static void *write_before_cuts(void *ctx)
+{
+    struct hasty_client *c = ctx;
+    struct buf output;
+
+    buf_init(&output, OUTPUT_MAX);
+    while (!c->lab->stopping) {
+        struct record_op op = { .called = clock_mono(), .probe = (uint16_t)c->probe };
+
+        if (c->lab->is_cut_near) {
+            op.node = (uint8_t)sound_node(c->lab, c->probe, 0);
+            if (write_value(c->lab, &op, &output) == ANSWER_OK)
+                continue;
+        }
+        lab_sleep(c->lab, HASTY_LOOK_MS * NS_PER_MS);
+    }
+    buf_deinit(&output);
+    free(c);
+    return NULL;
+}
+
+static int start_hasty_client(struct lab *lab, size_t probe)
+{
+    struct hasty_client *c = malloc(sizeof(*c));
+    int rc;
+
+    if (c == NULL)
+        return -ENOMEM;
+    *c = (struct hasty_client){ .lab = lab, .probe = probe };
+    rc = lab_thread(lab, write_before_cuts, c);
+    if (rc < 0)
+        free(c);
+    return rc;
+}
+
+void data_before_power_cut(struct lab *lab)
+{
+    const mono_ns awake = mono_after(clock_mono(), HASTY_LOOK_MS * NS_PER_MS);
+
+    lab->is_cut_near = true;
+    if (faulted_nodes(lab) != 0) /* faults that overlap keep their planned distance */
+        return;
+    for (size_t i = 0; i < lab->scenario->probe_count; i++)
+        while (lab->scenario->probes[i].kind == PROBE_VALUES && lab->acknowledged_at[i] < awake &&
+               clock_mono() < awake + NS_PER_S)
+            lab_sleep(lab, NS_PER_MS);
 }
 
 /* --- Registers: a fresh key after some operations, since a history is checked as a whole */
@@ -474,6 +535,9 @@ int data_start(struct lab *lab, struct errmsg *why)
                  ? 0
                  : run_job(&(struct background_job){ lab, why, 0 }, try_all);
 
+    for (size_t i = 0; i < lab->scenario->probe_count && rc == 0; i++)
+        if (lab->scenario->probes[i].kind == PROBE_VALUES)
+            rc = start_hasty_client(lab, i);
     return rc < 0 || lab->scenario->data_count == 0 ? rc : lab_thread(lab, keep_listing, lab);
 }
 

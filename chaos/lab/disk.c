@@ -22,9 +22,9 @@
 
 enum { WITHOUT_JOURNAL_FLUSH = 2, DEVICE_TRIES = 100, FORMAT_MS = 120000 };
 
-static bool is_slow(struct disk_speed speed)
+static bool needs_server(const struct lab_disk *d, struct disk_speed speed)
 {
-    return speed.latency != 0 || speed.bandwidth != 0;
+    return d->has_cache || speed.latency != 0 || speed.bandwidth != 0;
 }
 
 /* Returns the open device.  -EBUSY: another program has taken it meanwhile */
@@ -49,15 +49,15 @@ static int take_device(struct lab_disk *d, int control, const struct loop_config
 }
 
 /* Returns the owned descriptor of the file that the device shows. */
-static int make_content(const struct lab_disk *d, uint64_t bytes, struct disk_speed speed)
+static int make_content(struct lab_disk *d, uint64_t bytes, struct disk_speed speed)
 {
     const int memory = memfd_create(d->folder, MFD_CLOEXEC);
     int rc = memory < 0 || ftruncate(memory, (off_t)bytes) < 0 ? err_errno() : 0;
 
-    if (rc == 0 && !is_slow(speed))
+    if (rc == 0 && !needs_server(d, speed))
         return memory;
     if (rc == 0)
-        rc = slow_file_open(memory, speed);
+        rc = disk_file_open(memory, speed, d->has_cache ? &d->power : NULL);
     fd_close(memory);
     return rc;
 }
@@ -67,7 +67,7 @@ static int make_device(struct lab_disk *d, int content, struct disk_speed speed)
     /* Without direct I/O, a loop device passes on one request at a time. */
     const struct loop_config config = {
         .fd = (uint32_t)content,
-        .info.lo_flags = LO_FLAGS_AUTOCLEAR | (is_slow(speed) ? LO_FLAGS_DIRECT_IO : 0)
+        .info.lo_flags = LO_FLAGS_AUTOCLEAR | (needs_server(d, speed) ? LO_FLAGS_DIRECT_IO : 0)
     };
     const int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC);
     int rc = control < 0 ? err_errno() : -EBUSY;
@@ -76,6 +76,18 @@ static int make_device(struct lab_disk *d, int content, struct disk_speed speed)
         rc = take_device(d, control, &config);
     fd_close(control); /* a handle only */
     return MIN(rc, 0);
+}
+
+/* A free device keeps the settings of its last user. After a mirrored volume, the kernel would drop each flush. */
+static int pass_flushes(const struct lab_disk *d)
+{
+    const struct path setting =
+        path_of("/sys/block/%s/queue/write_cache", d->device + strlen("/dev/"));
+    char mode[32];
+
+    if (file_read_text(setting.text, mode, sizeof(mode)) >= 0 && strcmp(mode, "write back\n") == 0)
+        return 0; /* /sys may be read-only */
+    return file_write(setting.text, slice_of_str("write back"), 0);
 }
 
 /* Writes as little as it can: every block that is written takes memory. */
@@ -118,11 +130,14 @@ int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct disk_speed speed, s
 
     if (content < 0)
         return errmsg_system(why, content, "cannot make a node's disk%s",
-                             is_slow(speed) ? ", which needs FUSE to be slow" : "");
+                             needs_server(d, speed) ? ", which needs FUSE" : "");
     rc = make_device(d, content, speed);
     (void)close(content); /* the device holds it */
     if (rc < 0)
         return errmsg_system(why, rc, "cannot get a loop device for a node's disk");
+    rc = d->has_cache ? pass_flushes(d) : 0;
+    if (rc < 0)
+        return errmsg_system(why, rc, "cannot turn on the write cache of %s in /sys", d->device);
     rc = format(d, why);
     if (rc < 0)
         return rc;
@@ -155,6 +170,7 @@ int lab_disk_cut_power(struct lab_disk *d)
 
     if (fd < 0)
         return fd;
+    d->power = DISK_POWER_OFF; /* first, because the shutdown flushes the device */
     rc = ioctl(fd, SHUTDOWN, &how) < 0 ? err_errno() : 0;
     (void)close(fd); /* read only */
     if (rc == 0)
@@ -185,7 +201,12 @@ int lab_disk_restart(struct lab_disk *d)
     fd = open(d->device, O_RDONLY | O_EXCL | O_CLOEXEC);
     if (fd < 0)
         return err_errno();
-    (void)close(fd); /* read only */
+    rc = ioctl(fd, BLKFLSBUF, 0) < 0 ? err_errno()
+                                     : 0; /* the kernel's copies of its blocks go too */
+    (void)close(fd);                      /* read only */
+    if (rc < 0)
+        return rc;
+    d->power = DISK_POWER_BACK;
     rc = mount_disk(d);
     d->is_down = rc < 0;
     return rc;

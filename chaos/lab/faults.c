@@ -180,6 +180,10 @@ static void order_fault(struct lab *lab, const struct plan_event *e)
     (void)pthread_mutex_unlock(&lab->lock);
     if (lab->options->attach != NULL)
         f.nodes = attach_permit(lab, s->kind, f.nodes, refusal, sizeof(refusal));
+    if (s->kind == FAULT_POWER && f.nodes != 0) {
+        data_before_power_cut(lab);
+        f.began = clock_mono();
+    }
     (void)pthread_mutex_lock(&lab->lock);
     number = record_fault(lab->record, &f);
     if (f.nodes == 0)
@@ -253,6 +257,8 @@ static void on_fault_event(struct lab *lab, const struct event *e)
 {
     struct lab_order *o = &lab->orders[e->order % LAB_ORDERS_MAX];
 
+    if (e->kind != EVENT_ENDED && o->kind == FAULT_POWER)
+        lab->is_cut_near = false;
     if (e->kind == EVENT_BEGAN && o->kind == FAULT_POWER)
         lab->record->faults[o->fault].powerless = e->at;
     if (e->kind == EVENT_BEGAN && o->kind == FAULT_FSCK)

@@ -77,6 +77,7 @@ static int make_disk(const struct keeping *k, size_t node, struct errmsg *why)
     if (rc < 0)
         return errmsg_system(why, rc, "cannot make %s", path);
     (void)lab_path(&k->config.dir, node, "state", disk->folder, sizeof(disk->folder));
+    disk->has_cache = k->config.disks_have_cache;
     return lab_disk_make(disk, k->config.disk, k->config.disk_speed, why);
 }
 
@@ -353,7 +354,7 @@ static void run(struct keeping *k)
         report(k, EVENT_FAILED, NULL, 0, why.text);
         return;
     }
-    /* Only now: the keeper waits for all its children, and the server of a slow disk exits after the keeper. */
+    /* Only now: the keeper waits for all its children, and the server of a disk exits after the keeper. */
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     while (inputs[1].revents == 0) {
         reap(k);

@@ -43,9 +43,10 @@ struct keeper_config {
     size_t nodes;  /* without the clients' machine, which comes after them */
     uint64_t disk; /* bytes */
     struct disk_speed disk_speed;
-    char program[256]; /* shoal */
-    bool preload;      /* for faults of clocks and disks: preload.h */
-    bool has_zone;     /* daemons are told their public addresses: zone.h */
+    bool disks_have_cache; /* disk.h */
+    char program[256];     /* shoal */
+    bool preload;          /* for faults of clocks and disks: preload.h */
+    bool has_zone;         /* daemons are told their public addresses: zone.h */
     struct arguments daemon_options;
     struct topology topology;
 };

@@ -131,6 +131,22 @@ static int find_program(const char *given, char *out, size_t len, struct errmsg 
     return rc == 0 ? 0 : errmsg_system(why, rc, "cannot run %s on the nodes", path);
 }
 
+/* A write cache costs processor time, and shows only in a power cut. */
+static bool wants_disk_cache(const struct lab *lab)
+{
+    bool cuts_power = false;
+
+    for (size_t i = 0; i < lab->scenario->fault_count; i++)
+        cuts_power |= lab->scenario->faults[i].kind == FAULT_POWER;
+    if (cuts_power && access("/dev/fuse", W_OK) < 0) {
+        (void)fputs("shoal: warning: this machine has no /dev/fuse, so a power cut keeps direct "
+                    "writes that were not flushed; try `modprobe fuse`\n",
+                    stderr);
+        return false;
+    }
+    return cuts_power;
+}
+
 static int start_machines(struct lab *lab, struct errmsg *why)
 {
     struct keeper_config config = { .disk = lab->scenario->disk,
@@ -144,6 +160,7 @@ static int start_machines(struct lab *lab, struct errmsg *why)
         return rc;
     config.dir = lab->dir;
     config.disk += room_for_images(&lab->options->images);
+    config.disks_have_cache = wants_disk_cache(lab);
     config.topology = lab->scenario->topology;
     config.daemon_options = lab->scenario->daemon_options;
     for (size_t i = 0; i < lab->scenario->fault_count; i++)

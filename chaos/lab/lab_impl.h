@@ -78,9 +78,11 @@ struct lab {
     pthread_t threads[LAB_THREADS_MAX];
     size_t thread_count;
     _Atomic bool stopping;
-    struct lab_step steps[SCENARIO_COMMANDS_MAX]; /* main thread only */
-    struct arguments stack_services;              /* as the compose file names them */
-    uint64_t ports[SCENARIO_PROBES_MAX];          /* that each probe asks */
+    _Atomic bool is_cut_near; /* from data_before_power_cut() until the power is off */
+    _Atomic mono_ns acknowledged_at[SCENARIO_PROBES_MAX]; /* of the last value */
+    struct lab_step steps[SCENARIO_COMMANDS_MAX];         /* main thread only */
+    struct arguments stack_services;                      /* as the compose file names them */
+    uint64_t ports[SCENARIO_PROBES_MAX];                  /* that each probe asks */
 
     pthread_mutex_t lock; /* for all below, and the record */
     struct lab_node nodes[CLUSTER_NODES_MAX];
@@ -136,6 +138,7 @@ NODISCARD int owner_wait(struct lab *lab, struct errmsg *why); /* until the last
 NODISCARD int data_clients_make(struct lab *lab, struct errmsg *why);
 NODISCARD int data_start(struct lab *lab, struct errmsg *why); /* returns once the commands work */
 void data_turn(struct lab *lab, size_t probe, unsigned client, struct prng *p);
+void data_before_power_cut(struct lab *lab); /* returns right after a write, or in a second */
 NODISCARD int data_verify(struct lab *lab, struct errmsg *why); /* after the clients have ended */
 
 /* --- container.c */

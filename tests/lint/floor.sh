@@ -18,7 +18,7 @@ node/daemon/member/traffic_leave.c fork      the child keeps the keys and carrie
 node/shared/remote/dial.c          fork      the child relays TLS, or must end with its parent
 chaos/lab/command.c         fork      the child enters the namespaces of a machine
 chaos/lab/container.c       fork      the child enters the namespaces of a container
-chaos/lab/slow_file.c       fork      the child serves a disk for as long as that is in use
+chaos/lab/disk_file.c       fork      the child serves a disk for as long as that is in use
 chaos/lab/machine.c         fork      the children create and enter namespaces
 chaos/sim/cluster/year_trial.c fork   the child is a copy of the simulated world
 chaos/lab/keeper.c          fork      the children undo faults even if the lab is killed

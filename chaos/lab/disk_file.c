@@ -1,7 +1,7 @@
-/* chaos/lab/slow_file.c - A file system of one file, which speaks fuse(4) itself so that `shoal` needs no libfuse.
+/* chaos/lab/disk_file.c - A file system of one file, which speaks fuse(4) itself so that `shoal` needs no libfuse.
  *
  * Each request ends later than the one before it, so the answers that are held back form a plain queue. */
-#include "chaos/lab/slow_file.h"
+#include "chaos/lab/disk_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,6 +22,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/unconst.h"
+#include "chaos/lab/unflushed.h"
 
 enum { QUEUE_LEN = 256, PIECE_PAGES = 256, PIECE_LEN = PIECE_PAGES * 4096, VALID_S = 86400 };
 enum { FUSE_FD = 3, CONTENT_FD = 4 }; /* in the server */
@@ -38,6 +39,8 @@ struct transfer {
 
 static struct { /* one per process */
     struct disk_speed speed;
+    _Atomic enum disk_power *power; /* NULL: no write cache */
+    struct unflushed unflushed;
     mono_ns busy_until; /* when the bytes of all requests so far have passed */
     struct transfer queue[QUEUE_LEN];
     size_t first, count;
@@ -109,15 +112,55 @@ static void answer_attributes(uint64_t unique)
     answer(unique, 0, &out, sizeof(out));
 }
 
+static int prepare_change(uint64_t offset, uint64_t len)
+{
+    return server.power == NULL ? 0 : unflushed_add(&server.unflushed, offset, len);
+}
+
+static int write_bytes(const struct fuse_write_in *w)
+{
+    if (prepare_change(w->offset, w->size) < 0)
+        return -EIO;
+    return pwrite(CONTENT_FD, w + 1, w->size, (off_t)w->offset) == (ssize_t)w->size ? 0 : -EIO;
+}
+
+static int write_zeros(const struct fuse_fallocate_in *f)
+{
+    const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+
+    if (prepare_change(f->offset, f->length) < 0)
+        return -EIO;
+    return fallocate(CONTENT_FD, mode, (off_t)f->offset, (off_t)f->length) < 0 ? -EIO : 0;
+}
+
+static int flush(void)
+{
+    if (server.power == NULL)
+        return -ENOSYS; /* the kernel then sends no more */
+    if (*server.power != DISK_POWER_ON)
+        return -EIO;
+    unflushed_keep(&server.unflushed);
+    return 0;
+}
+
+static void follow_power(void)
+{
+    if (server.power == NULL || *server.power != DISK_POWER_BACK)
+        return;
+    if (unflushed_lose(&server.unflushed) < 0)
+        _exit(1); /* the mount fails, and with it the lab */
+    *server.power = DISK_POWER_ON;
+}
+
 static void take_request(void)
 {
     const uint64_t unique = server.in.head.unique;
     const void *body = server.in.bytes + sizeof(server.in.head);
     const struct fuse_read_in *r = body;
     const struct fuse_write_in *w = body;
-    const struct fuse_fallocate_in *f = body;
     struct transfer t = { .unique = unique };
 
+    follow_power();
     switch (server.in.head.opcode) {
     case FUSE_INIT:
         answer_init(unique);
@@ -137,18 +180,16 @@ static void take_request(void)
         break;
     case FUSE_WRITE:
         t.len = w->size;
-        t.err = pwrite(CONTENT_FD, w + 1, w->size, (off_t)w->offset) == (ssize_t)w->size ? 0 : -EIO;
+        t.err = write_bytes(w);
         hold_back(t);
         break;
     case FUSE_FALLOCATE: /* the loop device discards, or writes zeros */
-        answer(unique,
-               fallocate(CONTENT_FD, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)f->offset,
-                         (off_t)f->length) < 0
-                   ? -EIO
-                   : 0,
-               NULL, 0);
+        answer(unique, write_zeros(body), NULL, 0);
         break;
-    default: /* the kernel then stops sending flushes and interrupts */
+    case FUSE_FSYNC:
+        answer(unique, flush(), NULL, 0);
+        break;
+    default: /* the kernel then stops sending such requests */
         answer(unique, -ENOSYS, NULL, 0);
     }
 }
@@ -188,9 +229,9 @@ NORETURN static void run_server(int fuse, int content)
     (void)syscall(SYS_close_range, CONTENT_FD + 1U, ~0U, 0U);
     (void)setsid();
     (void)signal(SIGTERM, SIG_IGN);
-    (void)prctl(PR_SET_NAME, "slow-disk");
+    (void)prctl(PR_SET_NAME, "lab-disk");
     (void)prctl(PR_SET_TIMERSLACK, 1UL); /* by default each wait may last 50 microseconds longer */
-    if (fork() == 0)
+    if (unflushed_init(&server.unflushed, CONTENT_FD) == 0 && fork() == 0)
         serve();
     _exit(0);
 }
@@ -217,7 +258,7 @@ static int mount_file(int fuse)
     return (int)rc;
 }
 
-int slow_file_open(int content, struct disk_speed speed)
+int disk_file_open(int content, struct disk_speed speed, _Atomic enum disk_power *power)
 {
     const int fuse = open("/dev/fuse", O_RDWR | O_NONBLOCK | O_CLOEXEC);
     const int mounted = fuse < 0 ? err_errno() : mount_file(fuse);
@@ -228,6 +269,7 @@ int slow_file_open(int content, struct disk_speed speed)
 
         if (child == 0) {
             server.speed = speed;
+            server.power = power;
             run_server(fuse, content);
         }
         if (child < 0 || waitpid(child, NULL, 0) < 0)

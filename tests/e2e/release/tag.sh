@@ -20,7 +20,7 @@ ${MEANWHILE:-}
 ROOT
 echo 'echo "$*" >"$1/index"' >packaging/index.sh
 sed -i 's|^cmd_client() {|& mkdir -p build/package; : >"build/package/shoal-$1"; return|' dev
-printf '#!/bin/sh\necho debootstrap install ok installed\n' | install /dev/stdin "$WORK/bin/dpkg-query" # so nothing is installed
+printf '#!/bin/sh\necho installed debootstrap\n' | install /dev/stdin "$WORK/bin/dpkg-query" # so nothing is installed
 PATH=$WORK/bin:$PATH
 
 refuses() { # PATTERN

@@ -8,19 +8,22 @@
 
 /* These fields are part of every answer to GET /stacks/NAME. If the managers have recorded a deploy
  * of the stack, the answer also has the fields of `struct stack_standing` and `struct stack`. */
-#define STACK_SUPPORT_FIELDS(X, S)                                                              \
-    /* True if all managers support backups of whole stacks. */                                 \
-    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                          \
-    /* Each of the next three flags is true if all managers support a feature. In order, the */ \
-    /* features are stack deploys, Docker Compose semantics, and protection of rewind points */ \
-    /* from deletion. */                                                                        \
-    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                           \
-    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                              \
-    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                     \
-    /* If the stack has no services left, this lists the ones that it used to have. */          \
-    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)            \
-    /* The services whose specs were too large to save when the stack was removed. These */     \
-    /* services cannot be cloned. */                                                            \
+#define STACK_SUPPORT_FIELDS(X, S)                                                                \
+    /* True if all managers support backups of whole stacks. */                                   \
+    X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                            \
+    /* Each of the next three flags is true if all managers support a feature. In order, the */   \
+    /* features are stack deploys, Docker Compose semantics, and protection of rewind points */   \
+    /* from deletion. */                                                                          \
+    X(S, 1, BOOL, ANY, is_managed, "Managed", ALWAYS)                                             \
+    X(S, 2, BOOL, ANY, reads_as_compose, "ReadsAsCompose", ALWAYS)                                \
+    X(S, 3, BOOL, ANY, pins_points, "PinsPoints", OPTIONAL)                                       \
+    /* If the stack has no services left, this lists the ones that it used to have. */            \
+    X(S, 4, LIST_STR, COUNT(INT32_MAX), former_services, "FormerServices", OPTIONAL)              \
+    /* If it has none, but their volumes remain: "compose" or "swarm", if its files have to be */ \
+    /* read that way again. */                                                                    \
+    X(S, 6, STR, LEN(16), former_reading, "FormerReading", OPTIONAL)                              \
+    /* The services whose specs were too large to save when the stack was removed. These */       \
+    /* services cannot be cloned. */                                                              \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices", OPTIONAL)
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 

@@ -74,3 +74,25 @@ expect_exit 1 has_bind
 expect_prints "$(cat data/rows; echo started)" shoal 1 exec shop_db.1 cat /data/rows
 expect_success '^no changes' shoal 1 stack diff
 say "the stack was converted"
+
+say "-- a stack that returns to its volumes is read as before, also if they have no points"
+echo 'WORD=a$b' >words.env
+deploy_blog() { # X-SHOAL [OPTION]
+    shoal 1 stack deploy "${@:2}" -c - blog <<YAML
+x-shoal: {$1}
+services:
+  db: {image: "web:1", command: [sleep, 1d], stop_signal: KILL, env_file: words.env, volumes: ["rows:/rows"],
+       deploy: {update_config: {monitor: 100ms}}}
+volumes: {rows: {}}
+YAML
+}
+expect_word_after_removal() { # WORD X-SHOAL [OPTION]
+    expect_exit 0 shoal 1 stack rm blog
+    expect_exit 0 deploy_blog "${@:2}"
+    expect_prints "$1" shoal 1 exec blog_db.1 sh -c 'echo "$WORD"'
+}
+expect_exit 0 deploy_blog ''
+expect_exit 0 deploy_blog 'survive: true, rewind: false'
+expect_word_after_removal 'a$b' 'survive: true, rewind: false'
+expect_word_after_removal a 'survive: true, rewind: false' --as-compose
+expect_word_after_removal a 'survive: true, rewind: false'

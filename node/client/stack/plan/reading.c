@@ -16,6 +16,9 @@ enum compose_reading stack_reading_choose(const json_t *outline, const json_t *s
         if (stack_get(s.value, "Labels", LABEL_STACK_READING) != NULL)
             return COMPOSE_AS_COMPOSE;
     }
+    if (json_object_size(services) == 0 && !str_is_empty(support->former_reading))
+        return strcmp(support->former_reading, "compose") == 0 ? COMPOSE_AS_COMPOSE
+                                                               : COMPOSE_AS_SWARM;
     return json_object_size(services) == 0 && json_is_true(at(outline, "Survives")) &&
                    support->reads_as_compose
                ? COMPOSE_AS_COMPOSE
@@ -74,23 +77,25 @@ static json_t *fetch_services(struct stack_api *api, const char *name)
     return services;
 }
 
-/* Sets *out to the semantics, Compose's or Swarm's, with which to read the stack's files. Returns
- * the stack's deployed services, which the caller owns, or NULL after printing an error. */
+/* Sets *out to the semantics, Compose's or Swarm's, with which to read the stack's files, and
+ * *out_is_known if the stack has been read before. Returns the stack's deployed services, which the caller owns, or NULL after printing an error. */
 static json_t *choose(struct stack_api *api, const json_t *outline, bool converts,
-                      enum compose_reading *out)
+                      enum compose_reading *out, bool *out_is_known)
 {
     json_auto_t *services =
         outline == NULL ? json_object() : fetch_services(api, text_at(outline, "Name"));
     struct stack_status status = { 0 };
     bool is_read = services != NULL;
 
-    if (is_read && json_is_true(at(outline, "Survives")) &&
-        (converts || json_object_size(services) == 0))
+    if (is_read && outline != NULL && (converts || json_object_size(services) == 0))
         is_read = stack_status_read(api, text_at(outline, "Name"), &status);
     if (is_read)
         *out = stack_reading_choose(outline, services, &status.support);
     if (is_read && converts && *out == COMPOSE_AS_SWARM)
-        *out = stack_reading_choose(outline, NULL, &status.support);
+        *out = stack_reading_choose(
+            outline, NULL,
+            &(struct stack_support){ .reads_as_compose = status.support.reads_as_compose });
+    *out_is_known = json_object_size(services) > 0 || !str_is_empty(status.support.former_reading);
     stack_status_deinit(&status);
     return is_read ? json_incref(services) : NULL;
 }
@@ -106,13 +111,12 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     struct compose_request alone = *request;
     json_auto_t *outline = NULL, *whole = NULL, *services = NULL, *others = NULL;
     enum compose_reading reading = COMPOSE_AS_SWARM;
-    bool keeps_meaning;
+    bool keeps_meaning, is_known;
 
     alone.override_file = NULL;
     outline = stack_file_outline(host, &alone);
-    services = choose(api, outline, converts, &request->reading);
-    keeps_meaning =
-        !converts && json_object_size(services) > 0 && request->reading == COMPOSE_AS_SWARM;
+    services = choose(api, outline, converts, &request->reading, &is_known);
+    keeps_meaning = !converts && is_known && request->reading == COMPOSE_AS_SWARM;
     if (keeps_meaning && json_is_true(at(outline, "Survives")))
         (void)stack_report("stack %s still handles bind mounts, host names and variables as Swarm "
                            "does. As a result, `survive: true` does not protect data in "
@@ -124,7 +128,7 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     whole = stack_file_outline(host, request);
     if (whole == NULL || json_equal(whole, outline))
         return json_incref(services);
-    others = choose(api, whole, converts, &reading);
+    others = choose(api, whole, converts, &reading, &is_known);
     if (others == NULL)
         return NULL;
     if (reading == COMPOSE_AS_COMPOSE) {

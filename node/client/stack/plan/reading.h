@@ -3,7 +3,8 @@
  *
  * The key `survive` selects Compose semantics for a new stack, if the managers support them. Each
  * service records the choice in a label, so later deploys from any computer read the files the same
- * way. A running stack switches to Compose semantics only with `stack deploy --as-compose`. */
+ * way. A stack that runs, or was removed and has left volumes, switches to Compose semantics
+ * only with `stack deploy --as-compose`. */
 #ifndef NODE_CLIENT_STACK_PLAN_READING_H
 #define NODE_CLIENT_STACK_PLAN_READING_H
 

@@ -47,6 +47,8 @@ static int put_support(const struct store *store, const char *name, struct json_
     int rc = stack_former_services(store, name, &support.former_services);
 
     if (rc == 0)
+        rc = str_set(&support.former_reading, stack_former_reading(store, name));
+    if (rc == 0)
         rc = stack_unkept_services(store, name, &support.unkept_services);
     if (rc == 0)
         rc = put_fields(b, &stack_support_type, &support);

@@ -9,8 +9,8 @@
  *     Each service gets the last spec that was sighted up to the requested time.
  *
  * When a stack is removed, a "record" preserves its last services and the specs of its revisions.
- * The record is kept as long as one of the stack's volumes has a rewind point to clone from; see
- * past_sweep(). */
+ * The record is kept as long as one of the stack's volumes has a rewind point to clone from, or a
+ * new deploy over those volumes needs it to read the files as before; see past_sweep(). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +20,9 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/revisions.h"
+#include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/volume_mirror.h"
 
 /* Records which services a stack had at different times, oldest first. Each `content` is
@@ -264,6 +266,52 @@ int stack_former_services(const struct store *s, const char *name, struct str_li
     return rc;
 }
 
+/* How the last services of a stack were deployed. Both are false once their volumes are gone. */
+struct last_reading {
+    bool is_compose, survives;
+};
+
+static struct last_reading last_reading_of(const struct store *s, const struct states *all)
+{
+    const struct stack_content *last = all->count == 0 ? NULL : all->items[all->count - 1].content;
+    struct last_reading found = { 0 };
+    struct store_iter it;
+
+    if (last == NULL)
+        return found;
+    for (size_t i = 0; i < last->services.count; i++) {
+        const struct service_spec *spec = last->services.items[i].spec;
+
+        found.is_compose |= spec != NULL && service_is_read_as_compose(spec);
+        found.survives |= spec != NULL && service_is_to_survive(spec);
+    }
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->state != VOLUME_UNBOUND && content_has_used(last, v))
+            return found;
+    return (struct last_reading){ 0 };
+}
+
+/* Whether a new stack from the same files would be read in the other way. */
+static bool has_unusual_reading(const struct store *s, const struct states *all)
+{
+    const struct last_reading last = last_reading_of(s, all);
+
+    return last.is_compose != last.survives;
+}
+
+const char *stack_former_reading(const struct store *s, const char *name)
+{
+    struct states all = { 0 };
+    struct last_reading last;
+
+    if (stack_has_services(s, name))
+        return "";
+    add_record(s, find_record(s, name), &all);
+    add_revisions(s, stack_named(s, name), &all);
+    last = last_reading_of(s, &all);
+    return last.is_compose ? "compose" : last.survives ? "swarm" : "";
+}
+
 int stack_unkept_services(const struct store *s, const char *name, struct str_list *out)
 {
     const struct stack_content *record = stack_named(s, name) == NULL ? find_record(s, name) : NULL;
@@ -367,7 +415,8 @@ int past_keep(struct admit *a, const struct stack *st)
     rc = capture_present(a->store, st->name, st, &present);
     add_revisions(a->store, st, &all);
     add_state(&all, a->wall, &present);
-    if (rc == 0 && has_points_until(a->store, &all, INT64_MAX))
+    if (rc == 0 &&
+        (has_points_until(a->store, &all, INT64_MAX) || has_unusual_reading(a->store, &all)))
         rc = store_record(a, st, &present);
     fields_deinit(&stack_content_type, &present);
     return rc;
@@ -379,17 +428,18 @@ int past_sweep(struct admit *a)
 
     STORE_EACH (&it, a->store, OBJECT_STACK_CONTENT, struct stack_content, record) {
         struct states all = { 0 };
+        const struct stack *successor;
 
         if (str_is_empty(record->removed_stack))
             continue;
         add_record(a->store, record, &all);
-        /* The saved specs of a removed stack are useful only while its volumes have a rewind point
+        successor = stack_named(a->store, record->removed_stack);
+        if ((successor == NULL || successor->good == 0) && has_unusual_reading(a->store, &all))
+            continue;
+        /* Otherwise the saved specs are useful only while its volumes have a rewind point
          * to clone from. If a new stack has the same name, only points from before the removal
          * count, because later points may hold the new stack's data. */
-        if (!has_points_until(a->store, &all,
-                              stack_named(a->store, record->removed_stack) == NULL
-                                  ? INT64_MAX
-                                  : record->created_at))
+        if (!has_points_until(a->store, &all, successor == NULL ? INT64_MAX : record->created_at))
             return remove_record(a, record);
     }
     return 0;

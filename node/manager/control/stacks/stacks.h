@@ -112,6 +112,8 @@ int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
  * The deploy does not count as stuck during that time. Returns 0 if no such work is running, or if
  * any volume is blocked. */
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
+/* Returns stack_support.former_reading, or "". */
+const char *stack_former_reading(const struct store *s, const char *name);
 /* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
 /* For a removed stack, appends the names of the services whose last specs were too large to store.

@@ -27,4 +27,6 @@ verdict "$work/bad" "a release that is not both listed and tested; see packaging
 
 cmp -s "$work/manual" "$work/gate" || echo "$list: must have the releases of $page, oldest first" >"$work/bad"
 verdict "$work/bad" "another order"
+grep -sHv -e '^#' -e "^$(tail -n 1 "$work/gate") | .* | .* | ." tests/compat/corrected.txt >"$work/bad" || true
+verdict "$work/bad" "a corrected result of an earlier release, or one without a reason"
 echo "$page and $list have the same $(wc -l <"$work/gate") releases"

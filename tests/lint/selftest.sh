@@ -219,6 +219,8 @@ releases_tree() { # with two releases
 }
 releases_tree
 passes releases
+mkdir tests/compat && echo 'aaaaaaaa | a | b | c' >tests/compat/corrected.txt
+catches releases corrected.txt "an exception that has outlived its release"
 sed -i '$d' tests/gate/releases.txt
 catches releases 'releases.txt: lacks bbbbbbbb' "a release that only the manual lists"
 releases_tree && sed -i /aaaaaaaa/d docs/reference/versions.md

@@ -1,0 +1,40 @@
+# shellcheck shell=bash
+# Appended to a release's lib_cluster.sh: an expectation that fails only for the wording of one of Shoal's
+# sentences is listed in SHOAL_SENTENCES, and the script goes on.
+
+for name in shoal run_command unexpected; do eval "released_$(declare -f $name)"; done
+unset name
+
+# Scripts wrap their commands in functions, so the last call of `shoal` in a command is recorded.
+shoal() {
+    [ -z "${LAST_CALL:-}" ] || echo " ${*:2} " >"$LAST_CALL"
+    released_shoal "$@"
+}
+run_command() {
+    local LAST_CALL=$WORK/last-call
+    : >"$LAST_CALL"
+    released_run_command "$@"
+}
+
+# Tables, JSON, identifiers and whatever containers and volumes hold are data.
+printed_sentences() {
+    local data='exec|run|attach|logs|cp|extract|inspect|ls|ps|port|points|history|token|keys|-q|--quiet|--format[^ ]*'
+    [ -s "$WORK/last-call" ] && ! grep -qE " ($data) " "$WORK/last-call" && [[ $OUT != [\[\{]* ]]
+}
+printed_an_error() { [ "$CODE" != 0 ] && [ -z "$OUT" ] && [[ $ERR = 'shoal: '* ]]; }
+
+is_about_wording() { # COMPLAINT
+    case $1 in
+    'printed nothing that matches'* | 'did not print the errors'*) printed_sentences || printed_an_error ;;
+    'did not print'*) [[ $COMMAND = 'shoal '* && $1 = *\'*' '* ]] && printed_sentences ;;
+    'never printed'*) printed_sentences ;;
+    *) false ;;
+    esac
+}
+
+unexpected() {
+    is_about_wording "$1" || released_unexpected "$1"
+    echo "'${COMMAND:0:100}' ${1//$'\n'/ }" >>"$SHOAL_SENTENCES"
+}
+
+expect_why() { expect_match_within 90 "$2" shoal 1 service why "$1"; }

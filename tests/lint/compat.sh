@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# tests/compat/run.sh chooses the scripts that were edited, and tells a break from a reworded sentence.
+set -euo pipefail
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+mkdir -p build tests/{gate,e2e/a}
+cp -r "${SHOAL_SOURCE:?}/tests/compat" tests
+cp "$SHOAL_SOURCE"/tests/e2e/lib_*.sh tests/e2e
+printf '#!/bin/sh\necho new words\n' | install /dev/stdin build/shoal
+
+# shellcheck disable=SC2016 # the script expands it
+script() { printf 'set -eu\ncd "$(dirname "$0")"\n. ../lib_cluster.sh\n%s\n' "$2" >"tests/e2e/a/$1.sh"; } # NAME TEXT
+script sentence 'expect_success "old words" shoal 1 leave'
+script later 'expect_success "old words" shoal 1 leave; expect_exit 1 shoal 1 leave'
+script data 'inside() { shoal 1 exec db cat rows; }; expect_success "old words" inside'
+script json 'expect_success "old words" shoal 1 doctor --format json'
+script other_program 'expect_exit 0 shoal 1 leave; expect_success "old words" echo'
+script corrected 'expect_exit 1 shoal 1 leave'
+script corrected_elsewhere 'expect_exit 1 shoal 1 join'
+script corrected_needlessly true
+script shared '. ../lib_shared.sh'
+script untouched false
+script extended false
+echo 'expect_exit 0 true' >tests/e2e/lib_shared.sh
+git init -q && git add tests && git -c user.name=test -c user.email=test@localhost commit -qm release
+git rev-parse HEAD >tests/gate/releases.txt
+
+rm tests/e2e/a/{later,data,json,other_program}.sh
+script sentence true
+echo true | tee tests/e2e/lib_shared.sh >>tests/e2e/a/extended.sh
+printf "$(git rev-parse --short=8 HEAD) | a/%s | leave | why\\n" corrected{,_elsewhere,_needlessly} >tests/compat/corrected.txt
+
+! SHOAL_BUILD=$work/build bash tests/compat/run.sh >said || { echo "breaks do not fail the run"; exit 1; }
+grep -oE '^[a-zA-Z]+: a/[a-z_]+' said | LC_ALL=C sort | diff - <(
+    printf 'BROKEN: a/%s\n' corrected_elsewhere corrected_needlessly data json later other_program
+    printf '%s\n' 'corrected: a/corrected' 'holds: a/'{sentence,shared} 'reworded: a/'{later,sentence}
+)
+echo "the release's scripts are judged rightly"

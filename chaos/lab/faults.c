@@ -148,17 +148,16 @@ static void poll_steps(struct lab *lab)
     }
 }
 
-static void order_fault(struct lab *lab, const struct plan_event *e)
+void fault_order(struct lab *lab, const struct scenario_fault *s, uint64_t seed)
 {
-    const struct scenario_fault *s = &lab->scenario->faults[e->fault];
     struct order o = { .kind = s->kind, .length = s->length, .given = s->given };
-    struct record_fault f = { .phase = e->phase, .began = clock_mono() };
+    struct record_fault f = { .phase = s->phase, .began = clock_mono() };
     char refusal[160] = "no node fits at the moment";
     struct cluster_view view;
     struct prng p;
     size_t number;
 
-    prng_init(&p, e->seed);
+    prng_init(&p, seed);
     f.hurts = (fault_flags(s->kind) & (FAULT_REMOTE | FAULT_SERVICE)) == 0;
     memcpy(o.options, s->options, sizeof(o.options));
     (void)snprintf(o.service, sizeof(o.service), "%s%s", service_prefix(lab, s->service),
@@ -204,7 +203,7 @@ void fault_start(struct lab *lab, const struct plan_event *e)
     if (s->kind == FAULT_COMMAND)
         start_step(lab, s);
     else
-        order_fault(lab, e);
+        fault_order(lab, s, e->seed);
     lab_progress(lab, "%s", s->text);
 }
 
@@ -257,6 +256,7 @@ static void on_fault_event(struct lab *lab, const struct event *e)
 {
     struct lab_order *o = &lab->orders[e->order % LAB_ORDERS_MAX];
 
+    o->has_begun |= e->kind == EVENT_BEGAN;
     if (e->kind != EVENT_ENDED && o->kind == FAULT_POWER)
         lab->is_cut_near = false;
     if (e->kind == EVENT_BEGAN && o->kind == FAULT_POWER)

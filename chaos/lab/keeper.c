@@ -344,6 +344,17 @@ static void end_all(struct keeping *k)
     IGNORE(lab_dir_remove(&k->config.dir)); /* the next lab tries again */
 }
 
+static void take_order(struct keeping *k, const struct order *o)
+{
+    if (!o->ends_all) {
+        start_guard(k, o, false);
+        return;
+    }
+    for (size_t i = 0; i < GUARDS_MAX; i++)
+        if (k->guards[i].pid != 0 && k->guards[i].order.id != 0) /* not the path to a site */
+            (void)kill(k->guards[i].pid, SIGTERM);
+}
+
 static void run(struct keeping *k)
 {
     struct pollfd inputs[] = { { .fd = k->orders, .events = POLLIN }, { .fd = k->lab } };
@@ -365,7 +376,7 @@ static void run(struct keeping *k)
         }
         if (poll(inputs, ARRAY_LEN(inputs), TURN_MS) > 0 && inputs[0].revents & POLLIN &&
             recv(k->orders, &order, sizeof(order), 0) == (ssize_t)sizeof(order))
-            start_guard(k, &order, false);
+            take_order(k, &order);
     }
 }
 

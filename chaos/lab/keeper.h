@@ -53,6 +53,7 @@ struct keeper_config {
 
 /* One fault on one node. */
 struct order {
+    bool ends_all; /* in place of a fault: those that were ordered end now */
     uint32_t id;
     enum fault_kind kind;
     size_t node;

@@ -134,7 +134,7 @@ static int find_program(const char *given, char *out, size_t len, struct errmsg 
 /* A write cache costs processor time, and shows only in a power cut. */
 static bool wants_disk_cache(const struct lab *lab)
 {
-    bool cuts_power = false;
+    bool cuts_power = lab->options->steer != NULL;
 
     for (size_t i = 0; i < lab->scenario->fault_count; i++)
         cuts_power |= lab->scenario->faults[i].kind == FAULT_POWER;
@@ -446,6 +446,11 @@ static int run(struct lab *lab, struct errmsg *why)
     struct usage before;
     int rc = own ? make(lab, why) : join_running(lab, why);
 
+    if (rc == 0 && lab->options->steer != NULL) {
+        lab->options->steer(lab);
+        end_threads(lab);
+        return 0;
+    }
     if (rc == 0)
         rc = names_check(lab, why);
     if (rc == 0)

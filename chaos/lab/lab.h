@@ -13,6 +13,8 @@
 #include "chaos/scenario/record.h"
 #include "chaos/scenario/scenario.h"
 
+struct lab;
+
 struct lab_options {
     const struct scenario *scenario; /* borrowed until lab_run() returns */
     uint64_t seed;
@@ -28,6 +30,8 @@ struct lab_options {
     void (*on_kept)(void *ctx, int rc); /* before that wait: the record and `why` are complete */
     void *ctx;
     void (*progress)(const char *text); /* a line about what happens; NULL = none */
+    /* Runs in place of the scenario's clients, faults and rules, with the functions of steer.h; NULL = none */
+    void (*steer)(struct lab *lab);
 };
 
 /* Runs the scenario and fills `record`, whose name and command are the caller's.

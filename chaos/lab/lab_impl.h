@@ -22,6 +22,7 @@ enum { LAB_THREADS_MAX = 256, LAB_ORDERS_MAX = 4096, SOCKET_MAX = LAB_PATH_MAX }
 struct lab_order {
     size_t fault, node; /* fault: in the record */
     bool open;          /* has not ended */
+    bool has_begun;
     enum fault_kind kind;
     bool hurts; /* clients avoid the node meanwhile, as a load balancer does */
 };
@@ -209,6 +210,7 @@ bool names_are_unsettled(const struct lab *lab, const char *service, const json_
 
 /* --- faults.c: orders from the plan */
 void fault_start(struct lab *lab, const struct plan_event *e);
+void fault_order(struct lab *lab, const struct scenario_fault *s, uint64_t seed); /* no command */
 bool faults_left(struct lab *lab);
 uint64_t faulted_nodes(struct lab *lab); /* bit per node */
 NODISCARD int events_take(struct lab *lab, int timeout_ms, struct errmsg *why);

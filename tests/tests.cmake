@@ -265,6 +265,10 @@ endif()
 add_executable(slow_disk tests/support/slow_disk.c)
 shoal_test_settings(slow_disk chaos_lab)
 
+# For tests/soak/walk.
+add_executable(steered_lab tests/soak/walk/steered_lab.c)
+shoal_test_settings(steered_lab chaos_lab)
+
 # The program's option parser alone, for lint/examples.
 if("lint/examples" MATCHES "^(${wanted})$")
   add_executable(shoal_parse_only tests/unit/node_main/parse_only.c)

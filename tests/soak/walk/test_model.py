@@ -1,0 +1,48 @@
+"""Each rule of the model breaks for a history that is known to be wrong, and holds for its right neighbour."""
+import unittest
+
+from model import STORES, Broken, History, Moment, Promise
+
+ALL = [1, 2, 3, 4]
+
+
+def back_to(time, **more):
+    return Promise(dict.fromkeys(STORES, Moment(time, time)), **more)
+
+
+def verdict(promise, uploads, rows):
+    """Write N of ALL lasts from second 10 N to the next. Write 5 has no answer, and write 6 finds that content."""
+    history = History()
+    for n in ALL:
+        history.add(n, 10 * n, 10 * n + 1, "old", dict.fromkeys(STORES, ALL[:n]))
+    history.judge(Promise())
+    history.add(6, 60, 61, "old", {"uploads": uploads, "rows": rows})
+    try:
+        history.judge(promise)
+    except Broken as broken:
+        return broken.rule
+    return None
+
+
+class Rules(unittest.TestCase):
+    def test_verdicts(self):
+        for *case, rule in [
+            (Promise(), ALL + [5], ALL, None),
+            (Promise(), ALL, [1, 2, 3], "kept"),
+            (Promise(), [], ALL, "kept"),
+            (back_to(25), [1, 2], [1, 2], None),
+            (back_to(25), [1], [1], "named"),
+            (back_to(25), ALL, ALL, "named"),
+            (back_to(25, is_certain=False), ALL, ALL, None),
+            (back_to(25, is_certain=False), ALL, [1, 2], "whole"),
+            (back_to(20.5), [1, 2], [1], None),
+            (back_to(20.5), [1], [1, 2], "whole"),
+            (Promise(release="new"), ALL, ALL, "release"),
+            (Promise(release="new", is_certain=False), ALL, ALL, None),
+        ]:
+            with self.subTest(case):
+                self.assertEqual(verdict(*case), rule)
+
+
+if __name__ == "__main__":
+    unittest.main()

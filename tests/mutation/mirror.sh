@@ -66,6 +66,7 @@ plant 'a block counts as mended once it is sent' $protocol/compare.c 'count_unme
 plant 'a comparison sends a damaged block' $protocol/compare.c 'damaged & ~x->unrepaired' '0'
 
 plant 'a mirror leaves without a record' $protocol/mirror.c 'if (!record_being_behind(r))' 'if (false)'
+plant 'a new mirror makes a holder forget that it is behind' $protocol/replica.c 'command->chosen_in != 0' 'false'
 plant 'flushes wait for a mirror that has left' $protocol/holder.c 'r->has_mirror_left = true;' ''
 plant 'flushes never wait again for a mirror that had left' $protocol/compare.c 'r->has_mirror_left = false;' ''
 

@@ -239,6 +239,25 @@ static void fail_over(struct mirror_world *w)
     w->promotions += mirror_set_promote(&w->command.set);
 }
 
+/* Answers a holder that refuses its new mirror. The former mirror returns if it still exists.
+ * Otherwise a user chooses the holder's data. */
+static void follow_refusal(struct host *h, const struct mirror_status *s)
+{
+    struct mirror_command *c = &h->world->command;
+    const struct mirror_copy *peer =
+        mirror_awaited_peer(&s->set, s->is_behind, &c->set, c->chosen_in);
+
+    if (peer == NULL)
+        return;
+    world_note(h, "refuses its mirror");
+    if (c->set.is_in_sync)
+        fail_over(h->world);
+    else if (host_with(h->world, peer) != NULL)
+        mirror_set_replace(&c->set, peer);
+    else
+        c->chosen_in = ++c->set.version;
+}
+
 static void report(struct host *h)
 {
     struct mirror_world *w = h->world;
@@ -258,6 +277,8 @@ static void report(struct host *h)
     else if (is_fresh && h == host_with(w, &w->command.set.holder) &&
              (went_back || s->wish == WISH_RESIGN))
         fail_over(w);
+    if (is_fresh && !went_back && h == host_with(w, &w->command.set.holder))
+        follow_refusal(h, s);
 }
 
 /* --- Steps */
@@ -271,18 +292,19 @@ bool world_happens(struct host *h, uint64_t chance, const char *what)
     return does;
 }
 
-/* Without this condition, replacing the mirror would destroy the only good copy. The holder must also know of its role,
- * because a copy that gets a role and a new peer at once takes that for a user's choice of its data. */
-static bool can_fill_mirror(struct mirror_world *w)
+/* Without this condition, replacing the mirror would destroy the only good copy. The holder may be
+ * behind, unknown to the managers, as long as `target` is not the peer that it has left. */
+static bool can_fill_mirror(struct mirror_world *w, const struct host *target)
 {
-    const struct host *holder = host_with(w, &w->command.set.holder);
+    for (const struct host *h = w->hosts; h < w->hosts + HOSTS; h++) {
+        const struct mirror_set *saved = &h->disk.state.set;
+        const bool needs_target =
+            target == host_with(w, &saved->holder) || target == host_with(w, &saved->mirror);
 
-    if (holder == NULL || host_with(w, &holder->disk.state.set.holder) != holder)
-        return false;
-    for (const struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
-        if (h->has_gone_back || has_damage(h, 0, SECTORS) || h->is_departing ||
-            h->disk.state.is_behind)
+        if (h->has_gone_back || has_damage(h, 0, SECTORS) ||
+            (needs_target && (h->is_departing || h->disk.state.is_behind)))
             return false;
+    }
     return true;
 }
 
@@ -307,7 +329,7 @@ static void add_faults(struct mirror_world *w, struct host *h)
     if (w->command.set.size < FULL_SIZE && world_happens(h, o->grow, "grows the volume"))
         mirror_set_grow(&w->command.set, w->command.set.size + FULL_SIZE / EXTENTS);
     add_disk_faults(w, h);
-    if (h != host_with(w, &w->command.set.holder) && can_fill_mirror(w) &&
+    if (h != host_with(w, &w->command.set.holder) && can_fill_mirror(w, h) &&
         retention_allows_replacement(w) && world_happens(h, o->replace, "is the new mirror")) {
         make_copy(h);
         mirror_set_replace(&w->command.set, &h->copy);
@@ -413,6 +435,7 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
                                           .holder = w->hosts[0].copy,
                                           .needs_both = w->options.needs_both != 0 };
     mirror_set_begin_epoch(&w->command.set);
+    w->command.chosen_in = 1;
     w->command.points =
         (struct points_command){ .keep = (int64_t)(2000 * w->options.interval_ms * NS_PER_MS),
                                  .budget = w->options.budget };

@@ -114,6 +114,8 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.is_fsck_forced = wanted.fsck != 0 && m->is_fsck_forced;
     if (is_made)
         wanted.points = points_command_of(&m->points, m->set.size);
+    if (is_made && command.action == COPY_MIRROR)
+        wanted.chosen_in = MAX(m->chosen_in, 1u);
     if (is_made || m->phase == MIRROR_FILLING || m->is_precopying)
         at->each(at->ctx, &m->set.holder.node_id, &command);
     wanted = (struct mirror_command){ .set = m->set,

@@ -201,6 +201,22 @@ bool mirror_set_promote(struct mirror_set *s)
     return true;
 }
 
+static bool is_same_copy(const struct mirror_copy *a, const struct mirror_copy *b)
+{
+    return memcmp(a->key, b->key, MIRROR_KEY_LEN) == 0;
+}
+
+const struct mirror_copy *mirror_awaited_peer(const struct mirror_set *saved, bool is_behind,
+                                              const struct mirror_set *next, uint64_t chosen_in)
+{
+    const struct mirror_copy *peer =
+        is_same_copy(&saved->holder, &next->holder) ? &saved->mirror : &saved->holder;
+
+    if (!is_behind || next->version <= saved->version || chosen_in > saved->version)
+        return NULL;
+    return is_same_copy(peer, &next->mirror) ? NULL : peer;
+}
+
 void mirror_set_grow(struct mirror_set *s, uint64_t size)
 {
     s->size = size;

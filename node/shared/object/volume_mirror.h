@@ -96,6 +96,9 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */ \
     /* one second. Only nodes that announce CAPABILITY_WRITE_DELAY apply this setting. */        \
     X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                            \
+    /* As in struct volume_mirror, but at least 1. A leader before 0.16.0 sends 0, and any */    \
+    /* new mirror then counts as a user's choice. */                                             \
+    X(S, 16, U64, ANY, chosen_in, NULL, OPTIONAL)                                                \
     X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                     \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
@@ -217,6 +220,7 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     /* newer than that change, this field holds the time of the change. Otherwise it is 0. The */ \
     /* managers use it to tell when the old limits are no longer needed. */                       \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
+    X(S, 15, BOOL, ANY, refuses_mirror, NULL, OPTIONAL) /* see mirror_awaited_peer() */           \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -280,6 +284,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     /* Nodes that the current holder could reach only through a relay. The mirror was moved */     \
     /* away from each of them for that reason. */                                                  \
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
+    /* The version of `set` in which a user last chose a holder that may lack writes. */           \
+    X(S, 52, U64, ANY, chosen_in, NULL, OPTIONAL)                                                  \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -375,6 +381,13 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder);
 
 /* The copies exchange their roles. False: the mirror is not in sync, and the set is unchanged. */
 bool mirror_set_promote(struct mirror_set *s);
+
+/* A copy that is behind refuses to be the holder of a new mirror, unless a user has chosen its data:
+ * only its former peer has the writes that it lacks. Returns that peer if the holder of `next` is in
+ * this position, or else NULL. `saved` and `is_behind` are what that holder has on its disk, and
+ * the result borrows `saved`. */
+const struct mirror_copy *mirror_awaited_peer(const struct mirror_set *saved, bool is_behind,
+                                              const struct mirror_set *next, uint64_t chosen_in);
 
 void mirror_set_begin_epoch(struct mirror_set *s);
 /* Neither the epoch nor the members change: the added space is zeros in both copies. */

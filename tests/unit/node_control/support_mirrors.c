@@ -25,11 +25,27 @@ static bool is_up(const struct id *node)
     return !id_is_none(node) && !t.l.is_down[number_of(&t.l, node)];
 }
 
+static void stay_behind(const struct mirror_command *c, struct mirror_status *s)
+{
+    struct mirror_set *saved = &t.left_in[t.l.volume];
+
+    if (c->chosen_in == 0 || c->chosen_in > saved->version) {
+        *saved = (struct mirror_set){ 0 };
+        return;
+    }
+    s->is_behind = true;
+    s->is_serving = s->is_mounted = s->is_connected = false;
+    s->wish = WISH_RESIGN;
+    if (mirror_awaited_peer(saved, true, &c->set, c->chosen_in) != NULL)
+        s->set = *saved;
+}
+
 static void answer(void *lab, const struct id *node, const struct copy_command *command)
 {
     const struct mirror_command *c = command->mirror;
     struct mirror_status s = t.says[number_of(lab, node)];
     struct copy_report r = { .command = *command, .mirror = &s };
+    struct mirror_command as_read;
 
     if (c == NULL && !(t.never_installs && command->action == COPY_INSTALL))
         obey(lab, node, command);
@@ -55,6 +71,11 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
                                     s.wish != WISH_RESTART && s.wish != WISH_RESIGN);
     if (s.wish == WISH_NONE && s.is_connected != s.set.is_in_sync)
         s.wish = s.is_connected ? WISH_ADD : WISH_DROP;
+    if (id_equal(&command->copy_id, &t.left_in[t.l.volume].mirror.id))
+        stay_behind(c, &s);
+    as_read = *c;
+    as_read.chosen_in = t.drops_choice ? 0 : c->chosen_in;
+    r.command.mirror = &as_read;
     assert_int_equal(
         control_reported(t.l.w.control, node, &(struct report){ .copies = { &r, 1 } }, t.l.w.now),
         0);

@@ -15,6 +15,8 @@ extern struct mirror_lab {
     struct lab l;
     size_t holder, mirror, third; /* at first */
     bool is_silent[NODES], is_cut[2], is_unmounted[2];
+    bool drops_choice;            /* from the command, as nodes before 0.16.0 do */
+    struct mirror_set left_in[2]; /* if set, the mirror of this list has left, and kept the list */
     bool never_installs, never_unmounts;
     enum fsck_outcome finds; /* a check that is asked for; FSCK_NONE: it does not end */
     const char *errors[NODES];

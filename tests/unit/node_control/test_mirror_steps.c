@@ -171,7 +171,8 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
 #define NEW_MIRROR \
     " v1.set.mirror.id=* .node_id=h3 .key= v1.set.version=2 .is_in_sync= v1.of_mirror= "
 #define OLD_HOLDER(how) "h3 v1.of_holder.error=a .generation=7 ." how " "
-#define ACCEPTED        NEW_MIRROR "v1.of_holder.error= .generation=0 .went_back= .is_behind="
+#define ACCEPTED \
+    NEW_MIRROR "v1.of_holder.error= .generation=0 .went_back= .is_behind= v1.chosen_in=2"
         DOES("h3 v1.mirror.obstacle=a .is_hindered .remaining=1" UNFIT,
              NEW_MIRROR "v1.mirror.former.id=x2 .node_id=h2 .key=2 v1.mirror.obstacle= "
                         ".is_hindered= .remaining=0 .unfit_since=",

@@ -158,6 +158,25 @@ TEST(test_a_promoted_mirror_serves_unless_it_is_outdated_or_cannot_save)
     }
 }
 
+TEST(test_a_copy_that_is_behind_takes_a_new_mirror_only_by_choice)
+{
+    enum { OLD_LEADER, NEVER, EARLIER, NOW };
+
+    for (int chosen = OLD_LEADER; chosen <= NOW; chosen++) {
+        const bool serves = chosen == OLD_LEADER || chosen == NOW;
+
+        begin();
+        MIRROR_REPLICA->cfg.state.is_behind = true;
+        pair.command.chosen_in =
+            chosen >= EARLIER ? pair.command.set.version + (chosen == NOW) : chosen == NEVER;
+        assert_true(mirror_set_promote(&pair.command.set));
+        mirror_set_replace(&pair.command.set, &(struct mirror_copy){ 0 });
+        replica_command(MIRROR_REPLICA, &pair.command);
+        assert_int_equal(MIRROR_STATUS.is_serving, serves);
+        assert_int_equal(MIRROR_STATUS.is_behind, !serves);
+    }
+}
+
 TEST(test_a_set_that_changes_no_role_costs_one_save)
 {
     begin();
@@ -623,6 +642,8 @@ TEST(test_sweeps_and_reports_of_the_generation_come_every_30_seconds)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_a_copy_that_is_behind_takes_a_new_mirror_only_by_choice,
+                                  pair_end),
         cmocka_unit_test_teardown(test_no_replica_starts_without_memory, pair_end),
         cmocka_unit_test_teardown(test_a_restarted_holder_inquires_only_if_it_could_serve,
                                   pair_end),

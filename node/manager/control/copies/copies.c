@@ -118,10 +118,12 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     struct backup_command backup;
     struct mirror_command mirror;
 
-    if (command->mirror != NULL && m->command->mirror != NULL &&
-        m->command->mirror->points.keep == 0) { /* nodes before 0.14 drop it */
+    if (command->mirror != NULL && m->command->mirror != NULL) {
         mirror = *command->mirror;
-        mirror.points = m->command->mirror->points;
+        if (m->command->mirror->points.keep == 0) /* nodes before 0.14 drop it */
+            mirror.points = m->command->mirror->points;
+        if (m->command->mirror->chosen_in == 0) /* nodes before 0.16 drop it */
+            mirror.chosen_in = 0;
         as_read.mirror = &mirror;
     }
     if (command->backup != NULL && m->command->backup != NULL) {

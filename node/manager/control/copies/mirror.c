@@ -247,6 +247,8 @@ static bool waits_for_choice(const struct plan *p, const struct volume_mirror *m
 {
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
 
+    if (m->of_holder.refuses_mirror && !m->set.is_in_sync)
+        return true;
     if (m->of_holder.is_behind)
         return n == NULL || node_is_down(n) || m->is_misplaced || m->of_mirror.went_back;
     return m->of_holder.went_back &&
@@ -260,7 +262,8 @@ static void accept_old_holder(struct plan *p, struct volume *v, struct id node)
     struct mirror_view *holder = &v->mirror->of_holder;
 
     mirror_abandon(p, v, node);
-    holder->went_back = holder->is_behind = false;
+    v->mirror->chosen_in = v->mirror->set.version;
+    holder->went_back = holder->is_behind = holder->refuses_mirror = false;
     holder->generation = 0;
     str_clear(&holder->error);
 }

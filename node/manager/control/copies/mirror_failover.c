@@ -162,6 +162,7 @@ static struct id fail_over(struct plan *p, const struct group *g)
             s->holder = s->mirror;
             mirror_set_replace(s, &(struct mirror_copy){ 0 });
             mirror_set_begin_epoch(s);
+            v->mirror->chosen_in = s->version;
             hand_over(p, v, /*is_whole=*/false);
         }
         copy_set_error(p, &v->mirror->missing, missing.text);
@@ -580,6 +581,27 @@ static bool holds_old_data(struct plan *p, struct volume *v, const struct mirror
     return true;
 }
 
+static const struct mirror_copy *awaited_peer(const struct volume_mirror *m,
+                                              const struct mirror_status *holder)
+{
+    return mirror_awaited_peer(&holder->set, holder->is_behind, &m->set, m->chosen_in);
+}
+
+/* Undoes the replacement of the mirror `peer`, which has writes that the holder lacks. The holder
+ * can then give its role back. If that copy was not kept, a user has to accept the loss. */
+static void recall_mirror(struct plan *p, struct volume *v, const struct mirror_copy *peer)
+{
+    struct volume_mirror *m = v->mirror;
+
+    if (m->set.is_in_sync || id_is_none(&m->former.id) || !id_equal(&m->former.id, &peer->id))
+        return;
+    volume_discard_copy(p, v, m->set.mirror.id, m->set.mirror.node_id);
+    mirror_abandon(p, v, m->former.node_id);
+    m->set.mirror = m->former;
+    m->former = (struct mirror_copy){ 0 };
+    m->of_holder.refuses_mirror = false;
+}
+
 /* Acts on a status from the holder. `unmounts` is set if the status answers a command to
  * unmount. */
 static void follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
@@ -623,6 +645,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
         volume_release(p, v);
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
+    } else if (m->of_holder.refuses_mirror) {
+        m->resigns = true;
+        recall_mirror(p, v, awaited_peer(m, s));
     } else if (!(s->is_behind && m->of_mirror.went_back)) {
         /* Grant the holder's request, if any, such as a request to count the mirror as in sync.
          * Nothing is granted if both copies have lost writes, because a user must then choose which
@@ -738,10 +763,12 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         take_newer_set(p, v, &s->set);
         return;
     }
-    /* Stop suspecting that this node has a newer in-sync list than the managers, in two cases:
+    view->refuses_mirror = holds && awaited_peer(m, s) != NULL;
+    /* Stop suspecting that this node has a newer in-sync list than the managers, in three cases:
      * - The node reports the same version of the list.
+     * - The node keeps an older version, because it refuses the mirror in this one.
      * - The node is the mirror, and has lost the list along with its disk image. */
-    if (s->set.version == m->set.version || (s->is_lost && !holds))
+    if (s->set.version == m->set.version || view->refuses_mirror || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;

@@ -129,8 +129,8 @@ void generation_change_set(struct replica *r, struct replica_state *next, bool h
     if (!has_new_peer)
         return;
     /* Forget what the old peer has reported, and clear the flags that mark the local data as
-     * outdated. The managers give an outdated copy a new peer only after a user has chosen to keep
-     * that copy. From then on, its data counts as current. */
+     * outdated. A holder that is behind gets here only after a user has chosen to keep its data;
+     * see replica_command(). From then on, that data counts as current. */
     next->peer_generation = g->heard = 0;
     next->is_behind = next->went_back = false;
 }

@@ -26,7 +26,8 @@
  *   - Each extent in which the two images may differ, also after a loss of power, is marked on the
  *     disk of at least one replica. A new image is all zeros apart from its marked extents.
  *   - A replica that is behind does not serve. If a promotion has overtaken its report, the
- *     managers give the role back to the former holder.
+ *     managers give the role back to the former holder. It takes a new mirror only if a user has
+ *     chosen its data.
  *   - After a failed write or sync the replica does nothing more. A failed sync is never retried:
  *     the kernel may have dropped the unwritten pages, and would report success the second time. A
  *     failed read of the image affects only that sector. */
@@ -237,6 +238,11 @@ void replica_command(struct replica *r, const struct mirror_command *command)
      * this replica no role, or if the volume would be too large for the bitmaps. */
     if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
         !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.bitmap_len * extent_len(r))
+        return;
+    /* Saving `s` would make this replica forget which copy has the writes that it lacks. Its status
+     * shows the managers why it keeps the older list. */
+    if (holds && command->chosen_in != 0 &&
+        mirror_awaited_peer(&next.set, next.is_behind, s, command->chosen_in) != NULL)
         return;
     /* An epoch is a period in which one holder serves the volume; a failover or a restart ends it.
      * Stop serving before the new epoch is saved below, so that no flush from the old epoch can

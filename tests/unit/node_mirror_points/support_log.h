@@ -34,6 +34,9 @@ static struct copy {
     int list_error, resize_error, remove_error, sync_error;
     int record_error;    /* when anything but a header is read */
     unsigned torn_reads; /* so many of the next reads get a wrong first byte */
+    /* After `good_reads` reads, the next `bad_reads` return `read_error`. */
+    unsigned good_reads, bad_reads;
+    int read_error;
     size_t read_len, file_writes, blocking_syncs;
     struct point_sync last_blocking_sync;
     bool lists_backwards;
@@ -69,6 +72,12 @@ static inline int read_file(UNUSED void *ctx, uint64_t number, uint64_t offset, 
 
     if (!f->exists)
         return -ENOENT;
+    if (copy.good_reads > 0) {
+        copy.good_reads--;
+    } else if (copy.bad_reads > 0) {
+        copy.bad_reads--;
+        return copy.read_error;
+    }
     if (offset > 0 && copy.record_error != 0)
         return copy.record_error;
     len = offset >= f->len ? 0 : MIN(len, f->len - offset);

@@ -4,6 +4,8 @@
 
 #include "node/worker/mirror/points/transfer.h"
 
+#define RETRIES_PER_INTERVAL 60
+
 /* Appends records to a point's file, and caches which sectors the file already has. A sector that
  * is evicted from the cache may be recorded twice; readers ignore the second record. */
 struct record_writer {
@@ -165,6 +167,7 @@ struct point_log {
     /* `review_at` is the earliest time at which retention.c next decides which rewind points to
      * keep. It starts no merge before `merge_at`. */
     mono_ns review_at, merge_at;
+    mono_ns read_at; /* after a read has lacked resources, no job begins before this time */
     struct point_summary summary;
     struct job job;
     struct seen_sectors seen;

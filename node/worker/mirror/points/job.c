@@ -59,7 +59,7 @@ uint64_t seen_add(struct point_log *l, const struct point_record *r)
 
 bool job_may_begin(const struct point_log *l)
 {
-    return l->job.kind == JOB_NONE && !l->job.is_syncing && l->error == 0;
+    return l->job.kind == JOB_NONE && !l->job.is_syncing && l->error == 0 && l->now >= l->read_at;
 }
 
 void job_begin(struct point_log *l, enum job_kind kind, uint64_t subject)
@@ -103,11 +103,15 @@ void job_give_up(struct point_log *l)
 
 /* --- Reading */
 
-/* Handles damage that the background job has found in file `number`. Always cancels the job. Also
- * drops the points that need the file, unless a rewind may be running. */
-static void note_damage(struct point_log *l, uint64_t number)
+/* Cancels the background job, which could not read file `number`. If the file is damaged, drops the
+ * points that need it, unless a rewind may be running. Otherwise the job is repeated later. */
+static void fail_reading(struct point_log *l, uint64_t number, int err)
 {
     job_cancel(l);
+    if (!point_error_is_damage(err)) {
+        l->read_at = l->now + (mono_ns)l->cfg.interval / RETRIES_PER_INTERVAL;
+        return;
+    }
     l->check_below = MIN(l->check_below, number);
     log_drop_damaged(l, number);
 }
@@ -117,7 +121,7 @@ bool job_read_file(struct point_log *l, uint64_t number)
     const int rc = point_reader_start(&l->job.reader, number);
 
     if (rc < 0)
-        note_damage(l, number);
+        fail_reading(l, number, rc);
     return rc == 0;
 }
 
@@ -152,7 +156,7 @@ void job_step(struct point_log *l)
         const int rc = point_reader_next_in_file(&j->reader, &r);
 
         if (rc < 0)
-            note_damage(l, j->reader.point.number);
+            fail_reading(l, j->reader.point.number, rc);
         else if (rc == 0)
             end_file(l);
         else if (j->kind == JOB_MERGE)

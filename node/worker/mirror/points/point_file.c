@@ -13,8 +13,8 @@
 #include "node/worker/mirror/points/zero_runs.h"
 
 #define SUM_LEN 8
-/* A read that finds corruption is retried, because another process may have been rewriting the
- * header or the record's head at that moment. */
+/* A read that fails or finds corruption is retried, because damage costs points. The disk's fault
+ * may pass, or another process may have been rewriting the header or the record's head. */
 #define READ_ATTEMPTS 3
 
 enum { VERSION_PLAIN = 1, VERSION_PACKED = 2 };
@@ -42,6 +42,11 @@ enum {
 static uint64_t sum_of(const uint8_t *bytes, size_t len, uint64_t number, uint64_t offset)
 {
     return XXH3_64bits_withSeed(bytes + SUM_LEN, len - SUM_LEN, (number << 40) + offset);
+}
+
+bool point_error_is_damage(int err)
+{
+    return err != -ENOMEM && err != -EMFILE && err != -ENFILE && err != -EINTR && err != -EAGAIN;
 }
 
 /* --- Headers */
@@ -114,7 +119,7 @@ int point_header_read(const struct point_store *s, uint64_t number, struct point
 {
     int rc = ERR_CORRUPT;
 
-    for (int i = 0; i < READ_ATTEMPTS && rc == ERR_CORRUPT; i++)
+    for (int i = 0; i < READ_ATTEMPTS && rc < 0; i++)
         rc = read_header_once(s, number, out);
     return rc;
 }
@@ -131,7 +136,7 @@ struct listing {
     struct point_list *all;
 };
 
-/* Inserts the point in the order of numbers. A file that cannot be read is left out, and so breaks
+/* Inserts the point in the order of numbers. A damaged file is left out, and so breaks
  * the chain of all older points. File 0 is an unfinished merge of 0.14.0. */
 static int add_point(void *listing, uint64_t number)
 {
@@ -139,9 +144,10 @@ static int add_point(void *listing, uint64_t number)
     struct point_list *all = l->all;
     size_t at = all->count;
     struct point p;
+    const int rc = number == 0 ? -ENOENT : point_header_read(l->store, number, &p);
 
-    if (number == 0 || point_header_read(l->store, number, &p) < 0)
-        return 0;
+    if (rc < 0)
+        return point_error_is_damage(rc) ? 0 : rc;
     while (at > 0 && all->items[at - 1].number > number)
         at--;
     if (all->count < all->cap) {
@@ -263,7 +269,7 @@ static int read_whole(const struct point_reader *r, size_t at, size_t len)
 }
 
 /* Returns 1 and a record, or 0 if the file ends before the record does. */
-static int read_record(struct point_reader *r, struct point_record *out)
+static int read_record_once(struct point_reader *r, struct point_record *out)
 {
     const uint8_t *head = r->buffer;
     int rc = read_whole(r, 0, POINT_RECORD_HEAD_LEN);
@@ -298,14 +304,24 @@ static int read_record(struct point_reader *r, struct point_record *out)
     return 1;
 }
 
+/* Only an open file may end within a record. */
+static int read_record(struct point_reader *r, struct point_record *out)
+{
+    int rc = ERR_CORRUPT;
+
+    for (int i = 0; i < READ_ATTEMPTS && rc < 0; i++) {
+        rc = read_record_once(r, out);
+        if (rc == 0 && r->point.next != 0)
+            rc = ERR_CORRUPT;
+    }
+    return rc;
+}
+
 int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
 {
-    int rc;
-
     if (r->point.next == 0) {
-        rc = ERR_CORRUPT;
-        for (int i = 0; i < READ_ATTEMPTS && rc == ERR_CORRUPT; i++)
-            rc = read_record(r, out);
+        int rc = read_record(r, out);
+
         if (rc != 0)
             return rc;
         /* The writer may have closed the file meanwhile, or dropped it. */
@@ -315,8 +331,7 @@ int point_reader_next_in_file(struct point_reader *r, struct point_record *out)
     }
     if (r->offset >= r->point.len)
         return 0;
-    rc = read_record(r, out);
-    return rc == 0 ? ERR_CORRUPT : rc;
+    return read_record(r, out);
 }
 
 /* Moves the reader from its current file, A, to the file B that A's header links to. Returns

@@ -109,6 +109,10 @@ struct point_store {
     size_t sector_len;
 };
 
+/* Returns whether an error in reading a header or record shows that the file is unusable. Such a
+ * read has failed several times. A lack of memory or descriptors says nothing about the file. */
+bool point_error_is_damage(int err);
+
 /* --- Headers */
 
 uint32_t point_flags(const struct point *p);

@@ -11,7 +11,6 @@
 
 #include "node/worker/mirror/points/impl.h"
 
-#define RETRIES_PER_INTERVAL 60
 /* The other node refuses to send rewind points if the two nodes have no point in common. The
  * retry delay doubles after each refusal, at most this many times. The delays add up to about
  * two minutes (twice `cfg.interval`), enough for both nodes to create a new, common point. */
@@ -237,6 +236,7 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
 {
     const struct point *before = point_log_find_name(l, request->before),
                        *after = point_log_find_name(l, request->after), *p = NULL;
+    int rc;
 
     /* The requested point is sent as its differences from the point `shared`. Refuse if:
      *   - `shared` is older than `before`, the upper bound of the request.
@@ -260,9 +260,11 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
     out->is_unmeasured = p->is_unmeasured || p + 1 != before;
     l->sending.last = shared->number;
     l->sending.is_outdated = false;
-    if (point_reader_start(&l->sending.reader, p->number) == 0)
+    rc = point_reader_start(&l->sending.reader, p->number);
+    if (rc == 0)
         return POINT_PAUSED;
-    log_drop_damaged(l, p->number);
+    if (point_error_is_damage(rc))
+        log_drop_damaged(l, p->number);
     return POINT_FAILED;
 }
 
@@ -292,7 +294,7 @@ enum point_answer point_send_next(struct point_log *l, struct point_record *out)
     while ((rc = point_reader_next_in_file(r, out)) == 0 && r->point.next != l->sending.last)
         if ((rc = point_reader_start(r, file = r->point.next)) < 0)
             break;
-    if (rc < 0)
+    if (rc < 0 && point_error_is_damage(rc))
         log_drop_damaged(l, file);
     return rc < 0 ? POINT_FAILED : rc == 0 ? POINT_SENT : POINT_PAUSED;
 }

@@ -10,10 +10,14 @@ points=node/worker/mirror/points
 sets=node/shared/object/volume_mirror.c
 failed=0
 
-compile() { cc -std=c17 -O1 -w -D_GNU_SOURCE -I. -x c -c - -o "$work/${1//\//_}.o"; } # FILE <TEXT
-for file in "$protocol"/*.c "$points"/*.c "$sets" node/shared/object/volume_points.c chaos/sim/mirror/*.c chaos/sim/{program,trace}.c; do
-    compile "$file" <"./$file"
-done
+compile() { cc -std=c17 -O1 -w -D_GNU_SOURCE "$checks" -I. -x c -c - -o "$work/${1//\//_}.o"; } # FILE <TEXT
+compile_all() {
+    for file in "$protocol"/*.c "$points"/*.c "$sets" node/shared/object/volume_points.c chaos/sim/mirror/*.c chaos/sim/{program,trace}.c; do
+        compile "$file" <"./$file"
+    done
+}
+checks=-USHOAL_DCHECK
+compile_all
 
 link() { # PROGRAM
     # shellcheck disable=SC2046
@@ -22,20 +26,25 @@ link() { # PROGRAM
 }
 link unchanged
 
-plant() { # MEANING FILE OLD NEW
-    local text found
-    text=$(<"$2")
-    mv "$work/${2//\//_}.o" "$work/sound"
-    compile "$2" <<<"${text/"$3"/"$4"}"
+link_with_bug() { # FILE OLD NEW
+    local text
+    text=$(<"$1")
+    mv "$work/${1//\//_}.o" "$work/sound"
+    compile "$1" <<<"${text/"$2"/"$3"}"
     link sim
+    mv "$work/sound" "$work/${1//\//_}.o"
+}
+
+plant() { # MEANING FILE OLD NEW
+    local found
+    link_with_bug "${@:2}"
     found=$("$work/sim" --once --count 1000 | grep FAILED || true)
-    if [[ $text != *"$3"* || -z $found ]]; then
+    if [[ $(<"$2") != *"$3"* || -z $found ]]; then
         found="NOT NOTICED" failed=1
     elif ! "$work/unchanged" --once --seed "$(cut -d ' ' -f 2 <<<"$found")" >/dev/null; then
         found="FAILS WITHOUT THE BUG TOO: $found" failed=1
     fi
     echo "$1: $found"
-    mv "$work/sound" "$work/${2//\//_}.o"
 }
 
 plant 'no flush at the mirror' $protocol/mirror.c 'replica_begin_sync(r);' ''
@@ -105,4 +114,51 @@ plant 'each step of the clock is followed at once' $protocol/points.c 'p->follow
 plant 'a step of the clock counts as age' $points/retention.c 'p->is_unmeasured || to < from' 'to < from'
 plant 'a mirror takes a point while it catches up' $protocol/points.c '(flags & POINT_IS_PRESENT) == 0' 'false'
 plant 'a write does not look at the clock' $protocol/points.c $'r->points.written_at = now;\n' ''
+
+# The simulator's rules have found the bugs above. Each of the following must trip a certain assertion.
+checks=-DSHOAL_DCHECK
+compile_all
+ulimit -c 0
+
+trips() { # PART-OF-ITS-MESSAGE FILE OLD NEW
+    local found
+    link_with_bug "${@:2}"
+    found=$("$work/sim" --once --count 1000 2>&1 || true)
+    if [[ $(<"$2") != *"$3"* ]] || ! grep -F -- "$1" <<<"$found" | grep '<stdin>'; then
+        echo "$1: NOT NOTICED: $found"
+        failed=1
+    fi
+}
+
+trips 'p->number < p[1].number' $points/log.c 'l->last_number = p.number;' ''
+trips 'p->next > p->number' $points/log.c 'previous->next = p.number;' ''
+trips 'l->writer.file == newest->number' $points/log.c 'writer_reset(l, &l->writer, p.number);' ''
+trips 's->begun == s->ended' $points/syncs.c 's->begun++;' ''
+trips 'log_find_number(l, j->subject)' $points/merge.c 'l->job.kind = JOB_NONE;' ''
+trips '== (j->kind == JOB_MERGE)' $points/lacks.c 'return p->number - 1 != (p == l->all.items ? 0 : p[-1].number);' 'return p->number > 1;'
+trips '!is_needed_by_older' $points/merge.c 'first->next = victim->next;' ''
+trips 'has_successor' $points/log.c 'l->has_unsynced_removals = false;' ''
+trips 'covered.count == 0' $points/log.c $'forgo_end(l);\n    l->last_number' 'l->last_number'
+trips 'rc == 0 && l->first_unsynced' $points/log.c 'note_unsynced(l, l->writer.file);' ''
+trips 's->awaited > s->begun' $points/syncs.c 's->begun + (l->first_unsynced != 0)' 's->begun'
+trips '<= l->newest_on_image' $points/syncs.c 'MIN(l->syncs.newest_synced, l->newest_on_image)' 'l->syncs.newest_synced'
+trips 'draft.synced_len ==' $points/merge.c 'j->stage++;' 'if (++j->stage == STAGE_SYNCING_RECORDS) merge_commit_header(l);'
+trips '== STAGE_SYNCING_HEADER' $points/job.c '? merge_commit_header :' '? merge_finish :'
+trips '== STAGE_SYNCING_RECORDS' $points/transfer.c 'j->stage = STAGE_SYNCING_RECORDS;' 'fetch_commit_header(l);'
+trips 'count_blockers' $protocol/queue.c ' && b->blockers == 0' ''
+trips 'point_log_has_synced' $protocol/queue.c '(b->hold == 0 ||' '(true ||'
+trips '== unwritten' $protocol/queue.c 'q->unwritten -= b->len;' ''
+trips '== before_sync' $protocol/queue.c 'q->writes_before_sync -= b->is_before_sync;' ''
+trips 'q->sync.is_running' $protocol/queue.c ' && q->writes_before_sync == 0' ''
+trips 'r->disk_error < 0' $protocol/replica.c $'= err;\n        replica_stop_serving(r);' '= err;'
+trips 'substitutes.count > 0' $protocol/mirror.c 'next.is_partial = true;' \
+    'next.is_partial = true, substitutes_add(r, e->message.at, slice_of(e->message.data.ptr, r->cfg.sector_len));'
+trips 'r->covered <= r->applied' $protocol/holder.c 'r->covered = r->applied;' 'r->covered = r->accepted;'
+trips 'r->offered_in !=' $protocol/holder.c '|| !holder_may_count_mirror(r)' '|| !r->cfg.state.set.is_in_sync'
+trips 'BITMAP_MARKS' $protocol/bits.c 'return are_durable;' 'return are_durable || which == BITMAP_MARKS;'
+trips 'BITMAP_DIRTY' $protocol/bits.c 'return are_durable;' 'return are_durable || which == BITMAP_DIRTY;'
+trips 'b->durable[' $protocol/bits.c 'b->durable[i] &= b->saving[i];' ''
+trips 'state.is_partial' $protocol/mirror.c 'next.is_partial = true;' ''
+trips 'answer_flush' $protocol/mirror.c 'r->is_syncing || s->stage' '(r->is_syncing && s->syncing.kind == 0) || s->stage'
+trips 'leave' $protocol/mirror.c 'if (!record_being_behind(r))' 'if (false)'
 exit "$failed"

@@ -228,6 +228,9 @@ void writer_pad(struct point_log *l, struct record_writer *w, const struct point
 NODISCARD int writer_append(struct point_log *l, struct record_writer *w, struct point *p,
                             const struct point_record *r);
 
+/* invariants.c */
+void log_check_invariants(const struct point_log *l);
+
 /* recover.c */
 NODISCARD int log_recover(struct point_log *l, bool is_trusted);
 

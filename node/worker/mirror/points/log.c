@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/invariant.h"
 #include "node/worker/mirror/points/impl.h"
 
 int point_log_open(const struct point_log_config *cfg, bool is_trusted, struct point_log **out)
@@ -170,6 +171,7 @@ void log_drop_oldest(struct point_log *l)
         l->first_unconfirmed = 0;
     if (!has_successor)
         log_sync_removals(l);
+    DCHECK(has_successor || !l->has_unsynced_removals);
 }
 
 /* The current point takes no space, and so is never dropped here. Neither is a point that ends at
@@ -358,6 +360,7 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns 
         previous->next = p.number;
         log_rewrite_header(l, previous);
     }
+    DCHECK(l->forgoing.covered.count == 0); /* the new point needs every sector saved */
     return l->all.count > 0 && l->error == 0;
 }
 
@@ -542,6 +545,7 @@ static void save_record(struct point_log *l, const struct point_record *r)
     note_unsynced(l, l->writer.file);
     if (rc < 0)
         log_give_up(l, rc);
+    DCHECK(l->error < 0 || l->all.count == 0 || (rc == 0 && l->first_unsynced != 0));
 }
 
 /* Each run of sectors becomes one record. A run of zeros has no data, so writing to unused space costs

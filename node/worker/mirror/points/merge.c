@@ -9,6 +9,7 @@
  *      length and continue with B.
  *   3. Delete B's file. If a crash prevents this, B remains a valid point, because it still links
  *      to C. */
+#include "base/invariant.h"
 #include "node/worker/mirror/points/impl.h"
 
 static const struct point *first_that_skips(const struct point_log *l, const struct point *victim)
@@ -84,6 +85,7 @@ void merge_commit_header(struct point_log *l)
     const struct point *victim = log_find_number(l, l->job.subject);
     struct point *first = log_find_number(l, l->job.draft.number);
 
+    CHECK(l->job.draft.synced_len == l->job.draft.len);
     first->len = first->synced_len = l->job.draft.len;
     first->next = victim->next;
     first->added += victim->added;
@@ -95,10 +97,20 @@ void merge_commit_header(struct point_log *l)
         job_give_up(l);
 }
 
+static bool is_needed_by_older(const struct point_log *l, const struct point *p)
+{
+    for (const struct point *older = l->all.items; older < p; older++)
+        if (older->next == p->number)
+            return true;
+    return false;
+}
+
 void merge_finish(struct point_log *l)
 {
     struct point *victim = log_find_number(l, l->job.subject);
 
+    DCHECK(l->job.syncing_stage == STAGE_SYNCING_HEADER);
+    CHECK(!is_needed_by_older(l, victim));
     l->job.kind = JOB_NONE;
     log_drop_at(l, (size_t)(victim - l->all.items));
 }

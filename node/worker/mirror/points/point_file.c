@@ -150,6 +150,8 @@ static int add_point(void *listing, uint64_t number)
         return point_error_is_damage(rc) ? 0 : rc;
     while (at > 0 && all->items[at - 1].number > number)
         at--;
+    if (at > 0 && all->items[at - 1].number == number) /* as for the names "1" and "01" */
+        return 0;
     if (all->count < all->cap) {
         memmove(&all->items[at + 1], &all->items[at], (all->count++ - at) * sizeof(p));
         all->items[at] = p;

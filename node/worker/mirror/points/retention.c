@@ -19,6 +19,7 @@
  * A point's age is the sum of the time spans between consecutive points, from itself to the
  * present. A span counts as zero if the wall clock may have jumped during it. So setting the
  * clock far ahead does not make points expire. */
+#include "base/invariant.h"
 #include "node/worker/mirror/points/impl.h"
 
 #define PRECIOUS_DEPLOYS 5
@@ -515,6 +516,9 @@ static bool review(struct point_log *l)
 
 int point_log_step(struct point_log *l, mono_ns now)
 {
+    /* This judges the calls since the last step, before a review relies on their results. */
+    if (DCHECK_IS_ON)
+        log_check_invariants(l);
     log_set_time(l, now);
     if (l->policy.pin != 0 && l->job.kind == JOB_MERGE)
         job_cancel(l);

@@ -14,6 +14,7 @@
  *     the headers needed to read them.
  *   - A rewind point is confirmed only when its file and all earlier writes to the image are on
  *     disk. Otherwise a crash could change the point's content. */
+#include "base/invariant.h"
 #include "node/worker/mirror/points/impl.h"
 
 uint64_t point_log_hold(struct point_log *l)
@@ -21,6 +22,7 @@ uint64_t point_log_hold(struct point_log *l)
     struct files_syncs *s = &l->syncs;
 
     s->awaited = MAX(s->awaited, s->begun + (l->first_unsynced != 0));
+    DCHECK(IMPLIES(l->first_unsynced != 0, s->awaited > s->begun));
     return s->awaited > s->ended ? s->awaited : 0;
 }
 
@@ -42,6 +44,7 @@ static void confirm_points(struct point_log *l)
         struct point *p = log_find_number(l, l->first_unconfirmed++);
 
         if (p != NULL) {
+            DCHECK(p->number <= l->syncs.newest_synced && p->number <= l->newest_on_image);
             p->is_confirmed = true;
             log_rewrite_header(l, p);
         }

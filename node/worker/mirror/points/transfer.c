@@ -9,6 +9,7 @@
  *     missing before A. The flag of B is cleared only after A is on disk. */
 #include "node/worker/mirror/points/transfer.h"
 
+#include "base/invariant.h"
 #include "node/worker/mirror/points/impl.h"
 
 /* The other node refuses to send rewind points if the two nodes have no point in common. The
@@ -196,6 +197,7 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
 
 void fetch_commit_header(struct point_log *l)
 {
+    CHECK(l->job.syncing_stage == STAGE_SYNCING_RECORDS);
     if (point_header_write(&l->cfg.store, &l->job.draft) < 0)
         postpone(l);
 }

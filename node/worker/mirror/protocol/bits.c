@@ -10,6 +10,7 @@
  * it. */
 #include <string.h>
 
+#include "base/invariant.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 #define SEQUENTIAL_EXTENTS 8
@@ -58,6 +59,15 @@ bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent,
     return are_durable;
 }
 
+bool bits_are_durable(const struct replica *r, enum replica_bitmap which, uint64_t offset,
+                      size_t len)
+{
+    for (uint64_t i = offset / extent_len(r); i * extent_len(r) < offset + len; i++)
+        if (!has_bit(r->bitmaps[which].durable, i))
+            return false;
+    return true;
+}
+
 /* Schedules a save after the caller has cleared bits. */
 void bits_save_soon(struct replica *r, enum replica_bitmap which)
 {
@@ -75,6 +85,16 @@ int bits_save_now(struct replica *r, enum replica_bitmap which)
     b->changed_to = 0;
     memcpy(b->durable, bits.ptr, bits.len);
     return r->cfg.io->save_bits(r->cfg.ctx, which, 0, bits);
+}
+
+static void check_invariants(const struct saved_bitmap *b)
+{
+    const struct disk_request *save = &b->save.request;
+
+    if (!DCHECK_IS_ON)
+        return;
+    for (size_t i = 0; i < save->len; i++)
+        CHECK((b->durable[save->offset + i] & ~save->data[i]) == 0);
 }
 
 void bits_step(struct replica *r)
@@ -96,6 +116,7 @@ void bits_step(struct replica *r)
         b->changed_to = 0;
         b->is_save_outdated = false;
         queue_submit(r, &b->save);
+        check_invariants(b);
     }
 }
 

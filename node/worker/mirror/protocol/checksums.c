@@ -21,7 +21,7 @@
 #include <xxhash.h>
 
 #include "base/byte_order.h"
-#include "base/check.h"
+#include "base/invariant.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 /* A placeholder for the checksum of a sector that could not be repaired. It is stored if the
@@ -169,6 +169,7 @@ bool checksums_write(struct replica *r, struct entry *e)
     const struct slice data = e->message.data;
 
     DCHECK(replica_covers(r, offset, data.len));
+    DCHECK(bits_are_durable(r, BITMAP_DIRTY, offset, data.len));
     if (!points_save(r, e))
         return false;
     queue_write(r, e->data, offset, data.len);

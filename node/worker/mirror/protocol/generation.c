@@ -18,7 +18,6 @@
  *     back cannot hide that by running alone for a while.
  *   - A holder that has gone back sends no block. A mirror that has gone back is compared in full,
  *     and refuses to serve until that is done. */
-#include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 #define SAVE_EVERY_NS NS_PER_S
@@ -246,5 +245,4 @@ void generation_step(struct replica *r)
         g->reported = r->cfg.state.generation;
         g->report_at = r->now + REPORT_EVERY_NS;
     }
-    DCHECK(r->cfg.state.shared_generation <= r->cfg.state.generation);
 }

@@ -29,7 +29,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "base/invariant.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 /* How long a disk may stall before it counts as hung. A disk is stalled while it makes no progress
@@ -161,6 +161,8 @@ static void acknowledge(struct replica *r)
         r->whole_at = r->session.heard_at;
         r->flushed = MAX(r->flushed, r->session.common);
     } else if (may_go_alone(r)) {
+        DCHECK(r->has_mirror_left ||
+               (!r->cfg.state.set.is_in_sync && r->offered_in != r->cfg.state.set.version));
         r->flushed = r->synced;
     }
     acknowledge_writes(r);
@@ -262,6 +264,7 @@ uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data)
  * BITMAP_MARKS). Otherwise a crash could leave the copies different, with no record of where. */
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
 {
+    DCHECK(bits_are_durable(r, BITMAP_MARKS, e->message.at, e->message.data.len));
     if (!points_note_write(r, now) || !checksums_write(r, e))
         return false;
     r->has_written = true;
@@ -358,6 +361,13 @@ bool holder_receive(struct replica *r, const struct message *m)
     }
 }
 
+static void check_invariants(const struct replica *r)
+{
+    /* Acknowledging a flush that is not on this disk would lose data, so this check is always on. */
+    CHECK(r->flushed <= r->synced && r->synced <= r->syncing && r->syncing <= r->requested);
+    DCHECK(r->acknowledged <= r->covered && r->covered <= r->applied);
+}
+
 void holder_step(struct replica *r)
 {
     if (is_connected(r))
@@ -378,6 +388,5 @@ void holder_step(struct replica *r)
         r->syncing = r->requested;
         replica_begin_sync(r);
     }
-    /* Acknowledging a flush that is not on this disk would lose data, so this check is always on. */
-    CHECK(r->flushed <= r->synced && r->synced <= r->syncing && r->syncing <= r->requested);
+    check_invariants(r);
 }

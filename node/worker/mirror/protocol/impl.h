@@ -498,6 +498,8 @@ bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent,
                   size_t len);
 void bits_save_soon(struct replica *r, enum replica_bitmap which);
 NODISCARD int bits_save_now(struct replica *r, enum replica_bitmap which);
+bool bits_are_durable(const struct replica *r, enum replica_bitmap which, uint64_t offset,
+                      size_t len);
 void bits_step(struct replica *r);
 void bits_saved(struct replica *r, enum replica_bitmap which, int err);
 

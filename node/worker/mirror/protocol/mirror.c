@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/byte_order.h"
+#include "base/invariant.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 /* --- The holder's questions */
@@ -79,6 +80,7 @@ static bool apply_write(struct replica *r, struct entry *e)
         if (!replica_save_state(r, &next))
             return false;
     }
+    DCHECK(IMPLIES(r->session.stage == STAGE_CATCHING_UP, r->cfg.state.is_partial));
     return checksums_write(r, e);
 }
 
@@ -228,6 +230,7 @@ static void answer_flush(struct replica *r)
     struct session *s = &r->session;
     const bool has_all = s->syncing.value != 0;
 
+    DCHECK(!r->is_syncing);
     if (has_all && s->stage != STAGE_CAUGHT_UP && !become_whole(r))
         return;
     replica_send(r, (struct message){ .kind = MESSAGE_FLUSHED, .at = s->syncing.at });
@@ -242,6 +245,7 @@ static void leave(struct replica *r)
 {
     if (!record_being_behind(r))
         return;
+    DCHECK(r->cfg.state.is_behind);
     replica_send(r, (struct message){ .kind = MESSAGE_LEAVE });
     r->session.stage = STAGE_LEFT;
     backlog_clear(r);

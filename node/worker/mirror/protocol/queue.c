@@ -20,7 +20,7 @@
  *   - Nothing is submitted once the disk has failed. */
 #include <string.h>
 
-#include "base/check.h"
+#include "base/invariant.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 /* A request counts as hung after this long, even if other requests complete. Linux has the same
@@ -71,12 +71,19 @@ static bool conflict(const struct buffer *a, const struct buffer *b)
            a->state != BUFFER_FETCHES_CHECKSUMS && b->state != BUFFER_FETCHES_CHECKSUMS;
 }
 
+static size_t count_blockers(const struct queue *q, const struct buffer *b)
+{
+    size_t count = 0;
+
+    for (struct list *it = q->unfinished.next; it != &b->link; it = it->next)
+        count += conflict(BUFFER_AT(it), b);
+    return count;
+}
+
 static void enqueue(struct queue *q, struct buffer *b)
 {
-    b->blockers = 0;
-    LIST_EACH (it, &q->unfinished)
-        b->blockers += conflict(BUFFER_AT(it), b);
     list_push_back(&q->unfinished, &b->link);
+    b->blockers = count_blockers(q, b);
 }
 
 static void copy_overlap(struct buffer *load, const struct buffer *write)
@@ -116,6 +123,8 @@ static bool can_replace_sync(const struct replica *r, const struct buffer *b)
 /* Submits a disk request for one part of the buffer. `offset` is a position in the disk image. */
 static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
 {
+    DCHECK(count_blockers(&r->queue, b) == 0);
+    DCHECK(r->disk_error < 0 || b->hold == 0 || point_log_has_synced(r->cfg.points, b->hold));
     b->operation.request = (struct disk_request){
         .verb = b->state == BUFFER_WRITES ? VERB_WRITE : VERB_READ,
         .offset = offset,
@@ -323,6 +332,24 @@ static void submit_points_syncs(struct replica *r)
     }
 }
 
+static void check_invariants(const struct replica *r)
+{
+    const struct queue *q = &r->queue;
+    size_t unwritten = 0, before_sync = 0;
+
+    if (!DCHECK_IS_ON || r->disk_error < 0)
+        return;
+    LIST_EACH (it, &q->unfinished) {
+        const struct buffer *b = BUFFER_AT(it);
+
+        unwritten += b->state == BUFFER_WRITES ? b->len : 0;
+        before_sync += b->is_before_sync;
+    }
+    CHECK(q->unwritten == unwritten);
+    CHECK(q->writes_before_sync == before_sync);
+    CHECK(IMPLIES(q->sync.is_running, before_sync == 0));
+}
+
 void queue_step(struct replica *r)
 {
     struct queue *q = &r->queue;
@@ -339,6 +366,7 @@ void queue_step(struct replica *r)
         q->is_image_synced = true;
         queue_submit(r, &q->sync);
     }
+    check_invariants(r);
 }
 
 /* --- Ends */

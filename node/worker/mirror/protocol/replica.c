@@ -36,7 +36,7 @@
 #include <string.h>
 
 #include "base/byte_order.h"
-#include "base/check.h"
+#include "base/invariant.h"
 #include "node/worker/mirror/points/transfer.h"
 #include "node/worker/mirror/protocol/impl.h"
 
@@ -458,6 +458,14 @@ bool replica_needs_step(const struct replica *r)
     return r->wake_at <= r->now;
 }
 
+static void check_invariants(const struct replica *r)
+{
+    /* Only an up-to-date holder may serve; any other copy would give the application old data. */
+    CHECK(!r->is_serving || (replica_is_holder(r) && !r->cfg.state.is_behind));
+    DCHECK(IMPLIES(r->disk_error < 0, !r->is_serving));
+    DCHECK(IMPLIES(r->substitutes.count > 0, r->is_serving));
+}
+
 mono_ns replica_step(struct replica *r, mono_ns now)
 {
     struct session *s = &r->session;
@@ -495,7 +503,6 @@ mono_ns replica_step(struct replica *r, mono_ns now)
                                           .value = r->queue.progress });
         s->ping_at = now + REPLICA_TICK_NS;
     }
-    /* Only an up-to-date holder may serve; any other copy would give the application old data. */
-    CHECK(!r->is_serving || (replica_is_holder(r) && !r->cfg.state.is_behind));
+    check_invariants(r);
     return r->wake_at;
 }

@@ -137,7 +137,8 @@ bool volume_is_doing(const struct volume *v, enum activity a)
 
 struct activity_id activity_id(const struct volume *v, enum activity a)
 {
-    const char *instance = names[a].instance != NULL ? names[a].instance : v->backup.job->id.text;
+    const char *of_job = v->backup.job == NULL ? "" : v->backup.job->id.text;
+    const char *instance = names[a].instance != NULL ? names[a].instance : of_job;
     struct activity_id id;
 
     (void)snprintf(id.text, sizeof(id.text), "%s:%s%s%s", names[a].kind, v->name,

@@ -326,6 +326,10 @@ static void drill_shutdown(struct mirror_world *w)
     /* The managers may promote the mirror, since they have not heard that it has left. */
     if (prng_chance(&w->random, 0.5))
         w->promotions += mirror_set_promote(&w->command.set);
+    /* They may even replace the only copy that has the last write. */
+    for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+        if (h != holder && h != mirror && holder_of(w) == mirror && prng_chance(&w->random, 0.6))
+            world_replace_mirror(h);
     memset(holder->is_stalled, 0, sizeof(holder->is_stalled));
     memset(mirror->is_stalled, 0, sizeof(mirror->is_stalled));
     await_health(w, "the volume does not return after a shutdown of both nodes");

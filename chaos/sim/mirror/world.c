@@ -192,6 +192,12 @@ static void make_copy(struct host *h)
     prng_bytes(&w->random, h->copy.key, sizeof(h->copy.key));
 }
 
+void world_replace_mirror(struct host *h)
+{
+    make_copy(h);
+    mirror_set_replace(&h->world->command.set, &h->copy);
+}
+
 static void command(struct host *h)
 {
     struct mirror_world *w = h->world;
@@ -330,10 +336,8 @@ static void add_faults(struct mirror_world *w, struct host *h)
         mirror_set_grow(&w->command.set, w->command.set.size + FULL_SIZE / EXTENTS);
     add_disk_faults(w, h);
     if (h != host_with(w, &w->command.set.holder) && can_fill_mirror(w, h) &&
-        retention_allows_replacement(w) && world_happens(h, o->replace, "is the new mirror")) {
-        make_copy(h);
-        mirror_set_replace(&w->command.set, &h->copy);
-    }
+        retention_allows_replacement(w) && world_happens(h, o->replace, "is the new mirror"))
+        world_replace_mirror(h);
     if (world_happens(h, o->leap, NULL))
         w->now += prng_below(&w->random, 1500 * NS_PER_MS);
 }

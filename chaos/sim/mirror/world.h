@@ -201,6 +201,7 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text);
 void world_demand(struct mirror_world *w, bool holds, const char *violation);
 void world_note(struct host *h, const char *what);
 bool world_happens(struct host *h, uint64_t chance, const char *what); /* `what` may be NULL */
+void world_replace_mirror(struct host *h);                             /* by an empty copy on `h` */
 void world_run_steps(struct mirror_world *w, uint64_t count);
 bool world_is_current(const struct mirror_world *w, const struct image *image);
 void world_step_replica(struct host *h);

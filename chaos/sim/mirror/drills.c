@@ -311,7 +311,8 @@ static void drill_shutdown(struct mirror_world *w)
     struct host *holder = holder_of(w), *mirror = mirror_of(w);
 
     w->keeps_stalls = true;
-    holder->is_stalled[STALL_REPORTS] = mirror->is_stalled[STALL_REPORTS] = true;
+    for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+        h->is_stalled[STALL_REPORTS] = true;
     world_run_steps(w, 300);
     replica_depart(holder->replica);
     replica_depart(mirror->replica);
@@ -330,8 +331,8 @@ static void drill_shutdown(struct mirror_world *w)
     for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
         if (h != holder && h != mirror && holder_of(w) == mirror && prng_chance(&w->random, 0.6))
             world_replace_mirror(h);
-    memset(holder->is_stalled, 0, sizeof(holder->is_stalled));
-    memset(mirror->is_stalled, 0, sizeof(mirror->is_stalled));
+    for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+        memset(h->is_stalled, 0, sizeof(h->is_stalled));
     await_health(w, "the volume does not return after a shutdown of both nodes");
 }
 

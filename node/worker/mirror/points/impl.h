@@ -2,6 +2,7 @@
 #ifndef NODE_WORKER_MIRROR_POINTS_IMPL_H
 #define NODE_WORKER_MIRROR_POINTS_IMPL_H
 
+#include "base/check.h"
 #include "node/worker/mirror/points/transfer.h"
 
 #define RETRIES_PER_INTERVAL 60
@@ -187,6 +188,7 @@ struct point_log {
 
 static inline struct point *newest_point(const struct point_log *l)
 {
+    DCHECK(l->all.items != NULL); /* tells the analyzer that NULL means an empty list */
     return l->all.count == 0 ? NULL : &l->all.items[l->all.count - 1];
 }
 

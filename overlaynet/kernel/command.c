@@ -10,7 +10,8 @@
 #include "base/sys/process.h"
 #include "base/sys/temporary.h"
 
-static void keep_first_line(const struct buf *output, size_t from, struct errmsg *why)
+static void keep_first_line(const char *program, const struct buf *output, size_t from,
+                            struct errmsg *why)
 {
     const char *text = (const char *)output->ptr + from;
     size_t len = output->len - from;
@@ -18,7 +19,7 @@ static void keep_first_line(const struct buf *output, size_t from, struct errmsg
 
     if (end != NULL)
         len = (size_t)(end - text);
-    (void)errmsg_set(why, 0, "%.*s", (int)len, len == 0 ? "" : text);
+    (void)errmsg_set(why, 0, "%s failed: %.*s", program, (int)len, len == 0 ? "" : text);
 }
 
 int command_run(char *const argv[], const char *input, struct buf *output, struct errmsg *why)
@@ -38,6 +39,9 @@ int command_run(char *const argv[], const char *input, struct buf *output, struc
         return errmsg_system(why, rc, "cannot start %s", argv[0]);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return 0;
-    keep_first_line(output, from, why);
+    if (WIFSIGNALED(status))
+        return errmsg_set(why, ERR_INVALID, "%s was ended by signal %d (%s)", argv[0],
+                          WTERMSIG(status), strsignal(WTERMSIG(status)));
+    keep_first_line(argv[0], output, from, why);
     return ERR_INVALID;
 }

@@ -20,10 +20,13 @@ static const char bound_maps[] =
     "  map bound4 { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n"
     "  map bound6 { type ipv6_addr . inet_proto . inet_service : ipv6_addr . inet_service; }";
 
-/* A rule ends where its set is full, so another one drops. */
-static void put_drop(const char *family, const char *set, struct buf *out)
+/* A rule ends where its set is full, so another one drops. nft 0.9.8 crashes on these sets. */
+static void put_drop(const struct egress_rules *r, const char *family, const char *set,
+                     struct buf *out)
 {
-    buf_putf(out, "    meta nfproto %s update @%s { meta iif . meta oif counter }\n", family, set);
+    if (!r->is_for_old_nft)
+        buf_putf(out, "    meta nfproto %s update @%s { meta iif . meta oif counter }\n", family,
+                 set);
     buf_putf(out, "    meta nfproto %s drop\n", family);
 }
 
@@ -31,7 +34,8 @@ static void put_others(const struct egress_rules *r, struct buf *out)
 {
     if (!r->drops_others4 && !r->drops_others6)
         return;
-    buf_put_str(out, "  set " EGRESS_DROPPED4 DROPPED_SET "  set " EGRESS_DROPPED6 DROPPED_SET);
+    if (!r->is_for_old_nft)
+        buf_put_str(out, "  set " EGRESS_DROPPED4 DROPPED_SET "  set " EGRESS_DROPPED6 DROPPED_SET);
     buf_put_str(out, "  chain others {\n");
     buf_putf(out, "    iifname %s accept\n", EGRESS_BRIDGE);
     buf_putf(out, "    oifname %s accept\n", EGRESS_BRIDGE);
@@ -48,9 +52,9 @@ static void put_others(const struct egress_rules *r, struct buf *out)
             buf_putf(out, "    meta nfproto ipv6 iifname \"%s\" accept\n", other->name);
     }
     if (r->drops_others4)
-        put_drop("ipv4", EGRESS_DROPPED4, out);
+        put_drop(r, "ipv4", EGRESS_DROPPED4, out);
     if (r->drops_others6)
-        put_drop("ipv6", EGRESS_DROPPED6, out);
+        put_drop(r, "ipv6", EGRESS_DROPPED6, out);
     buf_put_str(out, "  }");
 }
 

@@ -23,10 +23,25 @@ TEST(test_a_signal_to_the_caller_does_not_stop_the_program)
     buf_deinit(&output);
 }
 
+TEST(test_an_error_names_the_program)
+{
+    char *argv[] = { (char[]){ "sh" }, NULL };
+    struct errmsg why;
+    struct buf output;
+
+    buf_init(&output, 256);
+    assert_true(command_run(argv, "kill -KILL $$", &output, &why) < 0);
+    assert_string_equal(why.text, "sh was ended by signal 9 (Killed)");
+    assert_true(command_run(argv, "echo one; echo two; false", &output, &why) < 0);
+    assert_string_equal(why.text, "sh failed: one");
+    buf_deinit(&output);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_signal_to_the_caller_does_not_stop_the_program),
+        cmocka_unit_test(test_an_error_names_the_program),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

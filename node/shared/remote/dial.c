@@ -18,6 +18,7 @@
 #include "base/sys/process.h"
 #include "base/sys/socket.h"
 #include "base/sys/temporary.h"
+#include "base/text/encoding.h"
 #include "base/unconst.h"
 #include "base/units.h"
 #include "node/shared/remote/relay.h"
@@ -231,17 +232,40 @@ static void run_ssh(void *argv)
 }
 
 /* The PATH of sudo lacks /usr/local/bin on some systems. */
+void dial_put_shoal_command(const struct api_url *url, const char *arguments, struct buf *out)
+{
+    struct buf plain;
+
+    buf_init(&plain, out->limit);
+    buf_putf(&plain, "%sshoal%s%s %s", url->uses_sudo ? "PATH=$PATH:/usr/local/bin; exec " : "",
+             url->socket[0] == '\0' ? "" : " --socket ", url->socket, arguments);
+    buf_put_byte(&plain, '\0');
+    if (buf_error(&plain) < 0) {
+        out->error = buf_error(&plain);
+    } else if (url->uses_sudo) {
+        buf_put_str(out, "sudo -n sh -c ");
+        text_put_shell_word(out, (const char *)plain.ptr);
+    } else {
+        buf_put_str(out, (const char *)plain.ptr);
+    }
+    buf_put_byte(out, '\0');
+    buf_deinit(&plain);
+}
+
 static int dial_ssh(const struct api_url *url, struct errmsg *why)
 {
     const char *argv[SSH_ARGUMENTS_MAX];
-    char command[sizeof(url->socket) + 128];
+    struct buf command;
+    int rc;
 
-    (void)snprintf(command, sizeof(command), "%sshoal%s%s system dial-stdio%s",
-                   url->uses_sudo ? "sudo -n sh -c 'PATH=$PATH:/usr/local/bin; exec " : "",
-                   url->socket[0] == '\0' ? "" : " --socket ", url->socket,
-                   url->uses_sudo ? "'" : "");
-    dial_ssh_arguments(url, NULL, command, argv);
-    return start_child(run_ssh, unconst(argv), why);
+    buf_init(&command, sizeof(url->socket) + 128);
+    dial_put_shoal_command(url, "system dial-stdio", &command);
+    rc = buf_error(&command);
+    dial_ssh_arguments(url, NULL, (const char *)command.ptr, argv);
+    rc = rc < 0 ? errmsg_system(why, rc, "cannot run ssh")
+                : start_child(run_ssh, unconst(argv), why);
+    buf_deinit(&command);
+    return rc;
 }
 
 /* --- TLS */

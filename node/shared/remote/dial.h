@@ -8,6 +8,7 @@
 #define NODE_SHARED_REMOTE_DIAL_H
 
 #include "base/attr.h"
+#include "base/buf.h"
 #include "base/errmsg.h"
 #include "node/shared/remote/api_url.h"
 
@@ -23,6 +24,10 @@ void dial_take_errors(struct errmsg *out);
 void dial_read_errors(int fd, struct errmsg *out);
 
 enum { SSH_OPTIONS_MAX = 4, SSH_ARGUMENTS_MAX = SSH_OPTIONS_MAX + 15 };
+
+/* Appends the command that runs `shoal` on the machine of an ssh:// URL, and a NUL. `arguments` are
+ * quoted for a shell. Fails as buf_put(). */
+void dial_put_shoal_command(const struct api_url *url, const char *arguments, struct buf *out);
 
 /* The call of the system's ssh that runs `command` on the machine of an ssh:// URL. `options` is NULL,
  * or ends with NULL. `argv` borrows from all arguments. All calls of this process for one machine share

@@ -629,14 +629,15 @@ static int run_over_ssh(const struct api_url *url, const struct args *a)
     const struct process_fds fds[] = { { STDOUT_FILENO, STDOUT_FILENO },
                                        { STDERR_FILENO, STDERR_FILENO } };
     const char *argv[SSH_ARGUMENTS_MAX];
-    struct buf command;
+    struct buf command, remote;
     int status = -1, rc;
     pid_t pid;
 
     buf_init(&command, 64 * KIB);
-    buf_put_str(&command, url->uses_sudo ? "sudo -n shoal" : "shoal");
-    put_word(&command, "--socket ", str_or(url->socket, "/run/shoal/shoal.sock"));
-    buf_put_str(&command, " stack import");
+    buf_init(&remote, 256 * KIB);
+    if (url->socket[0] == '\0') /* not the context of that machine's user */
+        buf_put_str(&command, "--socket /run/shoal/shoal.sock ");
+    buf_put_str(&command, "stack import");
     for (const struct option_def *o = stack_import_options; o->name != NULL; o++) {
         const struct path prefix = path_of("--%s ", o->name);
 
@@ -652,13 +653,18 @@ static int run_over_ssh(const struct api_url *url, const struct args *a)
     buf_put_byte(&command, '\0');
     rc = buf_error(&command);
     if (rc == 0) {
-        dial_ssh_arguments(url, NULL, (const char *)command.ptr, argv);
+        dial_put_shoal_command(url, (const char *)command.ptr, &remote);
+        rc = buf_error(&remote);
+    }
+    if (rc == 0) {
+        dial_ssh_arguments(url, NULL, (const char *)remote.ptr, argv);
         rc = process_spawn(argv, NULL, process_inherit, fds, ARRAY_LEN(fds), &pid);
     }
     if (rc < 0)
         (void)stack_report("cannot run ssh: %s", strerror(-rc));
     else
         (void)waitpid(pid, &status, 0); /* else `status` stays a failure */
+    buf_deinit(&remote);
     buf_deinit(&command);
     return status == 0 ? EXIT_OK : EXIT_ERROR;
 }

@@ -19,7 +19,7 @@ installer() { # ARGUMENT..: on failure, SAID has its last lines
     status=$?
     cat "$DIR/output"
     SAID=$(tail -n 3 "$DIR/output" | tr -s ' \n' ' ' | sed 's/ $//' | tail -c 200)
-    [ $status != 124 ] || SAID="it took more than $INSTALL_LIMIT s"
+    case $status in 124 | 125) SAID="it took more than $INSTALL_LIMIT s" ;; esac # 125 with uutils
     return $status
 }
 

@@ -177,6 +177,27 @@ static const char *proxy_advice(const struct restic *r)
     return " (through the daemon's proxy, unless no_proxy names its server)";
 }
 
+/* Appends `args` to `out`, with a --tag for each tag of a backup: before 0.12, restic takes "a,b" for one. */
+static int split_tags(const char *const *args, struct str_list *out)
+{
+    const bool saves = strcmp(args[0], "backup") == 0;
+    int rc = 0;
+
+    for (; rc == 0 && *args != NULL; args++) {
+        if (!saves || strcmp(*args, "--tag") != 0) {
+            rc = str_list_append(out, *args);
+            continue;
+        }
+        for (const char *tag = *++args; rc == 0 && *tag != '\0'; tag += *tag == ',') {
+            const size_t len = strcspn(tag, ",");
+
+            rc = str_list_append(out, path_of("--tag=%.*s", (int)len, tag).text);
+            tag += len;
+        }
+    }
+    return rc;
+}
+
 /* Starts restic through setpriv, which signals restic when the daemon dies. The signal is
  * normally SIGINT, at which restic removes its lock. A restore gets SIGKILL: it has no lock, and
  * may be suspended by make_room(). */
@@ -192,6 +213,8 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
                                    "--repo",     r->repository.text, "--password-file",
                                    password.text };
     struct process_fds fds[] = { { 2, errors_fd }, { 1, output_fd } };
+    struct str_list words = { 0 };
+    int rc = split_tags(args, &words);
     size_t n = 10;
 
     if (r->kind == REPOSITORY_S3) {
@@ -202,11 +225,14 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
         argv[n++] = "--option";
         argv[n++] = ssh.text;
     }
-    for (; *args != NULL; args++) {
-        CHECK(n + 1 < ARGS_MAX);
-        argv[n++] = *args;
-    }
-    return process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
+    if (rc == 0 && n + words.count >= ARGS_MAX)
+        rc = -E2BIG;
+    for (size_t i = 0; rc == 0 && i < words.count; i++)
+        argv[n++] = words.items[i];
+    if (rc == 0)
+        rc = process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
+    str_list_clear(&words);
+    return rc;
 }
 
 /* Suspends a restore that is running out of space, and turns the zeros that it has written into

@@ -25,9 +25,10 @@
 #define EXIT_WAIT_MS      (60 * UINT64_C(1000))
 
 /* XFS shows an ACL also as an xattr, and rsync would delete the ACL along with that. Any rule for xattrs
- * replaces rsync's own, which leaves system.* to -A. */
-#define ALL_ATTRIBUTES \
-    "-aHAX", "--numeric-ids", "--filter=-x trusted.SGI_ACL_*", "--filter=-x system.*"
+ * replaces rsync's own, which leaves system.* to -A. SELinux refuses to remove its labels. */
+#define ALL_ATTRIBUTES                                                                 \
+    "-aHAX", "--numeric-ids", "--filter=-x trusted.SGI_ACL_*", "--filter=-x system.*", \
+        "--filter=-x security.selinux"
 
 /* Where rsync writes. */
 struct target {
@@ -179,7 +180,7 @@ static int run(struct background_job *bg, const char *const argv[], const char *
 static int transfer(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
                     int socket, struct target to)
 {
-    const char *argv[20] = { "rsync",         ALL_ATTRIBUTES, "--modify-window=-1", "--force",
+    const char *argv[21] = { "rsync",         ALL_ATTRIBUTES, "--modify-window=-1", "--force",
                              "--blocking-io", "--rsh",        remote_shell };
     struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, pass->list_fd } };
     size_t n = 10;

@@ -2,12 +2,14 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <sodium.h>
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/version.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
@@ -16,6 +18,9 @@
 #define SUMS_LEN_MAX (64 * KIB)
 
 static const struct option_def upgrade_options[] = {
+    { .name = "local",
+      .kind = OPTION_FLAG,
+      .help = "send this computer's installation as an archive, instead of release files" },
     { .name = "stop",
       .kind = OPTION_FLAG,
       .help = "stop the upgrade or reboot in progress once its current nodes are done" },
@@ -265,7 +270,22 @@ static int fetch_suitable(struct packages *p, const char *place, const json_t *n
                       p->version);
 }
 
-static bool send_folder(struct invocation *in, json_t *files)
+static int pack_own(struct packages *p, struct errmsg *why)
+{
+    struct release_machine node = { .installed = RELEASE_ARCHIVE };
+    struct utsname own = { 0 };
+    int rc;
+
+    (void)uname(&own); /* cannot fail */
+    (void)snprintf(node.arch, sizeof(node.arch), "%.*s", (int)sizeof(node.arch) - 1, own.machine);
+    (void)snprintf(p->version, sizeof(p->version), "%s", shoal_version);
+    (void)puts("packing this computer's installation");
+    rc = packages_add_own(p, &node, why);
+    return rc < 0 ? errmsg_prefix(why, rc, "--local needs `./dev install` or a package here") : 0;
+}
+
+/* Sends the files of the folder that is named, or else this computer's installation. */
+static bool send_found(struct invocation *in, json_t *files)
 {
     json_auto_t *nodes = can_begin(in) ? get_json(in, "/nodes") : NULL;
     struct packages p = { 0 };
@@ -274,7 +294,8 @@ static bool send_folder(struct invocation *in, json_t *files)
 
     if (nodes == NULL)
         return false;
-    is_fine = fetch_suitable(&p, in->args.positional[0], nodes, &why) == 0;
+    is_fine = (in->args.count == 0 ? pack_own(&p, &why)
+                                   : fetch_suitable(&p, in->args.positional[0], nodes, &why)) == 0;
     if (!is_fine)
         printable_printf(stderr, "shoal: %s\n", why.text);
     for (size_t i = 0; i < p.count && is_fine; i++) {
@@ -296,13 +317,18 @@ static int refuse_stop_with_more(const struct invocation *in)
 static int run_upgrade(struct invocation *in)
 {
     json_auto_t *files = json_array(), *request = NULL;
+    const bool is_local = args_flag(&in->args, "local");
 
-    if (in->args.count == 0)
+    if (is_local && in->args.count > 0) {
+        (void)fputs("shoal: upgrade: --local takes no files\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (in->args.count == 0 && !is_local)
         return follow_last(in, "upgrade");
     if (args_flag(&in->args, "stop"))
         return refuse_stop_with_more(in);
-    if (!(in->args.count == 1 && packages_is_folder(in->args.positional[0])
-              ? send_folder(in, files)
+    if (!(is_local || (in->args.count == 1 && packages_is_folder(in->args.positional[0]))
+              ? send_found(in, files)
               : send_named(in, files)))
         return EXIT_ERROR;
     request = json_pack("{s:s,s:O}", "Action", "upgrade", "Files", files);

@@ -12,11 +12,12 @@ set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_CURRENT_LIST_DIR}/debian-paths.cmake)
 
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION admin)
-# Libraries are found by what the program is linked to. The rest is what shoal-daemon(8) names.
+# Libraries are found by what the program is linked to. The rest is what the installer names.
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "crun | runc, conmon, tini, nftables, ca-certificates, tzdata")
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
-  "iproute2, e2fsprogs, rsync, restic, openssh-client")
+foreach(field DEPENDS RECOMMENDS)
+  file(STRINGS ${CMAKE_CURRENT_LIST_DIR}/shoal-install line REGEX "^APT_${field}=")
+  string(REGEX REPLACE ".*\"(.*)\"" "\\1" CPACK_DEBIAN_PACKAGE_${field} "${line}")
+endforeach()
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/postinst
   ${CMAKE_CURRENT_LIST_DIR}/prerm ${CMAKE_CURRENT_LIST_DIR}/postrm)

@@ -7,6 +7,7 @@
  * The first runs on libuv's pool because our own threads enter the mount namespace that it creates.
  * The runtime may be closed between any two of them. */
 #include "runtime/container/opening.h"
+#include "base/init_programs.h"
 #include "base/sys/process.h"
 
 #include <fcntl.h>
@@ -66,7 +67,7 @@ static int read_boot_id(struct runtime *rt, struct errmsg *f)
 
 static void find_init(struct runtime *rt)
 {
-    static const char *const names[] = { "docker-init", "catatonit", "tini-static", "tini" };
+    static const char *const names[] = { INIT_PROGRAMS };
 
     if (rt->config.init != NULL) {
         (void)snprintf(rt->init_path, sizeof(rt->init_path), "%s", rt->config.init);

@@ -11,6 +11,7 @@
 #include "node/daemon/member/member_report.h"
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/memory.h"
+#include "node/worker/host/missing_programs.h"
 #include "node/worker/host/priority.h"
 #include "node/worker/peer/grants.h"
 #include "node/worker/peer/one_off_process.h"
@@ -216,4 +217,10 @@ void images_fetch(UNUSED struct images *im, const char *reference,
     f->fails = (!d->world->healing && prng_chance(&d->prng, 0.1)) ||
                !image_can_be_fetched(d->computer, reference);
     loop_work(&d->loop, prng_range(&d->prng, 1, 300) * NS_PER_MS, &f->req, fetch_work, fetch_done);
+}
+
+/* A simulated machine has every program, whatever this one has. */
+int missing_programs_find(UNUSED struct str_list *out)
+{
+    return 0;
 }

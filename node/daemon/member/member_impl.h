@@ -70,12 +70,13 @@ struct leave {
 };
 
 struct problems {
-    bool is_disk_full, lags, lacks_rsync, reserves_nothing, grows_unmounted;
+    bool is_disk_full, lags, reserves_nothing, grows_unmounted;
     uint64_t disk_room;
     mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
     mono_ns duplicate_until;
     struct host_reading *reading; /* of the host's networks, in progress; NULL: none */
-    mono_ns next_host_check, next_hand_over, next_clock_check, next_module_check;
+    mono_ns next_host_check, next_hand_over, next_clock_check, next_module_check,
+        next_program_check;
     char faults[CONDITION_KINDS][EVIDENCE_LEN_MAX + 1];
     char mirror_failure[EVIDENCE_LEN_MAX + 1];
     wall_ns booted_at; /* by the clock at the last check: it moves when that is set */

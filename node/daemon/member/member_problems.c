@@ -13,6 +13,7 @@
 #include "node/worker/floating/floating.h"
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/missing_modules.h"
+#include "node/worker/host/missing_programs.h"
 #include "node/worker/task_tokens/task_tokens.h"
 #include "node/worker/volumes/mirror_support.h"
 
@@ -60,7 +61,6 @@ void member_set_fault(struct member *m, enum condition_kind kind, const char *ev
 
 void member_set_mirror_support(struct member *m, const struct mirror_support *support)
 {
-    m->problems.lacks_rsync = support->lacks_rsync;
     m->problems.reserves_nothing = support->reserves_nothing;
     m->problems.grows_unmounted = support->grows_unmounted;
     (void)snprintf(m->problems.mirror_failure, sizeof(m->problems.mirror_failure), "%.*s",
@@ -80,6 +80,22 @@ static int list_missing_modules(struct member *m, struct str_list *out)
     }
     for (size_t i = 0; i < known->count && rc == 0; i++)
         rc = str_list_append(out, known->items[i]);
+    return rc;
+}
+
+/* Also sets `lacks_rsync`, which older managers read. */
+static int list_missing_programs(struct member *m, struct node_problems *out)
+{
+    const struct str_list *known = &m->description.problems.missing_programs;
+    const bool is_due = uv_hrtime() >= m->problems.next_program_check;
+    int rc = is_due ? missing_programs_find(&out->missing_programs) : 0;
+
+    if (is_due)
+        m->problems.next_program_check = uv_hrtime() + HOST_CHECK_NS;
+    for (size_t i = 0; !is_due && i < known->count && rc == 0; i++)
+        rc = str_list_append(&out->missing_programs, known->items[i]);
+    for (size_t i = 0; i < out->missing_programs.count; i++)
+        out->lacks_rsync |= strcmp(out->missing_programs.items[i], "rsync") == 0;
     return rc;
 }
 
@@ -108,7 +124,6 @@ bool problems_describe(struct member *m)
     struct node_description *d = &m->description;
     struct node_problems now = {
         .disk_full = m->problems.is_disk_full,
-        .lacks_rsync = m->problems.lacks_rsync,
         .reserves_nothing = m->problems.reserves_nothing,
         .grows_unmounted = m->problems.grows_unmounted,
         .log_lags = m->problems.lags,
@@ -121,7 +136,7 @@ bool problems_describe(struct member *m)
         (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0) ||
         task_tokens_problems(m->tokens, &now.services) < 0 ||
         str_set(&now.mirror_failure, m->problems.mirror_failure) < 0 ||
-        list_missing_modules(m, &now.missing_modules) < 0) {
+        list_missing_modules(m, &now.missing_modules) < 0 || list_missing_programs(m, &now) < 0) {
         fields_deinit(&node_problems_type, &now);
         return false; /* until the next tick */
     }

@@ -73,6 +73,7 @@ FIELDS_STRUCT(service_problem, SERVICE_PROBLEM_FIELDS);
     X(S, 37, STR, LEN(EVIDENCE_LEN_MAX), mirror_failure, "CannotMountMirrors", OPTIONAL)         \
     X(S, 38, LIST_STR, COUNT_LEN(64, 64), missing_modules, "MissingKernelModules", OPTIONAL)     \
     X(S, 39, BOOL, ANY, lacks_rsync, "LacksRsync", OPTIONAL)                                     \
+    X(S, 42, LIST_STR, COUNT_LEN(64, 64), missing_programs, "MissingPrograms", OPTIONAL)         \
     /* The node can grow a volume only while the volume is unmounted. */                         \
     X(S, 41, BOOL, ANY, grows_unmounted, NULL, OPTIONAL)                                         \
     X(S, 40, BOOL, ANY, reserves_nothing, "ReservesNoSpace", OPTIONAL) /* its file system */

@@ -32,18 +32,6 @@ static void record_failure(struct mirror_support *s, const struct errmsg *why)
     (void)unlink(passed_file(s).text); /* usually absent */
 }
 
-static bool can_run_rsync(void)
-{
-    struct buf output;
-    int rc, status = 0;
-
-    buf_init(&output, KIB);
-    rc = process_run((const char *[]){ "rsync", "--version", NULL }, NULL, -1, AWAIT_NS / NS_PER_MS,
-                     &output, &status);
-    buf_deinit(&output);
-    return rc == 0 && status == 0;
-}
-
 static void start_test(struct mirror_support *s)
 {
     const struct path program = process_companion(MIRROR_PROGRAM);
@@ -53,12 +41,6 @@ static void start_test(struct mirror_support *s)
                             (const char *[]){ program.text, "self-test", s->run_dir, NULL }, NULL,
                             0, &why) < 0)
         record_failure(s, &why);
-}
-
-static void look_for_rsync(struct mirror_support *s)
-{
-    s->lacks_rsync = !can_run_rsync();
-    s->retry_at = clock_mono() + RETRY_NS;
 }
 
 /* Returns whether the test still runs. */
@@ -87,7 +69,6 @@ void mirror_support_begin(struct mirror_support *s, const char *run_dir, const c
      * without it. */
     s->grows_unmounted = prctl(PR_GET_IO_FLUSHER, 0, 0, 0, 0) < 0;
     start_test(s);
-    look_for_rsync(s);
 }
 
 void mirror_support_await(struct mirror_support *s)
@@ -110,6 +91,4 @@ void mirror_support_tick(struct mirror_support *s)
         return;
     if (s->failure.text[0] != '\0')
         start_test(s);
-    if (s->lacks_rsync)
-        look_for_rsync(s);
 }

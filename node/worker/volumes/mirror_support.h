@@ -13,8 +13,6 @@ struct mirror_support {
     struct process_child test;
     /* Why this node cannot run mirrored volumes; "" if its self-test passed. */
     struct errmsg failure;
-    /* rsync cannot be run, so this node cannot convert between plain and mirrored volumes. */
-    bool lacks_rsync;
     /* Preallocating a file in the state directory reserves no space, as on ZFS. */
     bool reserves_nothing;
     /* The daemon lacks CAP_SYS_RESOURCE, so it must unmount a volume in order to grow it. */

@@ -725,6 +725,25 @@ TEST(test_a_label_takes_its_task_to_a_node_that_can_mount)
     assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, "c")->node_id), t.holder);
 }
 
+TEST(test_a_task_avoids_the_nodes_that_lack_its_program)
+{
+    const char *spec =
+        "'Name':'c','TaskTemplate':{'ContainerSpec':{'Init':true,'Mounts':[" LABELLED "]}}";
+    char *missing[] = { unconst("docker-init") };
+    struct id id;
+
+    begin_plain();
+    for (size_t i = 0; i < NODES; i++) {
+        struct node_description d = description_of(i);
+
+        d.problems.missing_programs = (struct str_list){ .items = missing, .count = i != t.holder };
+        describe_as(i, &d);
+    }
+    assert_int_equal(create_from(&t.l.w, spec, &id), 0);
+    run(2);
+    assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, "c")->node_id), t.holder);
+}
+
 TEST(test_a_task_that_must_run_where_no_mirror_mounts_keeps_a_plain_volume)
 {
     struct id id;
@@ -900,6 +919,7 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(test_a_node_that_cannot_mount_gets_no_mirror, end),
         cmocka_unit_test_teardown(test_a_label_takes_its_task_to_a_node_that_can_mount, end),
+        cmocka_unit_test_teardown(test_a_task_avoids_the_nodes_that_lack_its_program, end),
         cmocka_unit_test_teardown(
             test_a_task_that_must_run_where_no_mirror_mounts_keeps_a_plain_volume, end),
         cmocka_unit_test_teardown(test_a_failed_test_does_not_stop_a_volume_that_is_mounted, end),

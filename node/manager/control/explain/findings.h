@@ -106,6 +106,11 @@
       "node's log") \
     F(FINDING_MODULE_MISSING, "kernel_support", SEVERITY_NOTE, "A node's kernel lacks a module.", \
       "install the package with that kernel's further modules, or another kernel") \
+    F(FINDING_PROGRAM_MISSING, "program_missing", SEVERITY_NOTE, "A node lacks a program that some features need.", \
+      "install the package on that node") \
+    F(FINDING_BACKUP_PROGRAM_MISSING, "program_missing", SEVERITY_WARNING, \
+      "A node lacks a program that the cluster's backups need when it holds their volume, or leads.", \
+      "install the package on that node; on RHEL, restic is in the repository EPEL") \
     F(FINDING_CANNOT_MOUNT_MIRRORS, "kernel_support", SEVERITY_NOTE, \
       "A node has failed its test of mounting a mirrored volume, and is given no mirrored volumes.", \
       "install what it lacks; the node repeats the test each minute") \

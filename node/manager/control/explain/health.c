@@ -26,6 +26,7 @@
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
 #include "node/shared/object/kernel_modules.h"
+#include "node/shared/object/programs.h"
 #include "node/shared/oidc/issuer.h"
 
 FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
@@ -177,6 +178,37 @@ static void check_kernel(struct checkup *c, const struct node *n)
                     node_name(n));
 }
 
+static bool backups_need(const struct store *s, const struct outside_program *p)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->backup.settings != NULL &&
+            (p->use == PROGRAM_FOR_BACKUPS ||
+             strncmp(v->backup.settings->repository, "sftp:", strlen("sftp:")) == 0))
+            return true;
+    return false;
+}
+
+static void check_programs(struct checkup *c, const struct node *n)
+{
+    const struct str_list *missing = &n->description.problems.missing_programs;
+
+    for (size_t i = 0; n->spec.availability != AVAILABILITY_DRAIN && i < missing->count; i++) {
+        const struct outside_program *p = outside_program_named(missing->items[i]);
+        const bool is_for_backups =
+            p != NULL && (p->use == PROGRAM_FOR_BACKUPS || p->use == PROGRAM_FOR_SFTP);
+
+        if (p != NULL && (!is_for_backups || backups_need(c->s, p)))
+            finding_add(c->out,
+                        is_for_backups ? FINDING_BACKUP_PROGRAM_MISSING : FINDING_PROGRAM_MISSING,
+                        &n->id,
+                        "node %s lacks the program %s, which is needed for %s (package %s with "
+                        "apt, %s with dnf)",
+                        node_name(n), p->names[0], p->needed_for, p->apt, p->dnf);
+    }
+}
+
 static void check_node(struct checkup *c, const struct node *n)
 {
     bool is_manager = n->spec.role == ROLE_MANAGER;
@@ -189,6 +221,7 @@ static void check_node(struct checkup *c, const struct node *n)
         check_paths(c, n);
         check_conditions(c, n);
         check_kernel(c, n);
+        check_programs(c, n);
         if (n->description.problems.disk_full)
             finding_add(c->out, FINDING_DISK_FULL, &n->id,
                         "node %s gets no new tasks: its disk is nearly full", node_name(n));

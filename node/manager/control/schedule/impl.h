@@ -41,6 +41,7 @@ struct candidate {
     bool may_lack; /* the current spec needs a capability, so version and host access count */
     bool
         lacks_mirrors; /* the current spec asks for a mirrored volume, which the node cannot mount */
+    bool lacks_program; /* that the current spec needs */
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;

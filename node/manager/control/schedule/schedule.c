@@ -16,6 +16,7 @@
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/manager/control/volumes/pause.h"
 #include "node/shared/object/fixed_texts.h"
+#include "node/shared/object/programs.h"
 #include "node/shared/object/stack.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
@@ -406,7 +407,8 @@ static void count_spec_failures(struct schedule *s, struct plan *p, const struct
 
 static bool keeps_failing(const struct candidate *c)
 {
-    return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->is_avoided;
+    return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->lacks_program ||
+           c->is_avoided;
 }
 
 /* Rates candidate node `index` as a volume's holder. Tries up to MIRRORS_TRIED_MAX other nodes as
@@ -430,6 +432,18 @@ static struct pair_rating rate_holder(const struct schedule *s, const struct pai
             best = rating;
     }
     return best;
+}
+
+/* Whether the node lacks a program for the service's backups, or for its container's init. */
+static bool lacks_program(const struct node_problems *problems, const struct service *service)
+{
+    const struct task_container *c = service == NULL ? NULL : service->spec.task.container;
+
+    return c != NULL && problems->missing_programs.count > 0 &&
+           ((outside_programs_include(&problems->missing_programs, PROGRAM_FOR_BACKUPS) &&
+             str_map_get(&service->spec.labels, LABEL_BACKUP_REPOSITORY) != NULL) ||
+            (outside_programs_include(&problems->missing_programs, PROGRAM_FOR_INIT) &&
+             c->init != NULL && *c->init));
 }
 
 /* Rates each node as a possible holder of the task's mirrored volumes.
@@ -463,6 +477,7 @@ static void rate_holders(struct schedule *s, struct plan *p, const struct task *
 
         c->lacks_mirrors =
             needs.bytes > 0 && (!str_is_empty(problems->mirror_failure) || problems->lacks_rsync);
+        c->lacks_program = lacks_program(problems, service);
     }
     s->holders =
         all == NULL ? NULL : arena_alloc(&p->arena, s->candidate_count + 1, sizeof(*s->holders));

@@ -30,9 +30,6 @@ fail() {
 need() { # [PROGRAM..]
     local tool
     [ -x "$SHOAL" ] || skip "this build has no $SHOAL"
-    [ "$(id -u)" = 0 ] || skip "needs root"
-    ip netns add "$CLUSTER-try" 2>/dev/null || skip "network namespaces cannot be made here"
-    ip netns del "$CLUSTER-try"
     for tool in crun conmon nft busybox curl "$@"; do
         command -v "$tool" >/dev/null || skip "$tool is not installed"
     done
@@ -412,7 +409,7 @@ cluster_down() {
         [ -s "$WORK/$i/mounts.pid" ] && kill -9 "$(cat "$WORK/$i/mounts.pid")" 2>/dev/null
     done
     for ns in $(ip netns list 2>/dev/null | awk '{print $1}' | grep "^$CLUSTER-"); do ip netns del "$ns"; done
-    for i in $(grep -s " $WORK/" /proc/mounts | awk '{print $2}' | sort -r); do umount -l "$i"; done
+    for i in $(grep -s " ${WORK}[/ ]" /proc/mounts | awk '{print $2}' | sort -r); do umount -l "$i"; done
     rm -rf "$WORK" 2>/dev/null
 }
 
@@ -446,11 +443,21 @@ keep_slow_turns() {
     printf '== %s\n%s\n' "$PWD/$(basename "$0")" "$found" >>"$SHOAL_BUILD/slow-turns.log"
 }
 
+# The containers' own overlayfs cannot write to another one, such as the root of a privileged container.
+cover_with_disk() {
+    truncate -s 64G "$WORK/disk" && PATH=$PATH:/usr/sbin:/sbin mkfs.ext4 -q -J size=16 "$WORK/disk" &&
+        mount -o loop,noinit_itable "$WORK/disk" "$WORK" && chmod 700 "$WORK" && return
+    rm -rf "$WORK"
+    skip "/tmp is on overlayfs, and no loop device can stand in for it"
+}
+
 guard() { # ARGUMENTS OF THE SCRIPT..
     local status=0
+    [ -z "${SHOAL_LACKS:-}" ] && unshare -m -n true 2>/dev/null || skip "${SHOAL_LACKS:-needs root with all privileges}"
     INTERRUPTED='' CHILD=
     export GUARD=$$ CLUSTER=sh$$ GROUP=shoal-sh$$ WORK
     WORK=$(mktemp -d /tmp/shoal-e2e.XXXXXX)
+    [ "$(stat -f -c %T "$WORK")" != overlayfs ] || cover_with_disk
     set +e -m
     bash "$PWD/$(basename "$0")" "$@" &
     CHILD=$!

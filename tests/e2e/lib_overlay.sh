@@ -9,7 +9,7 @@ NODE_OPTIONS=${NODE_OPTIONS:-}
 
 . "$(dirname "${BASH_SOURCE[0]}")/lib_verdict.sh"
 
-[ "$(id -u)" = 0 ] || skip "needs root"
+need_privileges
 [ -x "$NODE_BIN" ] || skip "$NODE_BIN is not built"
 for tool in ip nsenter ping tcpdump socat; do
     command -v $tool >/dev/null || skip "needs $tool"

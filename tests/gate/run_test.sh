@@ -56,6 +56,9 @@ if [ -e "${reports[0]}" ] && cat "${reports[@]}" | sanitizer_errors | grep ''; t
     echo "FAILED: a sanitizer reports errors"
     exit 1
 fi
+if [ "$status" = 0 ] && grep -q '^\[  PASSED  \] 0 ' "$work/output" && ! grep -q '^\[       OK \]' "$work/output"; then
+    status=77 # cmocka exits with 0 if it has skipped all tests
+fi
 skips=$(unexcused_skips "$status" <"$work/output")
 if [ -n "$skips" ] && [ -n "${SHOAL_NO_SKIPS:-}" ]; then
     printf 'FAILED: only a kernel that lacks a feature excuses a skip:\n%s\n' "$skips"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # tests/compat/run.sh chooses the scripts that were edited, and tells a break from a reworded sentence.
 set -euo pipefail
+. "${SHOAL_SOURCE:?}/tests/e2e/lib_verdict.sh"
+need_privileges
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"

@@ -19,6 +19,8 @@ expect() { # STATUS WHAT COMMAND..
 expect 0 "a test that passes" true
 expect 3 "a test that fails" sh -c 'exit 3'
 expect 77 "a skip" sh -c 'echo "skipped: no docker"; exit 77'
+expect 77 "a program that skips all its tests" echo '[  PASSED  ] 0 test(s).'
+expect 0 "one that skips only a group" printf '[       OK ] test_x\n[  PASSED  ] 0 test(s).\n'
 
 export SHOAL_NO_SKIPS=1
 case='[ RUN      ] test_x\n%b[  SKIPPED ] test_x\n[  SKIPPED ] 1 test(s), listed below:\n[  SKIPPED ] test_x\n'

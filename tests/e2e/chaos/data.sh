@@ -5,7 +5,7 @@ set -eu
 : "${SHOAL_BUILD:?build directory}" "${SHOAL_SOURCE:?source directory}"
 shoal=$SHOAL_BUILD/shoal
 . "$SHOAL_SOURCE/tests/e2e/lib_verdict.sh"
-[ "$(id -u)" = 0 ] || skip "needs root"
+need_privileges
 [ -x "$shoal" ] || skip "this build has no $shoal"
 unshare -n true 2>/dev/null || skip "network namespaces cannot be made here"
 for tool in crun conmon nft busybox jq iconv; do

@@ -4,7 +4,7 @@
 . "$SHOAL_SOURCE/tests/e2e/lib_verdict.sh"
 PATH=$PATH:/usr/sbin:/sbin
 
-[ "$(id -u)" = 0 ] || skip "needs root"
+need_privileges
 [ -x "$SHOAL_BUILD/shoal" ] || skip "this build has no $SHOAL_BUILD/shoal"
 unshare -n true 2>/dev/null || skip "network namespaces cannot be made here"
 [ -c /dev/loop-control ] || skip "the kernel lacks loop devices"

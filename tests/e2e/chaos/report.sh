@@ -5,7 +5,7 @@ set -eu
 shoal=$SHOAL_BUILD/shoal
 . "${SHOAL_SOURCE:?}/tests/e2e/lib_verdict.sh"
 browser=$(command -v chromium || command -v google-chrome) || skip "chromium is not installed"
-[ "$(id -u)" = 0 ] || skip "needs root"
+need_privileges
 [ -x "$shoal" ] || skip "this build has no $shoal"
 unshare -n true 2>/dev/null || skip "network namespaces cannot be made here"
 

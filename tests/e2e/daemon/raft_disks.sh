@@ -10,7 +10,7 @@ pids=''
 
 . "${SHOAL_SOURCE:?}/tests/e2e/lib_verdict.sh"
 
-[ "$(id -u)" = 0 ] || skip "needs root: mounts"
+need_privileges
 [ -x "$bench" ] || skip "$bench is not built"
 [ -c /dev/loop-control ] || skip "the kernel lacks loop devices"
 for tool in mkfs.ext4 fsfreeze losetup; do command -v $tool >/dev/null || skip "needs $tool"; done

@@ -8,6 +8,7 @@
 #include "base/sys/file.h"
 #include "runtime/copy/tar.h"
 #include "runtime/host/tree.h"
+#include "tests/support/privileges.h"
 
 #define STEPS_MAX 200 /* so that a compressed input cannot fill the disk */
 
@@ -27,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct path root;
     struct errmsg f;
 
-    if (geteuid() != 0)
+    if (privileges_missing() != NULL)
         return 0; /* only root can remove what has any owner and mode */
     CHECK(mkdtemp(outer) != NULL);
     root = path_of("%s/root", outer);

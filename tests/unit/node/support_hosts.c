@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/shared/identity/token.h"
+#include "tests/support/privileges.h"
 #include "tests/support/unit.h"
 
 /* --- A network of our own */
@@ -35,7 +36,7 @@ static void enter_namespace(void)
 
     if (is_in)
         return;
-    if (geteuid() != 0 || unshare(CLONE_NEWNET) < 0)
+    if (privileges_missing() != NULL || unshare(CLONE_NEWNET) < 0)
         skip_all("network namespaces cannot be made here");
     fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     assert_true(fd >= 0);

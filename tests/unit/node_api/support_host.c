@@ -1,4 +1,5 @@
 /* A world with real containers, and scripts that talk to it. */
+#include "tests/support/privileges.h"
 #include "tests/unit/node_api/support_api.h"
 
 #include <stdio.h>
@@ -12,7 +13,7 @@ const char *world_host_missing(void)
 {
     static const char *const programs[] = { "/usr/bin/crun", "/usr/bin/conmon", "/bin/busybox" };
 
-    if (geteuid() != 0)
+    if (privileges_missing() != NULL)
         return "root";
     for (size_t i = 0; i < ARRAY_LEN(programs); i++) {
         if (access(programs[i], X_OK) < 0)

@@ -10,6 +10,7 @@
 
 #include "base/units.h"
 #include "node/worker/mirror/ext4.h"
+#include "tests/support/privileges.h"
 #include "tests/support/unit.h"
 
 static off_t size_at_attach;
@@ -62,7 +63,7 @@ int main(void)
         cmocka_unit_test(test_a_device_that_is_too_small_is_refused),
     };
 
-    if (geteuid() != 0 || access("/dev/loop-control", W_OK) < 0) {
+    if (privileges_missing() != NULL || access("/dev/loop-control", W_OK) < 0) {
         (void)puts("skipped: needs root and loop devices");
         return 77;
     }

@@ -21,6 +21,7 @@
 #include "base/slice.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/netns.h"
+#include "tests/support/privileges.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
@@ -116,7 +117,7 @@ void sandboxes_need(void)
 
 int sandboxes_set_up(UNUSED void **state)
 {
-    if (geteuid() != 0 || unshare(CLONE_NEWNET | CLONE_NEWNS) < 0 ||
+    if (privileges_missing() != NULL || unshare(CLONE_NEWNET | CLONE_NEWNS) < 0 ||
         mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0) {
         print_message("unshare or mount: %s\n", strerror(errno));
         return 0;

@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "base/sys/process.h"
+#include "tests/support/privileges.h"
 #include "tests/support/unit.h"
 
 static struct path find_busybox(void)
@@ -25,8 +26,8 @@ static struct path find_busybox(void)
 
 const char *fixture_missing(void)
 {
-    if (geteuid() != 0)
-        return "needs root";
+    if (privileges_missing() != NULL)
+        return privileges_missing();
     if (access("/usr/bin/crun", X_OK) < 0 && access("/usr/sbin/runc", X_OK) < 0)
         return "needs crun or runc";
     if (access("/usr/bin/conmon", X_OK) < 0)

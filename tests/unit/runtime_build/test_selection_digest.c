@@ -8,6 +8,7 @@
 #include "base/unconst.h"
 #include "runtime/build/selection.h"
 #include "runtime/host/tree.h"
+#include "tests/support/privileges.h"
 #include "tests/support/unit.h"
 
 static const struct timespec made_at[2] = { { 1000, 0 }, { 1000, 0 } };
@@ -164,7 +165,7 @@ int main(void)
         cmocka_unit_test(test_the_digest_covers_everything_but_times),
     };
 
-    if (geteuid() != 0) {
+    if (privileges_missing() != NULL) {
         puts("skipped: only root can change owners and trusted attributes");
         return 77;
     }

@@ -12,6 +12,7 @@
 #include "base/attr.h"
 #include "base/sys/file.h"
 #include "runtime/host/tree.h"
+#include "tests/support/privileges.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
@@ -113,7 +114,7 @@ TEST(test_a_mount_is_not_emptied)
     struct path top = path_of("%s/mounted", dir), data = path_of("%s/data", dir);
     struct path point = path_of("%s/a/point", top.text), file = path_of("%s/file", data.text);
 
-    if (geteuid() != 0)
+    if (privileges_missing() != NULL)
         SKIP("needs root");
     assert_int_equal(dir_make(point.text, 0755), 0);
     assert_int_equal(dir_make(data.text, 0755), 0);

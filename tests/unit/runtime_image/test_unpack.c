@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "runtime/host/tree.h"
 #include "runtime/image/unpack.h"
+#include "tests/support/privileges.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
@@ -35,7 +36,7 @@ struct fixture {
 
 static void need_root(void)
 {
-    if (geteuid() != 0)
+    if (privileges_missing() != NULL)
         SKIP("needs root");
 }
 

@@ -12,6 +12,7 @@
 #include "base/units.h"
 #include "runtime/host/tree.h"
 #include "runtime/volume/sent_files.h"
+#include "tests/support/privileges.h"
 #include "tests/support/unit.h"
 
 /* The scripts run in a folder that has "files", which is sent, and "v", the volume. */
@@ -352,7 +353,7 @@ int main(void)
     };
     int failed;
 
-    if (geteuid() != 0) {
+    if (privileges_missing() != NULL) {
         (void)puts("skipped: needs root, for owners and trusted attributes");
         return 77;
     }

@@ -1,6 +1,6 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
-# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, released, clients, machine,
-# portable, kernel, lint, mutation.
+# Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, released, released-between,
+# clients, machine, portable, kernel, lint, mutation.
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
@@ -10,10 +10,23 @@ set(contract "e2e/(docker/.*|container/.*|cluster/docker|stack/deploy)")
 set(portable "e2e/(daemon/remote_(ssh|tls)|container/files|image/send)")
 # These need builds of the released commits, which only ./dev ci waits for.
 set(released "e2e/(upgrade/(cluster|state)_.*|stack/managed)")
+# The gate upgrades from the first and the last release. ./dev prerelease does from those between them.
+file(STRINGS tests/gate/releases.txt between)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tests/gate/releases.txt)
+list(REMOVE_AT between 0 -1)
+list(TRANSFORM between REPLACE "^(.......).*" "\\1")
+list(JOIN between "|" between)
+set(released_between "e2e/(upgrade/(cluster|state)_(${between}|outlines).*|stack/managed)")
 # These also run under ASan: the API, streams and the life cycle of containers. ./dev ci runs them only there.
 string(JOIN "|" also_asan "${contract}" "e2e/(exec|local|task)/.*" "e2e/volume/move"
   "e2e/(cluster/(bad_input|empty_texts)|image/(build|build_version_2|commit|formats|peers))"
   "e2e/daemon/(log_drivers|remote_.*|runtime_commands|stop)")
+# The basic tests are those of a plain `./dev test` or `ctest`. Their scripts need only PACKAGES_BASIC of ./dev.
+string(JOIN "|" basic "(unit|scenario|fuzz)/.*" "e2e/cluster/(demo|roles|leave_stopped|jobs)" "e2e/overlay/two_hosts"
+  "e2e/chaos/power_mirror" "e2e/volume/leave")
+if(SHOAL_DCHECK) # only such a daemon says when it has settled
+  string(APPEND basic "|e2e/stack/backup")
+endif()
 if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(CMAKE_CROSSCOMPILING)
@@ -27,8 +40,10 @@ elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work
     "e2e/(cluster/paths|daemon/log_drivers|overlay/(restart|two_hosts)|volume/failover)")
 elseif(SHOAL_SANITIZE)
   set(wanted "(unit|scenario|fuzz)/.*|${also_asan}")
-else()
+elseif(SHOAL_ALL_TESTS)
   set(wanted ".*")
+else()
+  set(wanted "${basic}")
 endif()
 
 # Every test runs through tests/gate/run_test.sh. One that exits with 77 is skipped, and has printed why.
@@ -38,7 +53,9 @@ function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
     if(CMAKE_CROSSCOMPILING) # under an emulator
       math(EXPR timeout_s "${timeout_s} * 10")
     endif()
-    if(name MATCHES "^${released}$")
+    if(name MATCHES "^${released_between}$")
+      set(label released-between)
+    elseif(name MATCHES "^${released}$")
       set(label released)
     elseif(name MATCHES "^(${also_asan})$")
       list(APPEND label also-asan)
@@ -79,7 +96,7 @@ function(shoal_test_settings target library)
   endif()
   target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
   target_include_directories(${target} PRIVATE ${CMAKE_BINARY_DIR}/generated)
-  if((SHOAL_QUICK OR CMAKE_CROSSCOMPILING) AND target MATCHES "^(unit|fixtures)_(node|runtime)") # they compute little themselves
+  if((SHOAL_QUICK OR CMAKE_CROSSCOMPILING OR NOT SHOAL_ALL_TESTS) AND target MATCHES "^(unit|fixtures)_(node|runtime)") # they compute little themselves
     target_compile_options(${target} PRIVATE -O0 $<$<BOOL:${SHOAL_HARDEN}>:-Wp,-U_FORTIFY_SOURCE>)
   endif()
   target_link_libraries(${target} PRIVATE shoal_${library} PkgConfig::CMOCKA)
@@ -240,7 +257,7 @@ endforeach()
 
 # tests/bench/<library>/bench_x.c, run by ./dev bench. Tests of the overlay use one of them as their node.
 file(GLOB benches CONFIGURE_DEPENDS tests/bench/*/bench_*.c)
-if(SHOAL_SANITIZE OR CMAKE_CROSSCOMPILING)
+if(SHOAL_SANITIZE OR CMAKE_CROSSCOMPILING OR NOT SHOAL_ALL_TESTS)
   list(FILTER benches INCLUDE REGEX "/overlaynet/bench_node\\.c$")
 endif()
 foreach(source ${benches})

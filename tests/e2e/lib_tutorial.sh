@@ -67,7 +67,10 @@ tutorial_archive() { # ROOT NAME:TAG CONFIG: in the format of `docker save`
 tutorial_python() {
     local name
     name=$(apt-cache depends python3 | sed -n 's/.*Depends: \(python3\.[0-9]*\)$/\1/p')
-    tutorial_root python "$name-minimal" "lib$name-minimal" "lib$name-stdlib" python3-{pip,pg8000,six,distutils}
+    # shellcheck disable=SC2046 # a list of words, which differs between Debian's versions
+    tutorial_root python "$name-minimal" "lib$name-minimal" "lib$name-stdlib" python3-pip \
+        $(apt-cache depends --recurse --important python3-pg8000 | grep '^python3-' | grep -v minimal) \
+        $(apt-cache depends python3-pip | grep -om 1 python3-distutils)
     ln -s "$name" python/usr/bin/python3
     rm -f "python/usr/lib/$name/EXTERNALLY-MANAGED"
     tutorial_libraries python "python/usr/bin/$name" "python/usr/lib/$name"/lib-dynload/_{ssl,hashlib,ctypes,bz2,lzma}.*.so

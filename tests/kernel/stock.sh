@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# stock.sh [debian12|debian13|oldest] [pressure]: boots that kernel of Debian under qemu, and runs guest/uses.sh on it.
+# stock.sh [debian12|debian13|oldest] [pressure|demo]: boots that kernel of Debian under qemu, and runs guest/uses.sh on it.
 #
 # The machine has no disk and no network card: its files are this machine's programs, in memory. Its clock counts
 # the emulated instructions and skips idle time, so the load of this machine changes no timeout in it.
 #
 # With the second argument `pressure`, it runs guest/pressure.sh, which is a measurement. That machine has little memory,
 # and its programs are on a disk, so that the kernel can evict them. Its clock is the real one, as a disk needs.
+# With `demo`, it runs the demo, for a user without privileges.
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 cd "$(dirname "$0")"
@@ -14,6 +15,7 @@ cd "$(dirname "$0")"
 PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd tar curl jq ip nft sysctl
     nsenter unshare setpriv setsid mount umount modprobe crun conmon tini-static rsync mkfs.ext4 e2fsck resize2fs fsfreeze
     mke2fs numfmt pgrep"
+[ "${2:-}" != demo ] || PROGRAMS+=" tcpdump strings sqlite3 comm"
 
 skip() { echo "skipped: $*" && exit 77; }
 [ "$(uname -m)" = x86_64 ] || skip "the kernel lacks the processor x86-64, whose programs the guest needs"
@@ -49,8 +51,9 @@ make_root() {
     mkdir -p "$root"/usr "$root/tests/e2e" && ln -s ../bin "$root/usr/bin"
     add_modules
     cp --parents /etc/{mke2fs.conf,protocols} "$root"
-    echo 'root:x:0:0:root:/:/bin/sh' >"$root/etc/passwd"
+    printf '%s\n' root:x:0:0:root:/:/bin/sh tcpdump:x:1:1::/: >"$root/etc/passwd"
     cp ../e2e/lib_{cluster,volume}.sh "$root/tests/e2e"
+    install -D ../e2e/cluster/demo.sh "$root/tests/e2e/cluster/demo.sh"
     cp -r guest "$root/tests/kernel"
     sed -n 's/^OOMScoreAdjust=//p' ../../packaging/shoal.service >"$root/etc/daemon-oom-score"
     install guest/init.sh "$root/init"
@@ -58,7 +61,7 @@ make_root() {
 
 kernel=$(bash lib_fetch.sh "${1:-debian12}")
 make_root
-(cd "$root" && find . | cpio -o -H newc --quiet) >"$work/initrd"
+(cd "$root" && find . | cpio -o -R 0:0 -H newc --quiet) >"$work/initrd"
 machine=(-m 2048 -icount 'shift=0,sleep=off' -rtc clock=vm)
 if [ "${2:-}" = pressure ]; then
     truncate -s 8G "$work/disk"

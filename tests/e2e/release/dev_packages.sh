@@ -30,7 +30,8 @@ POSTINST='kill -s KILL -- "-$(cat /srv/pid)"' offer x-killer
 for program in sbin/invoke-rc.d bin/deb-systemd-helper; do machine_put laptop <(echo ': >/srv/started') /usr/$program; done
 expect_exit 0 machine laptop sh -ec 'rm -rf /etc/apt/sources.list.d/* /etc/apt/apt.conf.d/* /var/lib/apt/lists/*_*
     : >/var/lib/dpkg/status; : >/var/lib/dpkg/triggers/File
-    echo "deb [trusted=yes] file:/srv ./" >/etc/apt/sources.list; cd /srv; dpkg-scanpackages . >Packages; dpkg -i owners.deb'
+    echo "deb [trusted=yes] file:/srv ./" >/etc/apt/sources.list; cd /srv; install -D /dev/null packaging/shoal-install
+    dpkg-scanpackages . >Packages; dpkg -i owners.deb'
 
 say "-- a library that conflicts is refused"
 expect_error 'apt would remove these for it: owners' dev_needs x-server libx-dev

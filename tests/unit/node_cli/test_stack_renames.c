@@ -6,6 +6,7 @@
 #define OLD          "old: {image: 'pg:15', " ON_V "}"
 #define NEW(members) "new: {" members "}"
 #define BYSTANDER    ", web: {image: w}"
+#define DUMP         ", dump: {image: w, volumes: ['v:/e']}"
 #define WRITER       ", web: {image: w, " ON_V "}"
 #define ON(mount) \
     "old: {image: pg, volumes: ['" mount "']}", NEW("image: pg, volumes: ['" mount "']")
@@ -20,11 +21,10 @@ static json_t *read_services(const char *services)
 TEST(test_which_service_takes_the_place_of_one_that_has_left_the_files)
 {
     static const struct {
-        enum { APART, SHARES, RENAMED } expected;
+        enum { APART, SHARES, IN_MAIN_FILE, RENAMED } expected;
         const char *before, *after;
     } rows[] = {
-        { RENAMED, OLD,
-          NEW("image: 'docker.io/library/pg:16', environment: [A=1], volumes: ['v:/d/']") },
+        { RENAMED, OLD, NEW("image: 'docker.io/library/pg:16', volumes: ['v:/d/']") },
         { RENAMED, ON("/srv/db:/d") },
         { RENAMED, "old: {image: shoal.alt/s-old, " ON_V "}",
           NEW("image: shoal.alt/s-new, " ON_V) },
@@ -36,6 +36,13 @@ TEST(test_which_service_takes_the_place_of_one_that_has_left_the_files)
           NEW("image: pg, " ON_V) },
         { RENAMED, OLD,
           NEW("image: vpn") ", old: {image: pg, network_mode: 'service:new', " ON_V "}" },
+        { RENAMED, OLD WRITER,
+          NEW("image: pg, environment: [A=1], command: [/bin/pg, -x], " ON_V) WRITER },
+        { RENAMED, OLD DUMP, NEW("image: other, " ON_V) DUMP },
+        { IN_MAIN_FILE, OLD, NEW("image: pg, environment: [A=1], " ON_V) },
+        { IN_MAIN_FILE, OLD, NEW("image: pg, command: [-x], " ON_V) },
+        { IN_MAIN_FILE, "old: {image: 'shoal.alt/s-old:a', " ON_V "}",
+          NEW("image: 'shoal.alt/s-new:b', " ON_V) },
         { SHARES, OLD, NEW("image: other, " ON_V) },
         { SHARES, OLD, NEW("image: pg, command: [dump], " ON_V) },
         { SHARES, OLD, NEW("image: pg, entrypoint: [dump], " ON_V) },
@@ -63,6 +70,9 @@ TEST(test_which_service_takes_the_place_of_one_that_has_left_the_files)
         assert_int_equal(found.service == NULL, rows[i].expected == APART);
         if (found.is_renamed)
             assert_string_equal(found.service, "s_new");
+        spec_put(after, "IsMainFile", json_true());
+        assert_int_equal(stack_find_successor(before, after, "s_old").is_renamed,
+                         rows[i].expected >= IN_MAIN_FILE);
     }
 }
 

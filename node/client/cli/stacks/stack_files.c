@@ -60,6 +60,15 @@ static const char *find_override(void)
     return NULL;
 }
 
+static const char *first_file_name(const struct compose_request *r)
+{
+    const char *path = r->files.count > 0
+                           ? r->files.items[0]
+                           : str_or(getenv("COMPOSE_FILE"), str_or_empty(r->usual_file));
+
+    return strncmp(path, "./", 2) == 0 ? path + 2 : path;
+}
+
 /* Reads the stack from its Compose files. Sets *out_services to the specs of the currently deployed
  * services. The caller owns the result and *out_services. */
 static json_t *read_files(struct stack_api *api, const struct args *a, json_t **out_services)
@@ -84,6 +93,9 @@ static json_t *read_files(struct stack_api *api, const struct args *a, json_t **
         return NULL;
     }
     stack = stack_reading_read(api, &host, &request, args_flag(a, "as-compose"), out_services);
+    for (size_t i = 0; stack != NULL && i < ARRAY_LEN(usual); i++)
+        if (strcmp(first_file_name(&request), usual[i]) == 0)
+            spec_put(stack, "IsMainFile", json_true());
     /* If reading failed and the directory has several Compose files, say which one was read. For
      * example, the user may have created compose.yaml by accident with `>>compose.yaml`. That file
      * then hides the real docker-compose.yml. */

@@ -1,10 +1,7 @@
 /* A Compose file does not say that a service was renamed, and some users deploy several files into
  * one stack. So a service counts as the new name of another only if it begins to write to that one's
- * files, and one of these holds too:
- *   - Both have the same network alias, such as a `container_name`.
- *   - It mounts the files at the same path, and runs the same command from the same repository.
- *   - It mounts the files at the same path, no other service has written to them, and the Compose
- *     files have some of the stack's present services, so that they are no separate set. */
+ * files, and the two are alike. The surer it is that the files are an edit of those that had the old
+ * service, the less alike they need to be. docs/reference/stacks.md lists the rules. */
 #include "node/client/stack/plan/renames.h"
 
 #include <string.h>
@@ -14,7 +11,7 @@
 #include "node/shared/object/host_access.h"
 
 /* What two services have in common; each value includes those before it. */
-enum likeness { UNRELATED, SAME_FILES, SAME_MOUNT, SAME_PROGRAM };
+enum likeness { UNRELATED, SAME_FILES, SAME_MOUNT, SAME_PROGRAM, SAME_SETTINGS };
 
 static bool keeps_running(const json_t *spec)
 {
@@ -52,6 +49,41 @@ static struct slice repository_of(const json_t *container)
                : reference_untagged(reference_familiar(image));
 }
 
+/* Without a command, an image usually runs the program that it is named after. */
+static struct slice program_of(const json_t *container)
+{
+    const char *first = str_or(text_at(json_array_get(at(container, "Command"), 0), ""),
+                               text_at(json_array_get(at(container, "Args"), 0), ""));
+    const struct slice path =
+        *first == '\0' || *first == '-' ? repository_of(container) : slice_of_str(first);
+    size_t start = path.len;
+
+    while (start > 0 && path.ptr[start - 1] != '/')
+        start--;
+    return slice_of(path.ptr + start, path.len - start);
+}
+
+/* The tag of a built image is the fingerprint of its sources. */
+static struct slice tag_of(const json_t *container)
+{
+    const char *image = text_at(container, "Image"), *tag = image + reference_untagged(image).len;
+
+    return slice_of(tag, strcspn(tag, "@"));
+}
+
+static enum likeness compare_programs(const json_t *a, const json_t *b)
+{
+    const bool are_built = slice_equal(repository_of(a), slice_of_str(CLUSTER_REGISTRY));
+
+    if (!slice_equal(repository_of(a), repository_of(b)) ||
+        !slice_equal(program_of(a), program_of(b)))
+        return SAME_MOUNT;
+    return agree_on(a, b, "Command") && agree_on(a, b, "Args") && agree_on(a, b, "Env") &&
+                   (!are_built || slice_equal(tag_of(a), tag_of(b)))
+               ? SAME_SETTINGS
+               : SAME_PROGRAM;
+}
+
 static enum likeness compare_mounts(const json_t *a, const json_t *b)
 {
     if (!writes_data(a) || !writes_data(b) || !agree_on(a, b, "Source") ||
@@ -71,10 +103,7 @@ static enum likeness compare_containers(const json_t *a, const json_t *b)
             most = MAX(most, found);
         }
     }
-    return most == SAME_MOUNT && slice_equal(repository_of(a), repository_of(b)) &&
-                   agree_on(a, b, "Command") && agree_on(a, b, "Args")
-               ? SAME_PROGRAM
-               : most;
+    return most == SAME_MOUNT ? compare_programs(a, b) : most;
 }
 
 static enum likeness compare_services(const json_t *a, const json_t *b)
@@ -115,17 +144,20 @@ static bool share_an_alias(const json_t *a, const json_t *b)
     return false;
 }
 
-/* Whether `wanted` is an edit of the stack that drops the only writer of some files. */
-static bool drops_only_writer(const json_t *current, const json_t *wanted, const json_t *left)
+/* How alike a new service must be to take the place of `left`. */
+static enum likeness likeness_needed(const json_t *current, const json_t *wanted,
+                                     const json_t *left)
 {
-    bool is_edit = false;
+    bool is_edit = false, is_only_writer = true;
 
     EACH_FIELD (s, at(current, "services")) {
-        if (s.value != left && compare_services(s.value, left) != UNRELATED)
-            return false;
         is_edit = is_edit || stack_get(wanted, "services", s.key) != NULL;
+        is_only_writer =
+            is_only_writer && (s.value == left || compare_services(s.value, left) < SAME_MOUNT);
     }
-    return is_edit;
+    if (is_edit && is_only_writer)
+        return SAME_MOUNT;
+    return is_edit || json_is_true(at(wanted, "IsMainFile")) ? SAME_PROGRAM : SAME_SETTINGS;
 }
 
 struct stack_successor stack_find_successor(const json_t *current, const json_t *wanted,
@@ -136,15 +168,15 @@ struct stack_successor stack_find_successor(const json_t *current, const json_t 
 
     EACH_FIELD (s, at(wanted, "services")) {
         const enum likeness likeness = compare_services(left, s.value);
+        const bool wrote_before =
+            compare_services(left, stack_get(current, "services", s.key)) != UNRELATED;
 
-        if (likeness == UNRELATED)
+        if (likeness == UNRELATED || (wrote_before && found.service != NULL))
             continue;
         found.service = s.key;
         found.is_renamed =
-            stack_get(wanted, "Inactive", name) == NULL &&
-            compare_services(left, stack_get(current, "services", s.key)) == UNRELATED &&
-            (likeness == SAME_PROGRAM || share_an_alias(left, s.value) ||
-             (likeness == SAME_MOUNT && drops_only_writer(current, wanted, left)));
+            !wrote_before && stack_get(wanted, "Inactive", name) == NULL &&
+            (share_an_alias(left, s.value) || likeness >= likeness_needed(current, wanted, left));
         if (found.is_renamed)
             return found;
     }

@@ -132,9 +132,49 @@ static int read_index(struct image_call *c)
     return rc;
 }
 
+struct missing_image {
+    const struct catalog_job *job;
+    const char *reference;
+    bool is_excused;
+};
+
+static int judge_missing(struct admit *a, void *missing)
+{
+    struct missing_image *m = missing;
+    const struct node *self = store_node(a->store, member_node_id(m->job->catalog->cfg.member));
+    const int rc =
+        self == NULL ? 0 : manifest_may_lack(a->store, &m->job->manifest, self, m->reference);
+
+    m->is_excused = rc == 1;
+    return MIN(rc, 0);
+}
+
+/* Notes an image that this node has failed to get. Returns 1 if the backup succeeds without it. */
+static int note_missing(struct catalog_job *j, const char *reference)
+{
+    const struct errmsg cause = j->bg.errmsg, others = j->left_out;
+    struct missing_image m = { .job = j, .reference = reference };
+    struct errmsg text;
+    int rc = job_propose(j, judge_missing, &m);
+
+    if (rc < 0)
+        return rc;
+    if (!m.is_excused)
+        return errmsg_set(&j->shortfall, 0,
+                          "the backup is saved, but it lacks the image %s: %.500s",
+                          image_short_name(reference).text, cause.text);
+    errmsg_set(&j->left_out, 0, "%s%sthe image %s", others.text,
+               others.text[0] == '\0' ? "" : " and ", image_short_name(reference).text);
+    errmsg_set(&text, 0, "the backup leaves out the image %s, so its tasks need its registry",
+               image_short_name(reference).text);
+    if (j->manifest.omissions.count < STACK_PARTS_MAX)
+        rc = str_list_append(&j->manifest.omissions, text.text);
+    return rc < 0 ? rc : 1;
+}
+
 /* Prepares an image for the backup: fetches it to this node, records its digest, and appends its
- * name to `names`, the list for runtime_image_save(). If the image is unavailable, notes that in
- * `j->shortfall` and returns 0, so that the backup continues without it. */
+ * name to `names`, the list for runtime_image_save(). The backup continues without an image that is
+ * unavailable. Returns 1 if the manifest must not list the image. */
 static int describe(struct catalog_job *j, struct catalog_image *image, struct str_list *names)
 {
     struct image_call c = { .bg = &j->bg, .image = image, .name = image->reference };
@@ -144,11 +184,8 @@ static int describe(struct catalog_job *j, struct catalog_image *image, struct s
 
     if (rc == 0)
         rc = background_job_call(&j->bg, inspect, &c);
-    if (rc < 0) {
-        errmsg_set(&j->shortfall, 0, "the backup is saved, but it lacks the image %s: %.500s",
-                   image_short_name(image->reference).text, j->bg.errmsg.text);
-        return 0;
-    }
+    if (rc < 0)
+        return note_missing(j, image->reference);
     rc = str_set(&image->digest, pinned != NULL ? pinned + 1 : c.manifest);
     if (rc == 0 && strcmp(image->digest, c.manifest) != 0)
         rc = read_index(&c);
@@ -205,11 +242,19 @@ static int find_or_add_archive(struct catalog_job *j, const struct str_list *nam
 
 int catalog_save_images(struct catalog_job *j, struct backup_history *h)
 {
+    struct catalog_image_list *all = &j->manifest.images;
     struct str_list names = { 0 };
+    size_t kept = 0;
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < j->manifest.images.count; i++)
-        rc = describe(j, &j->manifest.images.items[i], &names);
+    for (size_t i = 0; i < all->count; i++) {
+        if (rc >= 0 && (rc = describe(j, &all->items[i], &names)) == 1)
+            fields_deinit(&catalog_image_type, &all->items[i]);
+        else
+            all->items[kept++] = all->items[i];
+    }
+    all->count = kept;
+    rc = MIN(rc, 0);
     if (rc == 0 && names.count > 0)
         rc = find_or_add_archive(j, &names, h);
     str_list_clear(&names);

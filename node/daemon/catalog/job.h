@@ -40,6 +40,7 @@ struct catalog_job {
     struct stack_backups record; /* the stack's backup state when the job started */
     char snapshot[65];           /* the ID of the backup that the job has saved */
     struct errmsg shortfall;     /* what is missing from the saved backup, or "" */
+    struct errmsg left_out;      /* the images that it may lack, and does */
 };
 
 static inline struct catalog_job *job_of(struct background_job *bg)

@@ -149,21 +149,77 @@ TEST(test_a_deploy_before_the_freeze_restarts_the_backup_and_one_after_it_is_lef
     fields_deinit(&stack_manifest_type, &m);
 }
 
-TEST(test_an_image_is_saved_though_its_registry_has_answered)
+static void hear_from_registry(void)
 {
     struct node n = *store_node(site.w.store, &site.w.nodes[0]); /* borrows */
     uint64_t key = image_registry_key("web:1");
-    struct stack_manifest m;
 
     n.description.images.in_registry = (struct u64_list){ &key, 1 };
     assert_int_equal(world_apply(&site.w, transaction_update(world_admit(&site.w)->out, OBJECT_NODE,
                                                              node_object(&n))),
                      0);
+}
+
+TEST(test_an_image_is_saved_though_its_registry_has_answered)
+{
+    struct stack_manifest m;
+
+    hear_from_registry();
     back_up();
     assert_true(image_is_in_registry(site.w.store, "web:1"));
     assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);
     assert_int_equal(m.images.count, 1);
     fields_deinit(&stack_manifest_type, &m);
+}
+
+static int may_lack(const struct node *leader)
+{
+    struct stack_manifest m;
+    int rc;
+
+    assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);
+    rc = manifest_may_lack(site.w.store, &m, leader, "web:1");
+    fields_deinit(&stack_manifest_type, &m);
+    return rc;
+}
+
+TEST(test_a_backup_may_lack_only_a_registry_image_that_no_node_like_the_leader_runs)
+{
+    const struct node foreign = { .description.platform.architecture = unconst("riscv64") };
+
+    assert_int_equal(may_lack(&foreign), 0);
+    hear_from_registry();
+    assert_int_equal(may_lack(&foreign), 1);
+    for (size_t i = 0; i < 2; i++) {
+        const struct id id =
+            store_find_name(site.w.store, OBJECT_SERVICE, i == 0 ? "s_a" : "s_b")->id;
+
+        assert_int_equal(may_lack(store_node(site.w.store, &site.w.nodes[0])), 0);
+        assert_int_equal(update_from(&site.w, &id, "'Mode':{'Replicated':{'Replicas':0}}"), 0);
+        site_run(10);
+    }
+    assert_int_equal(may_lack(store_node(site.w.store, &site.w.nodes[0])), 1);
+}
+
+TEST(test_a_backup_succeeds_and_names_the_image_that_it_has_left_out)
+{
+    struct catalog_result result = {
+        .work = CATALOG_SAVE, .error = "", .snapshot = A_SNAPSHOT, .left_out = "the image tool:1"
+    };
+    struct operation op = { 0 };
+
+    site.is_leader_idle = true;
+    back_up();
+    result.id = site_backups()->saving.id;
+    assert_int_equal(
+        world_apply(&site.w, admit_catalog_result(world_admit(&site.w), site_stack(), &result)), 0);
+    assert_int_equal(operations_get(site.w.store, site.w.now.wall, ACCESS_READ, "stack-backup:s",
+                                    &op, &world_error),
+                     0);
+    assert_int_equal(op.state, OUTCOME_DONE);
+    assert_non_null(strstr(op.message, result.left_out));
+    assert_finding(NULL);
+    fields_deinit(&operation_type, &op);
 }
 
 TEST(test_a_lost_holder_fails_the_backup)
@@ -498,6 +554,8 @@ int main(void)
         CASE(test_a_backup_that_the_catalog_lacks_does_not_count),
         CASE(test_a_deploy_before_the_freeze_restarts_the_backup_and_one_after_it_is_left_out),
         CASE(test_an_image_is_saved_though_its_registry_has_answered),
+        CASE(test_a_backup_may_lack_only_a_registry_image_that_no_node_like_the_leader_runs),
+        CASE(test_a_backup_succeeds_and_names_the_image_that_it_has_left_out),
         CASE(test_a_lost_holder_fails_the_backup),
         CASE(test_only_the_running_backup_can_be_cancelled),
         CASE(test_a_backup_is_recorded_only_with_all_its_parts_whatever_happens),

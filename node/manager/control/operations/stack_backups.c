@@ -70,6 +70,8 @@ static int describe_saving(struct operation *op, const struct store *s,
 
 static int describe_success(struct operation *op, const struct store *s, const struct stack *st)
 {
+    const struct stack_saving *saving = &st->backups.saving;
+    const char *images = saving->phase == SAVING_NONE ? str_or_empty(saving->obstacle) : "";
     struct str_list omissions = { 0 };
     char time[TIME_TEXT_MAX];
     struct store_iter it;
@@ -81,10 +83,11 @@ static int describe_success(struct operation *op, const struct store *s, const s
     time_format(st->backups.good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
     if (rc == 0)
         rc = operation_say(
-            op, OUTCOME_DONE, "stack %s is backed up, as of %s%s", st->name, time,
+            op, OUTCOME_DONE, "stack %s is backed up, as of %s%s%s%s", st->name, time,
             omissions.count == 0
                 ? ""
-                : ", but without some data; `shoal survival` lists what was left out");
+                : ", but without some data; `shoal survival` lists what was left out",
+            images[0] == '\0' ? "" : "; left out, because the leader could not pull it: ", images);
     str_list_clear(&omissions);
     return rc;
 }

@@ -88,6 +88,8 @@ int admit_catalog_result(struct admit *a, const struct stack *st,
         rc = saving_end(&b, result->error, result->snapshot);
     else if (rc == 0 && result->error[0] != '\0')
         rc = stack_trial_end(&b, result->error);
+    if (rc == 0 && !str_is_empty(result->left_out))
+        rc = copy_error_set(&b.st.backups.saving.obstacle, result->left_out);
     return pass_end(&b, st, rc);
 }
 

@@ -55,6 +55,9 @@ struct catalog_result {
     /* The ID of the backup's snapshot, or "" if no backup was saved. A job may have saved a backup
      * even though it reports an error. */
     const char *snapshot;
+    /* The images that a successful backup has left to their registries, or NULL. They are stored as
+     * `saving.obstacle` until the next backup begins. */
+    const char *left_out;
 };
 /* Records the result of a catalog job in the stack. Does nothing if the stack no longer waits for
  * that job. */
@@ -78,6 +81,11 @@ NODISCARD int catalog_request_complete(const struct store *s, struct catalog_req
  * caller owns *out, also after an error. */
 NODISCARD int manifest_capture(const struct store *s, const struct stack *st,
                                struct stack_manifest *out, struct errmsg *why);
+/* Whether a backup succeeds without an image that `leader` cannot get. It does if a registry is
+ * known to have the image, and no task of the stack uses it on a node that could supply it.
+ * Returns 1, 0 or -ENOMEM. */
+NODISCARD int manifest_may_lack(const struct store *s, const struct stack_manifest *m,
+                                const struct node *leader, const char *image);
 /* Appends the host names of the manifest's services. -ENOMEM */
 NODISCARD int manifest_hosts(const struct stack_manifest *m, struct str_list *out);
 

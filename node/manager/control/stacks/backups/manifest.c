@@ -125,6 +125,40 @@ static int add_images(const struct store *s, struct stack_manifest *m)
     return rc;
 }
 
+static int runs_image_for(const struct store *s, const struct service_spec *spec,
+                          const struct node *leader, const char *image)
+{
+    const struct service *live = spec == NULL ? NULL : service_named(s, spec->name);
+    struct str_list names = { 0 };
+    struct store_iter it;
+    bool has_source = false;
+    int rc;
+
+    if (live == NULL)
+        return 0;
+    STORE_EACH_OF_SERVICE (&it, s, &live->id, t) {
+        const struct node *n = store_node(s, &t->node_id);
+
+        if (task_is_live(t) && n != NULL && image_suits_node(n, leader, image_key(image)))
+            has_source = true;
+    }
+    rc = has_source ? image_needs_of_task(&spec->task, &names) : 0;
+    for (size_t i = 0; rc == 0 && i < names.count; i++)
+        rc = strcmp(names.items[i], image) == 0;
+    str_list_clear(&names);
+    return rc;
+}
+
+int manifest_may_lack(const struct store *s, const struct stack_manifest *m,
+                      const struct node *leader, const char *image)
+{
+    int rc = runs_image_for(s, m->proxy, leader, image);
+
+    for (size_t i = 0; rc == 0 && i < m->services.count; i++)
+        rc = runs_image_for(s, m->services.items[i].spec, leader, image);
+    return rc < 0 ? rc : rc == 0 && image_is_in_registry(s, image);
+}
+
 /* --- The whole manifest */
 
 int manifest_hosts(const struct stack_manifest *m, struct str_list *out)

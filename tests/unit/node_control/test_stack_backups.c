@@ -456,6 +456,55 @@ TEST(test_a_trial_passes_once_its_copy_runs_and_then_removes_only_that_copy)
     assert_int_equal(claim_of(&site.w, "s_a")->state, VOLUME_BOUND);
 }
 
+static void prove_backup(void)
+{
+    site_deploy(LABEL_BACKUP_TRIAL_CMD, "check");
+    site_run(20);
+    assert_int_equal(site_ask(STACK_WORK_TRIAL), 0);
+    site_run(60);
+    assert_string_equal(site_backups()->trial.proven, A_SNAPSHOT);
+}
+
+TEST(test_a_pipeline_keeps_the_backups_and_their_trial_command_under_any_name)
+{
+    static const char *const names[] = { "s_a", "s_renamed" };
+
+    prove_backup();
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        struct service_spec spec;
+        struct stack_service asked = { .name = unconst(names[i]), .spec = &spec };
+        struct str_list warnings = { 0 };
+
+        assert_int_equal(
+            fields_copy(&service_spec_type,
+                        &object_service(store_find_name(site.w.store, OBJECT_SERVICE, "s_a"))->spec,
+                        &spec),
+            0);
+        str_map_clear(&spec.labels);
+        assert_int_equal(str_set(&spec.name, names[i]), 0);
+        assert_int_equal(str_map_set(&spec.labels, STACK_LABEL, "s"), 0);
+        assert_int_equal(
+            backup_life_keep(site.w.store, &(struct stack_service_list){ &asked, 1 }, &warnings),
+            0);
+        assert_non_null(str_map_get(&spec.labels, LABEL_BACKUP_STACK));
+        assert_string_equal(str_or_empty(str_map_get(&spec.labels, LABEL_BACKUP_TRIAL_CMD)),
+                            "check");
+        assert_int_equal(warnings.count, 1);
+        str_list_clear(&warnings);
+        fields_deinit(&service_spec_type, &spec);
+    }
+}
+
+TEST(test_a_backup_stays_proven_when_the_services_are_removed)
+{
+    prove_backup();
+    remove_named("s_a");
+    remove_named("s_b");
+    site_run(20);
+    assert_null(site_backups()->settings);
+    assert_string_equal(site_backups()->trial.proven, A_SNAPSHOT);
+}
+
 TEST(test_a_failed_trial_proves_nothing_and_is_repeated_with_the_next_backup)
 {
     site.node_error[1] = "private";
@@ -566,6 +615,8 @@ int main(void)
         CASE(test_a_pipeline_can_only_lengthen_the_life_of_backups),
         CASE(test_the_labels_of_a_service_that_was_left_out_shorten_no_life),
         CASE(test_a_trial_passes_once_its_copy_runs_and_then_removes_only_that_copy),
+        CASE(test_a_pipeline_keeps_the_backups_and_their_trial_command_under_any_name),
+        CASE(test_a_backup_stays_proven_when_the_services_are_removed),
         CASE(test_a_failed_trial_proves_nothing_and_is_repeated_with_the_next_backup),
         CASE(test_each_mount_whose_data_is_not_saved_is_named),
         CASE(test_a_volume_is_named_whatever_keeps_it_out_of_the_backup),

@@ -24,7 +24,7 @@ static bool has_settings(const struct service *s, const struct stack *st)
  *
  * Normally only the services of the last deploy are searched, because a service that it left out
  * may have outdated labels. The whole stack is searched if all services of the last deploy have
- * been removed while the stack still has backup settings. */
+ * been removed, or that deploy was undone, while the stack still has backup settings. */
 const struct service *settings_find_service(const struct store *s, const struct stack *st)
 {
     const struct stack_step_list *steps = &st->deploy.steps;
@@ -38,7 +38,7 @@ const struct service *settings_find_service(const struct store *s, const struct 
             return deployed;
         has_deployed_service = has_deployed_service || deployed != NULL;
     }
-    if (st->backups.settings != NULL && !has_deployed_service)
+    if (st->backups.settings != NULL && (!has_deployed_service || st->deploy.is_undoing))
         STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
             if (has_settings(service, st))
                 return service;
@@ -77,18 +77,21 @@ static int replace(struct backup_settings **member, const struct backup_settings
 
 /* Resets the stack's backup state when its repository changes or its backups are turned off.
  * Cancels any running backup or trial restore. Keeps the counters of backups and trials, and the
- * settings for the next repository (`new_keys`). */
+ * settings for the next repository (`new_keys`). Also keeps the ID of the backup that has passed a
+ * trial, which must not expire if the stack returns to its repository. */
 static int forget_repository(struct backup_pass *b)
 {
     struct stack_backups *all = &b->st.backups;
     int rc = all->saving.phase == SAVING_NONE ? 0 : saving_end(b, NOT_WANTED, "");
     const struct stack_backups kept = { .new_keys = all->new_keys,
                                         .number = all->number,
-                                        .trial.number = all->trial.number };
+                                        .trial.number = all->trial.number,
+                                        .trial.proven = all->trial.proven };
 
     if (rc == 0 && !str_is_empty(all->trial.stack))
         rc = stack_trial_end(b, NOT_WANTED);
     all->new_keys = (struct stack_keys){ 0 };
+    all->trial.proven = NULL;
     fields_deinit(&stack_backups_type, all);
     *all = kept;
     return rc;

@@ -33,6 +33,7 @@ expect_exit 0 db_is_on 2
 
 say "-- the command and the API hand it over"
 expect_exit 0 shoal 2 leave
+[[ $ERR != *'stays on that host'* ]] || unexpected 'warned of a volume that it has handed over'
 expect_exit 1 test -e "$(data_on 2)/kinds"
 expect_within 60 db_is_on 3
 expect_exit 0 shoal 1 node update --availability active h1

@@ -72,12 +72,33 @@ static bool may_be_claimed(const json_t *volume)
            kept_name_of(name).how == KEPT_NOT && text_at(volume, "Options.device")[0] == '\0';
 }
 
-static json_t *named_volumes(const json_t *volumes)
+static bool has_volume(const json_t *volumes, const char *name)
+{
+    EACH_ITEM (v, volumes)
+        if (text_is(v.value, "Name", name))
+            return true;
+    return false;
+}
+
+/* A move sets the old data aside. The volume's own name may still be listed after that. */
+static bool has_moved(const char *volume, const json_t *before, const json_t *after)
+{
+    EACH_ITEM (v, after) {
+        const char *name = text_at(v.value, "Name");
+        const struct kept_name kept = kept_name_of(name);
+
+        if (kept.how == KEPT_MOVED && strcmp(kept.of, volume) == 0 && !has_volume(before, name))
+            return true;
+    }
+    return false;
+}
+
+static json_t *named_volumes(const json_t *before, const json_t *after)
 {
     json_t *names = json_array();
 
-    EACH_ITEM (v, volumes)
-        if (may_be_claimed(v.value))
+    EACH_ITEM (v, before)
+        if (may_be_claimed(v.value) && !has_moved(text_at(v.value, "Name"), before, after))
             (void)json_array_append_new(names, json_string(text_at(v.value, "Name")));
     return names;
 }
@@ -101,7 +122,8 @@ static void warn(const char *node, const json_t *names, bool are_claimed)
 /* Only managers know the claims. */
 int leave_with_warning(struct invocation *in, const char *query)
 {
-    json_auto_t *info = NULL, *rows = NULL, *own = NULL, *names = NULL, *answer = NULL;
+    json_auto_t *info = NULL, *rows = NULL, *own = NULL, *names = NULL, *answer = NULL,
+                *left = NULL;
 
     if (!ask(in, "/info", &info) || !ask(in, "/volumes", &own))
         return EXIT_ERROR;
@@ -110,8 +132,11 @@ int leave_with_warning(struct invocation *in, const char *query)
     if (exit_of(call(in, "POST", NULL, &answer, "/swarm/leave%s", query)) != EXIT_OK)
         return EXIT_ERROR;
     print_warnings(answer);
+    /* A worker may have handed volumes over meanwhile. Without an answer, the first list counts. */
+    if (rows == NULL && json_array_size(at(own, "Volumes")) > 0)
+        (void)ask(in, "/volumes", &left);
     names = rows != NULL ? bound_volumes(rows, text_at(info, "Swarm.NodeID"))
-                         : named_volumes(at(own, "Volumes"));
+                         : named_volumes(at(own, "Volumes"), at(left, "Volumes"));
     warn("this node", names, rows != NULL);
     return EXIT_OK;
 }

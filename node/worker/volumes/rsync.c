@@ -183,7 +183,7 @@ static int transfer(struct background_job *bg, const char *dir, const struct rsy
     const char *argv[21] = { "rsync",         ALL_ATTRIBUTES, "--modify-window=-1", "--force",
                              "--blocking-io", "--rsh",        remote_shell };
     struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, pass->list_fd } };
-    size_t n = 10;
+    size_t n = 11;
     int rc = confine(dir, to.dir, &bg->errmsg);
 
     if (rc < 0)

@@ -88,6 +88,7 @@ static void hand_over(struct plan *p, struct volume *v, bool is_whole)
     v->node_id = v->mirror->set.holder.node_id;
     v->state = VOLUME_BOUND;
     v->epoch++;
+    volume_keep_backups(v);
     if (str_set(&v->node_name, n == NULL ? v->node_id.text : node_name(n)) < 0)
         p->err = -ENOMEM;
     if (is_whole)

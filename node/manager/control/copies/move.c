@@ -231,10 +231,12 @@ static void hand_over(struct plan *p, struct volume *v)
     if (continues)
         add_ancestor(p, v, &ancestors);
     str_list_clear(&ancestors);
-    if (volume_is_adopting(v))
+    if (volume_is_adopting(v)) {
         standby_leave_holder(p, v, &former);
-    else
+    } else {
         standby_follow_holder(p, v, &former);
+        volume_keep_backups(v);
+    }
 }
 
 /* Records the outcome of the move, and removes the move. `error` is NULL after a handover. */

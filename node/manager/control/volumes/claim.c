@@ -89,6 +89,12 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
         p->err = -ENOMEM;
 }
 
+void volume_keep_backups(struct volume *v)
+{
+    if (v->protection.own_epoch != 0 && v->protection.own_epoch + 1 == v->epoch)
+        v->protection.own_epoch = v->epoch;
+}
+
 void volume_unbind(struct volume *v, wall_ns now)
 {
     v->node_id = (struct id){ "" };

@@ -26,6 +26,9 @@ const struct volume *task_mirrored_volume(struct plan *p, const struct task *t);
  * it. `v` is being edited in `p`. */
 void volume_hand_over(struct plan *p, struct volume *v, const struct node *n);
 
+/* After a handover in which the data has followed the volume: its backups are still its own. */
+void volume_keep_backups(struct volume *v);
+
 void volume_unbind(struct volume *v, wall_ns now);
 
 /* Tells a node to put its data of that name away; the command stands until the node reports success. `v` is

@@ -143,6 +143,7 @@ static void pass_to_heir(struct plan *p, const struct volume *seen, const struct
     if (v == NULL)
         return;
     volume_hand_over(p, v, heir);
+    volume_keep_backups(v);
     v->state = VOLUME_BOUND;
     note_listed(p, v, node_copy(heir, v->name));
 }

@@ -466,5 +466,9 @@ int ext4_check(const char *name, enum ext4_check how, struct buf *output, struct
         return errmsg_set(why, -EIO, "e2fsck was interrupted");
     if (WEXITSTATUS(status) > CORRECTED)
         return EXT4_DAMAGED;
+    /* e2fsck has replayed the journal, which hides a crash from lineage.h. A full check shows
+     * itself by resetting the mount count, so do the same. */
+    if (how == EXT4_IF_FLAGGED && run((const char *[]){ "tune2fs", "-C0", name, NULL }, 0, why) < 0)
+        return -EIO;
     return WEXITSTATUS(status) == 0 ? EXT4_CLEAN : EXT4_REPAIRED;
 }

@@ -11,6 +11,7 @@
 
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
+#include "node/worker/mirror/lineage.h"
 #include "node/worker/mirror/point_files.h"
 
 #define EXIT_WAIT_MS 5000
@@ -53,15 +54,19 @@ int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_
                     struct errmsg *why)
 {
     struct point found, newest;
+    struct last_mount last;
     struct path device_name;
     int file, device, rc = point_files_find(dir, time, &found, &newest, why);
 
     *v = (struct point_view){ .files = path_of("%s/" EXT4_DATA_DIR, dir) };
     file = rc < 0 ? rc : open_served_file(v, dir, time, without_margin(room), why);
     device = file < 0 ? file : ext4_open_device(file, &device_name, why);
+    last = lineage_last_mount(device);
     rc = device < 0 ? device : ext4_mount(device_name.text, dir, why);
-    if (rc == 0)
+    if (rc == 0) {
         v->mount_point = path_of("%s", dir);
+        v->lineage = lineage_name(&last, dir);
+    }
     fd_close(device);
     fd_close(file);
     return rc;

@@ -19,6 +19,7 @@ struct point_view {
     struct path mount_point; /* "": nothing is mounted */
     /* The volume's files are in this subdirectory of the mount. */
     struct path files;
+    struct path lineage; /* at the time of the point: lineage.h */
 };
 
 /* Mounts the volume as it was at `time`. The directory `dir` contains the volume's disk image, and

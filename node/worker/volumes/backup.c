@@ -25,6 +25,7 @@
 
 #define SECRET_POLL_US 100000
 #define SECRET_WAIT_S  300
+#define BOOT_ID_LEN    36
 #define LABELS_LEN_MAX MIB
 #define TAGS_LEN_MAX   (128 * KIB) /* of one argument */
 
@@ -190,12 +191,19 @@ static int make_consistent(struct copy *c, struct point_view *view)
 }
 
 /* Names the history within which a file with the same inode, size and times has the same contents.
- * Returns "" for a copy, whose inodes are new each time. */
-static const char *lineage_of(const struct copy *c)
+ * A crash ends it, since a write may have reached the disk without its time. Returns "" if it is
+ * unknown, and for a copy, whose inodes are new each time. */
+static struct path lineage_of(const struct copy *c, const struct point_view *view)
 {
-    if (c->point_at != 0)
-        return c->report.command.backup->lineage.text;
-    return c->captured_at != 0 ? "btrfs" : "";
+    const struct id *since_rewind = &c->report.command.backup->lineage;
+    char boot[BOOT_ID_LEN + 1];
+
+    if (c->point_at != 0 && !id_is_none(since_rewind) && view->lineage.text[0] != '\0')
+        return path_of("%s-%s", since_rewind->text, view->lineage.text);
+    if (c->point_at == 0 && c->captured_at != 0 &&
+        file_read_text("/proc/sys/kernel/random/boot_id", boot, sizeof(boot)) >= 0)
+        return path_of("btrfs-%s", boot);
+    return (struct path){ "" };
 }
 
 static wall_ns time_in_tag(const struct snapshot_record *s, const char *prefix)
@@ -203,20 +211,34 @@ static wall_ns time_in_tag(const struct snapshot_record *s, const char *prefix)
     return (wall_ns)MIN(leading_uint(snapshot_tag(s, prefix)), (uint64_t)INT64_MAX);
 }
 
+/* Returns whether a file may differ from the one in `parent`, and yet look unchanged:
+ *   - It was last written while the parent was captured, so the parent may lack that write.
+ *   - It was written just before this backup's point, which has the data but not yet the time.
+ *     A stack's backup rules that out, by syncing while the tasks are frozen. */
+static bool may_miss_writes(struct copy *c, const struct snapshot_record *parent)
+{
+    const struct path data = path_of("%s/data", c->dir.text);
+    const wall_ns captured_at = time_in_tag(parent, TAG_CAPTURED);
+
+    if (changes_are_between(data.text, time_in_tag(parent, TAG_SYNCED), captured_at,
+                            &c->job.is_cancelled))
+        return true;
+    return c->point_at != 0 && !backup_is_part(c->report.command.backup) &&
+           changes_are_pending(data.text, copy_data_dir(c, c->report.command.volume).text,
+                               captured_at, &c->job.is_cancelled);
+}
+
 /* Returns the ID of the snapshot from which restic may take the files that look unchanged, or "".
- * A file that was last written while that snapshot was captured looks unchanged too, though the
- * snapshot may lack the write. Without a parent a backup is only slower, so errors do not count. */
-static struct path find_parent(struct copy *c, const struct restic *r)
+ * Without a parent a backup is only slower, so errors do not count. */
+static struct path find_parent(struct copy *c, const struct restic *r, const char *lineage)
 {
     const struct snapshot_record *s = NULL;
     struct backup_history h = { 0 };
     struct path id = { "" };
 
-    if (lineage_of(c)[0] != '\0' && restic_list(r, &h) == 0)
-        s = history_parent(&h, &c->report.command.backup->cluster_id, lineage_of(c));
-    if (s != NULL &&
-        !changes_are_between(path_of("%s/data", c->dir.text).text, time_in_tag(s, TAG_SYNCED),
-                             time_in_tag(s, TAG_CAPTURED), &c->job.is_cancelled))
+    if (lineage[0] != '\0' && restic_list(r, &h) == 0)
+        s = history_parent(&h, &c->report.command.backup->cluster_id, lineage);
+    if (s != NULL && !may_miss_writes(c, s))
         id = path_of("%s", s->id);
     fields_deinit(&backup_history_type, &h);
     c->job.errmsg.text[0] = '\0';
@@ -225,7 +247,8 @@ static struct path find_parent(struct copy *c, const struct restic *r)
 
 /* Saves the copy in the repository. A set is identified by the time of its freeze, and not by
  * its job's ID: a job that is repeated keeps its ID, but copies another moment. */
-static int add_snapshot(struct copy *c, const struct restic *r, const char *parent)
+static int add_snapshot(struct copy *c, const struct restic *r, const char *lineage,
+                        const char *parent)
 {
     const struct backup_command *command = c->report.command.backup;
     const struct path from_parent = path_of("--parent=%s", parent);
@@ -242,9 +265,9 @@ static int add_snapshot(struct copy *c, const struct restic *r, const char *pare
              tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled));
     if (backup_is_part(command))
         buf_putf(&tags, "," TAG_BACKUP "%s", command->part.of.text);
-    if (lineage_of(c)[0] != '\0')
+    if (lineage[0] != '\0')
         buf_putf(&tags, "," TAG_LINEAGE "%s," TAG_SYNCED "%" PRId64 "," TAG_CAPTURED "%" PRId64,
-                 lineage_of(c), c->synced_at, c->captured_at);
+                 lineage, c->synced_at, c->captured_at);
     if (copy_is_in_set(c))
         buf_putf(&tags, "," TAG_SET "%" PRId64, c->taken_at);
     for (size_t i = 0; i < all.volumes.count; i++)
@@ -260,17 +283,17 @@ static int add_snapshot(struct copy *c, const struct restic *r, const char *pare
     return rc;
 }
 
-static int upload(struct copy *c, const struct restic *r)
+static int upload(struct copy *c, const struct restic *r, const char *lineage)
 {
     const struct path tag = path_of(TAG_JOB "%s", c->id.text);
-    const struct path parent = find_parent(c, r);
-    int rc = add_snapshot(c, r, parent.text);
+    const struct path parent = find_parent(c, r, lineage);
+    int rc = add_snapshot(c, r, lineage, parent.text);
     struct errmsg cause;
 
     /* A damaged parent must not fail every later backup. */
     if (rc == -ENODATA && parent.text[0] != '\0' &&
         RESTIC(r, "forget", "--tag", tag.text, "latest") == 0)
-        rc = add_snapshot(c, r, "");
+        rc = add_snapshot(c, r, lineage, "");
     if (rc == 0 && set_meet(c) < 0)
         rc = -ENODATA; /* its set lacks a volume */
     cause = c->job.errmsg;
@@ -318,7 +341,7 @@ static int save(struct copy *c, const struct restic *r)
     if (rc == 0)
         rc = make_consistent(c, &view);
     if (rc == 0)
-        rc = upload(c, r);
+        rc = upload(c, r, lineage_of(c, &view).text);
     rc = mirror_unmount_after_backup(c, &view, rc);
     if (rc < 0) {
         c->taken_at = 0;

@@ -29,6 +29,7 @@ struct walk {
     FILE *list;
     struct changes *out;
     wall_ns stop_from, stop_to; /* a file with a ctime between these ends the walk with 1 */
+    const int *live_fd; /* if set: only a file that has another ctime below that directory */
     char path[PATH_MAX];
 };
 
@@ -92,6 +93,16 @@ static bool has_changed(const struct baseline *since, const struct stat *st)
     return ctime_of(st) >= since->time - MARGIN_NS;
 }
 
+static bool ends_walk(const struct walk *w, const struct stat *st)
+{
+    struct stat live;
+
+    if (ctime_of(st) < w->stop_from || w->stop_to < ctime_of(st))
+        return false;
+    return w->live_fd == NULL || fstatat(*w->live_fd, w->path, &live, AT_SYMLINK_NOFOLLOW) < 0 ||
+           ctime_of(&live) != ctime_of(st);
+}
+
 static int walk_dir(struct walk *w, int fd, size_t len);
 
 /* What vanishes or changes its type meanwhile is for the next round. */
@@ -109,7 +120,7 @@ static int walk_entry(struct walk *w, int dir_fd, size_t dir_len, const char *na
     if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return errno == ENOENT ? 0 : -errno;
     if (S_ISREG(st.st_mode) && w->stop_to != 0)
-        return w->stop_from <= ctime_of(&st) && ctime_of(&st) <= w->stop_to;
+        return ends_walk(w, &st);
     w->out->inodes += S_ISDIR(st.st_mode) ? 1 : 1 / (double)MAX(st.st_nlink, 1u);
     if (S_ISREG(st.st_mode) && (has_moved || has_changed(w->since, &st)))
         note_file(w, dir_fd, name, &st);
@@ -215,19 +226,36 @@ struct tree_size changes_size(const char *dir, const atomic_bool *is_cancelled)
     return (struct tree_size){ all.bytes, (uint64_t)(all.inodes + 0.5), all.block_bytes };
 }
 
-bool changes_are_between(const char *dir, wall_ns from, wall_ns to, const atomic_bool *is_cancelled)
+static bool has_file(const char *dir, const int *live_fd, wall_ns from, wall_ns to,
+                     const atomic_bool *is_cancelled)
 {
     struct changes all = { .is_everything = true };
     struct walk w = { .since = &(struct baseline){ 0 },
                       .is_cancelled = is_cancelled,
                       .out = &all,
-                      .stop_from = from - TICK_NS,
+                      .stop_from = from,
                       .stop_to = to,
+                      .live_fd = live_fd,
                       .path = "." };
     const int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const bool are = fd < 0 || walk_dir(&w, fd, 1) != 0;
+    const bool has = fd < 0 || walk_dir(&w, fd, 1) != 0;
 
     baseline_clear(&all.next);
+    return has;
+}
+
+bool changes_are_between(const char *dir, wall_ns from, wall_ns to, const atomic_bool *is_cancelled)
+{
+    return has_file(dir, NULL, from - TICK_NS, to, is_cancelled);
+}
+
+bool changes_are_pending(const char *past, const char *live, wall_ns until,
+                         const atomic_bool *is_cancelled)
+{
+    const int live_fd = open(live, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    const bool are = live_fd < 0 || has_file(past, &live_fd, INT64_MIN, until, is_cancelled);
+
+    fd_close(live_fd);
     return are;
 }
 

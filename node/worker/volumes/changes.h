@@ -53,6 +53,11 @@ struct tree_size changes_size(const char *dir, const atomic_bool *is_cancelled);
 bool changes_are_between(const char *dir, wall_ns from, wall_ns to,
                          const atomic_bool *is_cancelled);
 
+/* Returns whether a file in `past`, with a ctime up to `until`, has changed or vanished in `live`.
+ * True after an error. */
+bool changes_are_pending(const char *past, const char *live, wall_ns until,
+                         const atomic_bool *is_cancelled);
+
 /* `is_baseline`: they were found CHANGES_WITH_BASELINE, and are all copied and on disk. */
 void changes_end(struct changes *c, struct baseline *b, bool is_baseline);
 void baseline_clear(struct baseline *b);

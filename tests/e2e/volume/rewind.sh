@@ -141,11 +141,16 @@ expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack re
 say "-- the points survive the loss of the holder, and going back can be undone"
 expect_match_within 60 '^blog survives|fails over' shoal 1 survival blog
 expect_exit 0 shoal "$at" volume backup blog_db
+expect_exit 0 shoal "$at" volume move blog_db "$(shoal "$at" volume status --format json blog_db | jq -er .Mirror.Set.Mirror.NodeID)"
+expect_within 60 table_is 'two two'
+expect_backup true two
+expect_match_within 60 '^blog survives|fails over' shoal 1 survival blog
 lost=$(holder_of blog_db "$at")
 host_kill "$lost"
 at=$((lost % 3 + 1))
 expect_within 90 running_off "$at" blog_db 1 "$lost"
 expect_within 30 table_is 'two two'
+expect_backup false two # a crash may leave new contents with old times
 expect_backup true two
 expect_exit 0 shoal "$at" stack rewind --yes --to "$before" blog
 expect_within 60 table_is 'one one'

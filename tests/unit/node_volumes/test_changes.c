@@ -126,12 +126,30 @@ static void test_a_write_between_two_times_is_found(UNUSED void **state)
     assert_true(changes_are_between("absent", 1, 2, &is_cancelled));
 }
 
+static void test_an_old_file_with_a_newer_live_time_is_found(UNUSED void **state)
+{
+    const atomic_bool is_cancelled = false;
+
+    assert_int_equal(mkdir("past", 0700), 0);
+    assert_int_equal(mkdir("live", 0700), 0);
+    put("past/f", "1");
+    assert_true(changes_are_pending("past", "live", INT64_MAX, &is_cancelled));
+    assert_int_equal(link("past/f", "live/f"), 0);
+    assert_false(changes_are_pending("past", "live", INT64_MAX, &is_cancelled));
+    assert_int_equal(unlink("live/f"), 0);
+    assert_int_equal(usleep(20000), 0); /* two ticks of the coarsest kernel clock */
+    put("live/f", "2");
+    assert_true(changes_are_pending("past", "live", INT64_MAX, &is_cancelled));
+    assert_false(changes_are_pending("past", "live", 1, &is_cancelled));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_changes_that_keep_size_and_mtime_are_found),
         cmocka_unit_test(test_a_hole_is_found_also_where_reserved_blocks_outweigh_it),
         cmocka_unit_test(test_a_write_between_two_times_is_found),
+        cmocka_unit_test(test_an_old_file_with_a_newer_live_time_is_found),
     };
     int failed;
 

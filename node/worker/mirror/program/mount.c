@@ -20,6 +20,7 @@
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
+#include "node/worker/mirror/lineage.h"
 #include "node/worker/mirror/point_view.h"
 #include "node/worker/mirror/points/marker.h"
 #include "node/worker/mirror/program/commands.h"
@@ -142,6 +143,7 @@ int mount_copy(const char *dir, const char *target, const char *namespace, bool 
                struct errmsg *why)
 {
     int namespaces[NAMESPACES], file, device, rc = begin(dir, namespace, namespaces, why);
+    struct last_mount last;
     struct path name;
 
     if (rc == 0)
@@ -149,10 +151,14 @@ int mount_copy(const char *dir, const char *target, const char *namespace, bool 
     file = rc < 0 ? rc : open_whole_file(dir, why);
     device = file < 0 ? file : ext4_open_device(file, &name, why);
     rc = device < 0 ? device : prove_flush(file, device, name.text, why);
-    if (rc == 0)
-        rc = ext4_mount(name.text, target, why);
-    if (rc == 0)
-        rc = ext4_fill_device(device, name.text, target, why);
+    if (rc < 0)
+        return rc;
+    last = lineage_last_mount(device);
+    rc = ext4_mount(name.text, target, why);
+    if (rc < 0)
+        return rc;
+    lineage_continue(&last, device, target);
+    rc = ext4_fill_device(device, name.text, target, why);
     if (rc == 0 && syncs_writes)
         rc = ext4_set_sync(target, syncs_writes, why);
     if (rc < 0)

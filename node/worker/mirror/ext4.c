@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <linux/fsmap.h>
 #include <linux/loop.h>
 #include <sched.h>
@@ -124,10 +125,39 @@ static void tune_device(int number)
                           slice_of_str(path_of("%d", settings[i].value).text), 0));
 }
 
+/* `name` is a path that ends with the device's name. Devices outside Shoal's range are left alone. */
+static void set_write_cache(const char *name, const char *mode)
+{
+    const char *loop = strstr(name, "loop");
+    const uint64_t number = loop == NULL ? 0 : leading_uint(loop + strlen("loop"));
+    const struct path file = path_of("/sys/block/loop%d/queue/write_cache", (int)number);
+    char present[32];
+
+    if (number >= DEVICE_FIRST && number < DEVICE_FIRST + DEVICE_COUNT &&
+        file_read_text(file.text, present, sizeof(present)) >= 0 && strstr(present, mode) == NULL)
+        IGNORE(file_write(file.text, slice_of_str(mode), 0));
+}
+
 void ext4_drop_flushes(const char *name)
 {
-    IGNORE(file_write(path_of("/sys/block/%s/queue/write_cache", name + strlen("/dev/")).text,
-                      slice_of_str("write through"), 0));
+    set_write_cache(name, "write through");
+}
+
+void ext4_restore_flushes(const char *name)
+{
+    set_write_cache(name, "write back");
+}
+
+void ext4_restore_free_devices(void)
+{
+    glob_t all = { 0 };
+
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): the pattern has no tilde */
+    if (glob("/sys/block/loop*", GLOB_NOSORT, NULL, &all) == 0)
+        for (size_t i = 0; i < all.gl_pathc; i++)
+            if (access(path_of("%s/loop", all.gl_pathv[i]).text, F_OK) < 0)
+                ext4_restore_flushes(all.gl_pathv[i]);
+    globfree(&all);
 }
 
 static int take_any_device(int file, struct path *out_name, struct errmsg *why)

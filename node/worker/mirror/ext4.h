@@ -30,6 +30,13 @@ NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *w
  * only cost time. */
 void ext4_drop_flushes(const char *name);
 
+/* Undoes ext4_drop_flushes(). Call it before the device becomes free: the kernel keeps the setting,
+ * and the next program that gets the device would lose its flushes. */
+void ext4_restore_flushes(const char *name);
+
+/* Does the same for the devices that have become free without that, as after a killed process. */
+void ext4_restore_free_devices(void);
+
 /* Moves the calling thread into a mount namespace of its own, and mounts the device there. */
 NODISCARD int ext4_mount(const char *name, const char *target, struct errmsg *why);
 

@@ -89,7 +89,12 @@ expect_whole_on 3
 expect_prints late shoal 1 exec db.1 cat /data/late
 
 say "-- to a plain volume"
+device=$(realpath "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on 3)")")
+exec {held}<"/dev/${device##*/}" # or another test could take the device
+expect_prints 'write through' cat "$device/queue/write_cache"
 expect_success 'is a plain volume' shoal 1 volume mirror --off data
+expect_prints 'write back' cat "$device/queue/write_cache"
+exec {held}<&-
 expect_whole_on 3
 expect_prints late cat "$(data_on 3)/late"
 expect_within 30 has_no_images 2

@@ -107,6 +107,26 @@ TEST(test_a_check_does_not_hide_a_crash)
     expect_new_lineage_after(EXT4_SAFE_REPAIRS);
 }
 
+static bool drops_flushes(void)
+{
+    const struct path file =
+        path_of("/sys/block/%s/queue/write_cache", name.text + strlen("/dev/"));
+    char mode[32];
+
+    assert_true(file_read_text(file.text, mode, sizeof(mode)) >= 0);
+    return strstr(mode, "through") != NULL;
+}
+
+TEST(test_only_its_user_restores_the_flushes_of_a_device_in_use)
+{
+    (void)mount_again();
+    ext4_drop_flushes(name.text);
+    ext4_restore_free_devices();
+    assert_true(drops_flushes());
+    ext4_restore_flushes(ext4_device_of(root.text).text);
+    assert_false(drops_flushes());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -114,6 +134,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_mount_by_an_older_release_does_not_hide_a_crash,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_check_does_not_hide_a_crash, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_only_its_user_restores_the_flushes_of_a_device_in_use,
+                                        set_up, tear_down),
     };
 
     if (geteuid() != 0 || access("/dev/loop-control", W_OK) < 0) {

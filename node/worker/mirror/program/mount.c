@@ -90,8 +90,8 @@ static int open_whole_file(const char *dir, struct errmsg *why)
 
 /* Ensures that data is durable after fsync() on the loop device. The method depends on the release
  * of the running FUSE server:
- *   - A current server makes each write durable before it replies. Flushes are unnecessary, so they
- *     are turned off.
+ *   - A current server makes each write durable before it replies. Flushes are unnecessary, and the
+ *     result is 1.
  *   - An older server needs flushes, and counts them in the mtime of `file`. A test flush must
  *     raise that count. */
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)
@@ -101,8 +101,8 @@ static int prove_flush(int file, int device, const char *name, struct errmsg *wh
     if (fstat(file, &before) < 0 || fsync(device) < 0 || fstat(file, &after) < 0)
         return errmsg_system(why, -errno, "cannot flush %s", name);
     if (after.st_atime == DEVICE_WRITES_THROUGH)
-        ext4_drop_flushes(name);
-    else if (after.st_mtime <= before.st_mtime)
+        return 1;
+    if (after.st_mtime <= before.st_mtime)
         return errmsg_set(why, -EIO,
                           "the device %s ignores requests to flush data to disk, so writes could "
                           "be lost. Check whether a udev rule or script changes the device's "
@@ -129,6 +129,8 @@ static int attach_data(const char *target, const int namespaces[NAMESPACES])
 
 static int detach_data(const char *target, const int namespaces[NAMESPACES], struct errmsg *why)
 {
+    if (dir_is_mount_point(target))
+        ext4_restore_flushes(ext4_device_of(target).text);
     for (size_t i = 0; i < NAMESPACES; i++) {
         if (namespaces[i] >= 0 && setns(namespaces[i], CLONE_NEWNS) < 0)
             return errmsg_system(why, -errno, "cannot unmount %s", target);
@@ -145,14 +147,17 @@ int mount_copy(const char *dir, const char *target, const char *namespace, bool 
     int namespaces[NAMESPACES], file, device, rc = begin(dir, namespace, namespaces, why);
     struct last_mount last;
     struct path name;
+    bool needs_flushes;
 
     if (rc == 0)
         rc = detach_data(target, namespaces, why);
+    ext4_restore_free_devices();
     file = rc < 0 ? rc : open_whole_file(dir, why);
     device = file < 0 ? file : ext4_open_device(file, &name, why);
     rc = device < 0 ? device : prove_flush(file, device, name.text, why);
     if (rc < 0)
         return rc;
+    needs_flushes = rc == 0;
     last = lineage_last_mount(device);
     rc = ext4_mount(name.text, target, why);
     if (rc < 0)
@@ -163,7 +168,11 @@ int mount_copy(const char *dir, const char *target, const char *namespace, bool 
         rc = ext4_set_sync(target, syncs_writes, why);
     if (rc < 0)
         return rc;
+    if (!needs_flushes)
+        ext4_drop_flushes(name.text);
     rc = attach_data(target, namespaces);
+    if (rc < 0)
+        ext4_restore_flushes(name.text);
     return rc < 0 ? errmsg_system(why, rc, "cannot mount %s", target) : 0;
 }
 
@@ -354,6 +363,7 @@ static int flush_and_unmount(const char *dir, const char *target, const char *na
 
     *out_flush_err = root < 0 || syncfs(root) < 0 || fsync(root) < 0 ? -errno : 0;
     fd_close(root);
+    ext4_restore_free_devices();
     return rc < 0 ? rc : detach_data(target, namespaces, why);
 }
 

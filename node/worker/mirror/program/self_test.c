@@ -87,6 +87,7 @@ int self_test(const char *dir, struct errmsg *why)
         rc = mount_copy(dir, target.text, "", /*syncs_writes=*/false, why);
     if (rc < 0)
         return rc;
+    ext4_restore_flushes(ext4_device_of(target.text).text); /* the mount ends with this process */
     rc = file_replace_in(target.text, "file", slice_of_str("data"), 0600, FILE_SYNCED);
     return rc < 0 ? errmsg_system(why, rc, "cannot write to a mounted image") : 0;
 }

@@ -327,7 +327,7 @@ shoal_library(node_control_dispatch DIR node/manager/control/dispatch PURE
   USES base node_object node_store node_control_plan node_control_allocate)
 shoal_library(node_control_reconcile DIR node/manager/control/reconcile PURE
   USES base node_object node_store node_control_plan node_control_allocate node_control_tasks node_control_policy
-       node_control_keys node_control_volumes node_control_copies node_control_stacks)
+       node_control_keys node_control_volumes node_control_copies node_control_stacks node_control_schedule)
 shoal_library(node_control DIR node/manager/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
@@ -399,7 +399,7 @@ shoal_library(node_api_containers DIR node/daemon/api/containers
 shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_control_admit node_store node_identity node_oidc node_backup node_link node_local node_api_json
-       node_api_http node_api_images node_api_containers node_control_stacks node_https node_peer
+       node_api_http node_api_images node_api_containers node_control_stacks node_control_schedule node_https node_peer
        node_control_maintenance node_control_policy node_control_follow node_package_cache node_control_volumes)
 shoal_library(node_api_system DIR node/daemon/api/system
   USES base node_object base_sys overlaynet_address runtime runtime_image node_control_tasks node_control_explain node_api_json node_api_http

@@ -175,13 +175,13 @@ TEST(test_a_slot_that_had_no_node_does_not_hold_up_the_others)
     }
 }
 
-TEST(test_updates_that_fit_nowhere_cost_one_replica_together)
+TEST(test_updates_that_fit_nowhere_cost_no_replica)
 {
     start(3, "", "'FailureAction':'pause'");
     update("'TaskTemplate':{'Placement':{'Constraints':['node.hostname==h9']}}", 30);
     update(IMAGE("web:2"), 30);
     update(IMAGE("web:3"), 610);
-    assert_int_equal(change_running(&w, &web, "web:1"), 2);
+    assert_int_equal(change_running(&w, &web, "web:1"), 3);
     assert_outcome(&w, &web, "paused");
     world_deinit(&w);
 }
@@ -384,7 +384,7 @@ int main(void)
         cmocka_unit_test(test_a_change_of_ports_is_in_progress_before_the_leader_has_seen_it),
         cmocka_unit_test(test_a_slot_counts_once_against_the_ratio_and_gives_up_its_turn),
         cmocka_unit_test(test_a_slot_that_had_no_node_does_not_hold_up_the_others),
-        cmocka_unit_test(test_updates_that_fit_nowhere_cost_one_replica_together),
+        cmocka_unit_test(test_updates_that_fit_nowhere_cost_no_replica),
         cmocka_unit_test(test_the_delay_of_an_update_follows_the_stop_of_the_old_task),
         cmocka_unit_test(test_a_delay_may_be_longer_than_the_progress_deadline),
         cmocka_unit_test(test_only_failures_lengthen_the_delay_and_nothing_shortens_it),

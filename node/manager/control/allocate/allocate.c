@@ -752,6 +752,7 @@ void allocate_task(struct allocator *a, struct plan *p, const struct id *task_id
     const struct task *seen = plan_get_task(p, task_id);
     const struct service *s = seen == NULL ? NULL : plan_get_service(p, &seen->service_id);
     struct network_wish *wishes = NULL;
+    struct service as_made; /* borrows */
     struct errmsg why = { "" };
     struct task *t;
     size_t count;
@@ -759,7 +760,10 @@ void allocate_task(struct allocator *a, struct plan *p, const struct id *task_id
 
     if (s == NULL || seen->status.state != TASK_NEW)
         return;
-    count = allocate_wishes(p, s, &wishes);
+    as_made = *s;
+    if (seen->spec_version < s->spec_version) /* a repair that keeps an earlier spec */
+        as_made.spec.task.networks = seen->spec.networks;
+    count = allocate_wishes(p, &as_made, &wishes);
     t = plan_edit_task(p, task_id);
     if (t == NULL)
         return;

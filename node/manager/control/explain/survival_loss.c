@@ -22,6 +22,7 @@
 #include "node/manager/control/explain/findings.h"
 #include "node/manager/control/explain/survival_impl.h"
 #include "node/manager/control/policy/floating.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/claim.h"
@@ -301,13 +302,14 @@ static bool has_reservations(const struct service *s)
  * is simulated anyway, because its new task could crowd out other services. */
 static void replace(struct rehearsal *r, const struct service *s, const struct task *old)
 {
+    const struct service next = service_for_repair(s, old);
     struct task *t;
 
     if (service_is_global(&s->spec) || service_is_job(&s->spec) ||
         (!has_reservations(s) && (survival_row_of(r->all, s) == NULL || is_covered(r, s))))
         return;
     task_shut(&r->p, &old->id, TASK_SHUTDOWN);
-    t = service_new_task(&r->p, s, &(struct slot){ .number = old->slot }, TASK_RUNNING, 0, 0);
+    t = service_new_task(&r->p, &next, &(struct slot){ .number = old->slot }, TASK_RUNNING, 0, 0);
     if (t != NULL)
         t->status.state = TASK_PENDING;
 }

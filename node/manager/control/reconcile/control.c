@@ -29,6 +29,7 @@
 #include "node/manager/control/reconcile/report_bounds.h"
 #include "node/manager/control/reconcile/times.h"
 #include "node/manager/control/reconcile/work_queue.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/follow.h"
@@ -622,7 +623,8 @@ static bool run_reconcilers(struct control *c, struct plan *p, struct schedule *
     }
     service_reconcile(p, c->allocator, schedule, service);
     policies_reconcile(&c->policies, p, service);
-    is_blocked = has_unplaced_task(p, service);
+    is_blocked =
+        has_unplaced_task(p, service) || update_obstacle(plan_get_service(p, service)) != NULL;
     plan_set_focus(p, NULL);
     p->is_unfinished = p->is_unfinished || partial.leaves_steps;
     return is_blocked;

@@ -4,6 +4,7 @@
 #include "node/manager/control/schedule/fit.h"
 
 #include "node/manager/control/schedule/impl.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/volumes/claim.h"
 
 static bool mounts_group(const struct plan *p, const struct task *t, const struct group *g)
@@ -38,15 +39,28 @@ static size_t count_followers(struct plan *p, const struct group *g, const struc
     return MAX(MIN(count, replicas == NULL ? 1 : *replicas), 1u);
 }
 
+/* Returns a task whose spec the service's next task keeps, or NULL. */
+static const struct task *find_unreached(struct plan *p, const struct service *s)
+{
+    const struct tasks_view tasks =
+        update_is_halted(s) ? plan_tasks_of_service(p, &s->id) : (struct tasks_view){ 0 };
+
+    for (size_t i = 0; i < tasks.count; i++)
+        if (task_is_live(tasks.items[i]) && tasks.items[i]->spec_version < s->spec_version)
+            return tasks.items[i];
+    return NULL;
+}
+
 /* Applies the filters to `count` next tasks of the service, and counts them on the candidate. */
 static enum filter try_service(struct plan *p, struct candidate *c, const struct group *g,
                                const struct service *s, size_t count)
 {
+    const struct service next = service_for_repair(s, find_unreached(p, s));
     struct task probe = { .service_id = s->id, /* borrows */
                           .slot = 1,
-                          .spec = s->spec.task,
+                          .spec = next.spec.task,
                           .labels = s->spec.labels,
-                          .ports = s->endpoint.ports };
+                          .ports = next.endpoint.ports };
     struct node_iter it;
     enum filter filter = FILTER_COUNT;
 

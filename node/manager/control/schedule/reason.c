@@ -10,8 +10,10 @@
 #include "node/manager/control/volumes/stray.h"
 #include "node/manager/control/volumes/wanted.h"
 
-#define WAITING "waiting for a task to stop on "
-#define TIED    "waiting for volume "
+#define REASON_MAX 512
+#define UNSUITABLE "no suitable node"
+#define WAITING    "waiting for a task to stop on "
+#define TIED       "waiting for volume "
 
 enum number_place { BEFORE, AFTER, NOWHERE };
 
@@ -54,21 +56,61 @@ static size_t describe(enum filter f, size_t nodes, char *out, size_t len)
     return MIN((size_t)written, len - 1);
 }
 
-void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refused)
+/* Zeroes `refused`. */
+static void describe_all(size_t *refused, char text[REASON_MAX])
 {
-    struct task *t;
-    char text[512] = "no suitable node";
-    size_t used = strlen(text);
+    size_t used = (size_t)snprintf(text, REASON_MAX, UNSUITABLE);
     const char *link = " (";
 
     for (enum filter f = most_refusing(refused); refused[f] > 0; f = most_refusing(refused)) {
-        used += (size_t)snprintf(text + used, sizeof(text) - used, "%s", link);
-        used += describe(f, refused[f], text + used, sizeof(text) - used);
+        used += (size_t)snprintf(text + used, REASON_MAX - used, "%s", link);
+        used += describe(f, refused[f], text + used, REASON_MAX - used);
         refused[f] = 0;
         link = "; ";
     }
     if (link[0] == ';')
-        (void)snprintf(text + used, sizeof(text) - used, ")");
+        (void)snprintf(text + used, REASON_MAX - used, ")");
+}
+
+void schedule_advise(size_t *refused, const struct volume *claim, struct errmsg *out)
+{
+    static const char *const remedies[FILTER_COUNT] = {
+        [FILTER_READY] = "make a node ready and active",
+        [FILTER_RESOURCES] = "lower the service's reservations",
+        [FILTER_CONSTRAINT] = "correct its constraints, or the nodes' labels",
+        [FILTER_PLATFORM] = "use an image for the nodes' platform",
+        [FILTER_HOST_PORT] = "publish another host port",
+        [FILTER_MAX_REPLICAS] = "raise its maximum of replicas per node",
+        [FILTER_DISK] = "free some disk space",
+        [FILTER_CONDITION] = "see `shoal doctor`",
+        [FILTER_VERSION] = "upgrade the nodes",
+        [FILTER_ACCESS] = "permit that in a node's settings, such as `allow-device`",
+    };
+    enum filter furthest = FILTER_READY; /* of the node that has passed most filters */
+    char text[REASON_MAX];
+
+    for (enum filter f = FILTER_READY; f < FILTER_COUNT; f++)
+        furthest = refused[f] > 0 ? f : furthest;
+    describe_all(refused, text);
+    if (claim == NULL)
+        errmsg_set(out, 0, "%s; %s", text, remedies[furthest]);
+    else
+        errmsg_set(out, 0, "%s, as volume %s is on %s; %s, or use `shoal volume move`", text,
+                   claim->name, claim->node_name, remedies[furthest]);
+}
+
+bool schedule_found_no_node(const struct task *t)
+{
+    return t->status.state == TASK_PENDING &&
+           strncmp(str_or_empty(t->status.err), UNSUITABLE, strlen(UNSUITABLE)) == 0;
+}
+
+void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refused)
+{
+    char text[REASON_MAX];
+    struct task *t;
+
+    describe_all(refused, text);
     if (strcmp(str_or_empty(plan_get_task(p, task_id)->status.err), text) == 0)
         return;
     t = plan_edit_task(p, task_id);

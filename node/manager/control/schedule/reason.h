@@ -7,6 +7,10 @@
 
 /* Writes the task's status. `refused` has the number of nodes for each filter, and is zeroed. */
 void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refused);
+bool schedule_found_no_node(const struct task *t); /* it has that status */
+
+/* The same text with a way out. `claim` is the volume that allows only one node, or NULL. */
+void schedule_advise(size_t *refused, const struct volume *claim, struct errmsg *out);
 
 /* Writes the status of a task that gets room on `n` when tasks there have stopped. */
 void schedule_set_waiting(struct plan *p, const struct id *task_id, const struct node *n);

@@ -26,6 +26,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/schedule/reason.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/tasks/handover.h"
 #include "node/shared/object/sidecar.h"
 
@@ -209,13 +210,14 @@ void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
     const struct restart when =
         cause == REPLACE_UPDATE ? (struct restart){ 0 } : restart_inherit(p, s, old);
     bool starts_first = when.at == 0 && !task_is_dead(p, old) && replace_starts_first(p, s, cause);
+    const struct service next = service_for_repair(s, cause == REPLACE_UPDATE ? NULL : old);
     struct task *t;
 
     if (keeps_old(p, old, cause, starts_first))
         slot->older = old->id;
     else
         task_shut(p, &succession.old_id, TASK_SHUTDOWN);
-    t = add_successor(p, s, slot, starts_first ? TASK_RUNNING : TASK_READY, when);
+    t = add_successor(p, &next, slot, starts_first ? TASK_RUNNING : TASK_READY, when);
     if (t == NULL)
         return;
     t->succession = succession;
@@ -240,10 +242,11 @@ static struct succession succession_of(struct plan *p, const struct service *s,
 void replace_retry(struct plan *p, const struct service *s, struct slot *slot, struct restart when)
 {
     const struct succession succession = succession_of(p, s, slot);
+    const struct service next = service_for_repair(s, plan_get_task(p, &slot->live));
     struct task *t;
 
     task_shut(p, &slot->live, TASK_SHUTDOWN);
-    t = add_successor(p, s, slot, TASK_READY, when);
+    t = add_successor(p, &next, slot, TASK_READY, when);
     if (t == NULL)
         return;
     t->succession = succession;

@@ -15,6 +15,7 @@
  *     fault.
  *   - The failures of one spec do not delay the first task of another spec. */
 #include "base/time/backoff.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/tasks/service.h"
 
 #define DELAY_MAX    (INT64_C(300) * 1000000000)
@@ -92,18 +93,30 @@ static bool starts_over(const struct service *s, const struct task *dead)
 /* Returns whether the task's replacement will have another spec, because the service was updated. */
 static bool is_outdated(const struct service *s, const struct task *t)
 {
-    return t->spec_version != s->spec_version && update_specs_differ(&t->spec, &s->spec.task);
+    return t->spec_version != s->spec_version && !update_is_halted(s) &&
+           update_specs_differ(&t->spec, &s->spec.task);
+}
+
+static uint64_t count_after(const struct service *s, const struct task *dead)
+{
+    return (starts_over(s, dead) ? 0 : dead->restart_count) + !task_was_interrupted(&dead->status);
+}
+
+bool restart_is_allowed(const struct service *s, const struct task *ended)
+{
+    const struct restart_policy *policy = s->spec.task.restart;
+    const uint64_t max = restart_attempts_max(s);
+
+    return condition_holds(policy == NULL ? RESTART_ANY : policy->condition, ended->status.state) &&
+           (max == 0 || count_after(s, ended) <= max);
 }
 
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead)
 {
-    const struct restart_policy *policy = s->spec.task.restart;
     bool counts = !task_was_interrupted(&dead->status);
     bool backs_off =
         counts && dead->status.state != TASK_COMPLETE && task_run_time(dead) < RAN_WELL;
-    enum restart_condition condition = policy == NULL ? RESTART_ANY : policy->condition;
-    uint64_t max = restart_attempts_max(s);
-    struct restart r = { .count = (starts_over(s, dead) ? 0 : dead->restart_count) + counts };
+    struct restart r = { .count = count_after(s, dead) };
 
     /* The task has not ended, so it counts as dead only because its node is lost. It is replaced at
      * once, whatever the policy, unless it may have begun a job that must not run twice. */
@@ -112,7 +125,7 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
         r.count = 0;
         return r;
     }
-    r.allowed = condition_holds(condition, dead->status.state) && (max == 0 || r.count <= max);
+    r.allowed = restart_is_allowed(s, dead);
     /* The update may be the cure for this failure, and would wait for the slot during the back-off. */
     if (r.allowed && backs_off && !service_is_job(&s->spec) && is_outdated(s, dead))
         return (struct restart){ .allowed = true };

@@ -8,6 +8,7 @@
 #include "base/invariant.h"
 #include "node/manager/control/allocate/allocate.h"
 #include "node/manager/control/schedule/constraint.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/tasks/allow.h"
 #include "node/manager/control/tasks/canary.h"
 #include "node/manager/control/tasks/one_off.h"
@@ -15,6 +16,10 @@
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/replace.h"
 #include "node/manager/control/tasks/slot_facts.h"
+#include "node/manager/control/volumes/wanted.h"
+#include "node/shared/store/survey.h"
+
+#define DRAIN_CHECK_NS (INT64_C(500) * 1000000)
 
 bool service_uses_host_network(const struct service_spec *spec)
 {
@@ -200,14 +205,58 @@ static void close_slot(struct plan *p, const struct service *s, struct slot *slo
     slot->older = (struct id){ "" };
 }
 
+/* Whether a drain has to leave the global task running for now. It may collect the logs of the node's
+ * other tasks, or be their proxy. It does not wait for a task whose volume it would keep from moving. */
+static bool outlasts_others(struct plan *p, const struct service *s, const struct task *own,
+                            const struct node *n)
+{
+    const struct placement *placement = s->spec.task.placement;
+    struct store_iter it;
+    bool has_others = false;
+
+    if (own == NULL || task_is_dead(p, own) || service_is_job(&s->spec) ||
+        n->description.is_departing ||
+        (placement != NULL && !constraints_hold(&placement->constraints, n)))
+        return false;
+    for (const struct task *t = store_first_of_node(p->store, &n->id, &it); t != NULL;
+         t = store_next_task(&it)) {
+        if (t->slot == 0 || !task_holds_resources(t))
+            continue;
+        for (size_t i = 0; i < t->volumes.count; i++)
+            if (task_mounts(p, own, t->volumes.items[i].name))
+                return false;
+        has_others = true;
+    }
+    return has_others;
+}
+
+/* Gives the node a task. If it had one that a halted update has not reached, it gets that spec again. */
+static void open_global_slot(struct plan *p, const struct service *s, const struct node *n)
+{
+    const struct task *last = NULL;
+    struct store_iter it;
+    struct service next;
+
+    for (const struct task *t = update_is_halted(s) ? store_first_of_node(p->store, &n->id, &it)
+                                                    : NULL;
+         t != NULL; t = store_next_task(&it))
+        if (id_equal(&t->service_id, &s->id) &&
+            (last == NULL || t->spec_version > last->spec_version))
+            last = t;
+    next = service_for_repair(s, last);
+    (void)service_new_task(p, &next, &(struct slot){ .node_id = n->id }, TASK_READY, 0,
+                           0); /* p->err says if it failed */
+}
+
 static void reconcile_global_node(struct plan *p, const struct service *s, struct slots *slots,
                                   const struct node *n)
 {
     struct slot *at = slot_on(slots, &n->id);
-    struct slot fresh = { .node_id = n->id };
 
     if (!service_suits_node(s, n)) {
-        if (at != NULL)
+        if (at != NULL && outlasts_others(p, s, plan_get_task(p, &at->live), n))
+            plan_wake_at(p, p->now.wall + DRAIN_CHECK_NS);
+        else if (at != NULL)
             close_slot(p, s, at, TASK_SHUTDOWN);
         return;
     }
@@ -216,7 +265,7 @@ static void reconcile_global_node(struct plan *p, const struct service *s, struc
     if (at != NULL && at->live_is_dead)
         restart_slot(p, s, at);
     else if ((at == NULL || id_is_none(&at->live)) && plan_step(p))
-        (void)service_new_task(p, s, &fresh, TASK_READY, 0, 0); /* p->err says if it failed */
+        open_global_slot(p, s, n);
 }
 
 static void reconcile_global(struct plan *p, const struct service *s, struct slots *slots)
@@ -343,6 +392,7 @@ static void refresh_ports(struct plan *p, const struct id *service_id)
         struct task *t;
 
         if (tasks.items[i]->status.state != TASK_NEW ||
+            (tasks.items[i]->spec_version != s->spec_version && update_is_halted(s)) ||
             tasks.items[i]->ports.count == s->endpoint.ports.count)
             continue;
         t = plan_edit_task(p, &tasks.items[i]->id);

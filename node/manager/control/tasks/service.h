@@ -75,7 +75,8 @@ struct restart {
     uint64_t count;
 };
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead);
-uint64_t restart_attempts_max(const struct service *s); /* 0: no limit */
+bool restart_is_allowed(const struct service *s, const struct task *ended); /* by the policy */
+uint64_t restart_attempts_max(const struct service *s);                     /* 0: no limit */
 /* What is left of the delay of a task that is replaced before its start; all zero: nothing. */
 struct restart restart_inherit(const struct plan *p, const struct service *s, const struct task *t);
 /* The delay is so long that it is the time between runs: one run that succeeds proves a slot. */

@@ -16,6 +16,7 @@
  *
  * Invariants:
  *   - No further slot is replaced while `parallelism` slots are busy.
+ *   - No task is stopped while its successor would fit on no node; the update is held.
  *   - A slot whose new task has failed counts once against the failure ratio, and releases its
  *     permit. A slot that had no node before the update and still finds none may also release its
  *     permit, but does not count as failed.
@@ -30,11 +31,13 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/invariant.h"
 #include "base/utf8.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/reason.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/prepull.h"
 #include "node/manager/control/tasks/replace.h"
@@ -633,6 +636,41 @@ static enum rank rank_of(struct plan *p, const struct slot *slot)
     return task_is_primary(p, t) ? RANK_PRIMARY : RANK_READY;
 }
 
+/* Whether replacing the slot's task would give up one that can work for one that cannot. A task that
+ * has found no node is no loss, unless it only waits for its volume or its predecessor. */
+static bool must_hold(struct plan *p, const struct service *s, const struct slot *slot,
+                      struct errmsg *why)
+{
+    const struct task *old =
+        plan_get_task(p, id_is_none(&slot->older) ? &slot->live : &slot->older);
+
+    if (task_is_dead(p, old)) /* on a lost node */
+        old = plan_get_task(p, &slot->live);
+    if (schedule_found_no_node(old) || task_state_is_terminal(old->status.state) ||
+        (update_starts_first(s) && old->status.state == TASK_RUNNING && !task_is_dead(p, old)))
+        return false;
+    return !schedule_fits_successor(p, s, old, why);
+}
+
+/* Puts the obstacle at the end of the update's message, or removes it if it is "". */
+static void note_obstacle(struct plan *p, const struct service *s, const char *obstacle)
+{
+    const char *message = str_or_empty(s->update_status->message),
+               *held = strstr(message, UPDATE_HELD);
+    char text[2 * PREPULL_TEXT_MAX];
+    struct service *edited;
+
+    if (strcmp(str_or_empty(update_obstacle(s)), obstacle) == 0)
+        return;
+    (void)snprintf(text, sizeof(text), "%.*s%s%s",
+                   held == NULL ? (int)strlen(message) : (int)(held - message), message,
+                   *obstacle == '\0' ? "" : UPDATE_HELD, obstacle);
+    utf8_repair(text);
+    edited = plan_edit_service(p, &s->id);
+    if (edited != NULL && str_set(&edited->update_status->message, text) < 0)
+        p->err = -ENOMEM;
+}
+
 /* Starts to replace dirty slots until `limit` slots are busy. Returns whether it started any.
  *
  * Tasks that are not ready are replaced first, because they serve no requests. A primary is
@@ -640,6 +678,7 @@ static enum rank rank_of(struct plan *p, const struct slot *slot)
 static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
                         const struct prepull *prepull, size_t busy, size_t limit)
 {
+    struct errmsg obstacle = { "" };
     bool has_begun = false;
 
     for (int rank = RANK_UNREADY; rank <= RANK_PRIMARY; rank++)
@@ -656,11 +695,13 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
                 busy + p->focus->others->facts[slot->number].held_before >= limit)
                 break;
             busy++;
-            if (prepull_holds(p, s, prepull, slot) || !plan_step(p))
+            if (prepull_holds(p, s, prepull, slot) || must_hold(p, s, slot, &obstacle) ||
+                !plan_step(p))
                 continue;
             replace_begin(p, s, slot, REPLACE_UPDATE);
             has_begun = true;
         }
+    note_obstacle(p, s, obstacle.text);
     return has_begun;
 }
 
@@ -734,6 +775,8 @@ static void handle_deadline(struct plan *p, const struct service *s, const struc
     }
     if (awaits_images)
         prepull_describe(p, s, prepull->awaited, what);
+    else if (update_obstacle(s) != NULL)
+        (void)snprintf(what, sizeof(what), "%s", update_obstacle(s));
     else
         (void)snprintf(what, sizeof(what), "%zu of %zu tasks do not run", now->busy, now->total);
     (void)snprintf(cause, sizeof(cause), "due to no progress within the deadline: %s", what);
@@ -787,8 +830,10 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
 {
     struct update_progress now;
 
-    if (!has_dirty(p, s, slots))
+    if (!has_dirty(p, s, slots)) {
+        note_obstacle(p, s, "");
         return;
+    }
     now = update_measure(p, s, slots);
     if (now.busy < update_parallelism(s))
         (void)update_some(p, s, slots, prepull, now.busy, update_parallelism(s));

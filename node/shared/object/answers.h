@@ -22,15 +22,18 @@
     /* If it has none, but their volumes remain: "compose" or "swarm", if its files have to be */ \
     /* read that way again. */                                                                    \
     X(S, 6, STR, LEN(16), former_reading, "FormerReading", OPTIONAL)                              \
+    /* The services with a task that has failed and is not restarted. A deploy starts them. */    \
+    X(S, 7, LIST_STR, COUNT(INT32_MAX), given_up, "GivenUp", OPTIONAL)                            \
     /* The services whose specs were too large to save when the stack was removed. These */       \
     /* services cannot be cloned. */                                                              \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), unkept_services, "UnkeptServices", OPTIONAL)
 FIELDS_STRUCT(stack_support, STACK_SUPPORT_FIELDS);
 
-#define STACK_STANDING_FIELDS(X, S)                           \
-    X(S, 1, BOOL, ANY, is_partial, "Partial", ALWAYS)         \
-    X(S, 2, BOOL, ANY, is_unprotected, "Unprotected", ALWAYS) \
-    X(S, 3, BOOL, ANY, is_busy, "Busy", ALWAYS)               \
+#define STACK_STANDING_FIELDS(X, S)                                                              \
+    X(S, 1, BOOL, ANY, is_partial, "Partial", ALWAYS)                                            \
+    X(S, 2, BOOL, ANY, is_unprotected, "Unprotected", ALWAYS)                                    \
+    X(S, 3, BOOL, ANY, is_busy, "Busy", ALWAYS)                                                  \
+    X(S, 5, BOOL, ANY, is_stuck, "Stuck", OPTIONAL) /* it is busy, but a task fits on no node */ \
     X(S, 4, U64, ANY, rollback_to, "RollbackTo", ALWAYS)
 FIELDS_STRUCT(stack_standing, STACK_STANDING_FIELDS);
 

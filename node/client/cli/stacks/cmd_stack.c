@@ -144,12 +144,25 @@ static bool read_policy(const struct args *a, enum stack_build_policy *out)
     return true;
 }
 
+/* A service that is sent its spec starts the tasks that it had given up. */
+static void plan_restarts(struct stack_plan *plan, const struct str_list *given_up)
+{
+    for (size_t i = 0; i < given_up->count; i++)
+        if (stack_get(plan->wanted, "services", given_up->items[i]) != NULL &&
+            json_object_get(plan->changed, given_up->items[i]) == NULL)
+            (void)json_object_set_new(
+                plan->changed, given_up->items[i],
+                json_pack("[s]", "a task has failed for good, and is started again"));
+}
+
 static bool show_plan(struct stack_api *api, struct stack_plan *plan,
                       const struct stack_status *status, const struct args *a)
 {
     if (plan->wanted == NULL || !stack_read_logins(api, plan->wanted, a) ||
         !stack_plan_make(api, plan))
         return false;
+    if (plan->restarts)
+        plan_restarts(plan, &status->support.given_up);
     stack_plan_print(plan);
     if (stack_plan_is_empty(plan))
         (void)puts(is_unfinished(status)    ? "no spec differs, but the last deploy has failed"
@@ -215,7 +228,9 @@ bool stack_deploy(struct stack_api *api, const json_t *wanted,
     enum attempt last = ATTEMPT_OVERTAKEN;
 
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
-        struct stack_plan plan = { .wanted = json_deep_copy(wanted), .prunes = s.settings.prunes };
+        struct stack_plan plan = { .wanted = json_deep_copy(wanted),
+                                   .prunes = s.settings.prunes,
+                                   .restarts = true };
         struct stack_status status;
 
         last = (replaces ? stack_status_read

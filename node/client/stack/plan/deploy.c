@@ -70,7 +70,7 @@ static int look_for_idle(struct waiter *w)
     stack_status_deinit(i->status);
     if (!stack_status_read(i->api, i->name, i->status))
         return EXIT_ERROR;
-    if (!i->status->standing.is_busy)
+    if (!i->status->standing.is_busy || i->status->standing.is_stuck)
         return EXIT_OK;
     wait_say(w,
              "waiting for revision %llu of the stack, which is being deployed; use --replace to "

@@ -20,6 +20,7 @@
 #include "node/manager/control/explain/names.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/control/stacks/backups/life.h"
 #include "node/manager/control/tasks/followed.h"
@@ -49,6 +50,8 @@ static int put_support(const struct store *store, const char *name, struct json_
     if (rc == 0)
         rc = str_set(&support.former_reading, stack_former_reading(store, name));
     if (rc == 0)
+        rc = stack_list_given_up(store, name, &support.given_up);
+    if (rc == 0)
         rc = stack_unkept_services(store, name, &support.unkept_services);
     if (rc == 0)
         rc = put_fields(b, &stack_support_type, &support);
@@ -58,7 +61,8 @@ static int put_support(const struct store *store, const char *name, struct json_
 
 static int put_status(const struct store *store, const struct stack *st, struct json_builder *b)
 {
-    struct stack_standing standing = { .is_busy = stack_is_busy(st) };
+    struct stack_standing standing = { .is_busy = stack_is_busy(st),
+                                       .is_stuck = stack_is_stuck(store, st, clock_wall()) };
     int rc = stack_is_partial(store, st, clock_wall(), &standing.is_partial);
 
     standing.rollback_to = stack_rollback_target(st, standing.is_partial);
@@ -179,6 +183,9 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
                               &texts, NULL);
     if (rc == 0)
         rc = warnings_add_all(r, follow_warn(request_store(r), s->spec, &texts), &texts, s->name);
+    if (rc == 0)
+        rc =
+            warnings_add_all(r, successor_warn(request_store(r), s->spec, &texts), &texts, s->name);
     if (rc == 0 && str_map_get(&s->spec->labels, LABEL_BACKUP_STACK) != NULL)
         rc =
             warnings_add_all(r, stack_backup_warn(request_store(r), s->spec, &texts), &texts, NULL);

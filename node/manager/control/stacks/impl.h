@@ -200,4 +200,9 @@ NODISCARD int protect_end(struct stack *st, const char *failure, wall_ns now);
 /* --- deploy.c. Appends its next step, if it has one. Timeouts count from `listens_since` at the earliest. */
 NODISCARD int deploy_advance(struct admit *a, const struct stack *st, wall_ns listens_since);
 
+/* --- standstill.c */
+
+/* Frees the slots whose task has failed and is not restarted, so that each gets a new one. */
+NODISCARD int service_reopen_slots(struct admit *a, const struct service *s);
+
 #endif /* NODE_MANAGER_CONTROL_STACKS_IMPL_H */

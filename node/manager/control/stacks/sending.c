@@ -136,6 +136,8 @@ static int put_service(struct run *r, const struct service *live, const struct s
                          : admit_service_update(r->a, &live->id, live->version.index, &spec);
     else if (rc == 0)
         rc = admit_service_create(r->a, &spec, &id);
+    if (rc == 0 && live != NULL && !restores(r) && !is_image)
+        rc = service_reopen_slots(r->a, live);
     fields_deinit(&service_spec_type, &spec);
     return rc;
 }

@@ -112,6 +112,10 @@ int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
  * The deploy does not count as stuck during that time. Returns 0 if no such work is running, or if
  * any volume is blocked. */
 int64_t stack_data_delay(const struct store *s, const struct stack *st);
+/* Whether the stack's deploy has waited for some seconds with a task that no node can take. */
+bool stack_is_stuck(const struct store *s, const struct stack *st, wall_ns now);
+/* Appends the names for stack_support.given_up.  -ENOMEM */
+NODISCARD int stack_list_given_up(const struct store *s, const char *name, struct str_list *out);
 /* Returns stack_support.former_reading, or "". */
 const char *stack_former_reading(const struct store *s, const char *name);
 /* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */

@@ -183,11 +183,13 @@ static int transfer(struct background_job *bg, const char *dir, const struct rsy
     const char *argv[21] = { "rsync",         ALL_ATTRIBUTES, "--modify-window=-1", "--force",
                              "--blocking-io", "--rsh",        remote_shell };
     struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, pass->list_fd } };
-    size_t n = 11;
+    size_t n = 0;
     int rc = confine(dir, to.dir, &bg->errmsg);
 
     if (rc < 0)
         return rc;
+    while (argv[n] != NULL)
+        n++;
     if (pass->has_holes)
         argv[n++] = "--sparse";
     if (pass->which != RSYNC_DIFFERING)

@@ -498,6 +498,7 @@ TEST(test_a_pipeline_keeps_the_backups_and_their_trial_command_under_any_name)
 TEST(test_a_backup_stays_proven_when_the_services_are_removed)
 {
     prove_backup();
+    assert_int_equal(world_apply(&site.w, admit_stack_retire(world_admit(&site.w), "s")), 0);
     remove_named("s_a");
     remove_named("s_b");
     site_run(20);

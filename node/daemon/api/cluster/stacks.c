@@ -352,5 +352,7 @@ void handle_stack_remove(struct request *r)
     struct admit a = { 0 };
 
     request_admit(r, &a);
-    request_commit(r, admit_stack_remove(&a, r->args[0]), MHD_HTTP_NO_CONTENT, NULL);
+    request_commit(
+        r, (role_has_scope(r->role) ? admit_stack_retire : admit_stack_remove)(&a, r->args[0]),
+        MHD_HTTP_NO_CONTENT, NULL);
 }

@@ -42,7 +42,8 @@ static bool is_abandoned(const struct store *s, const struct stack *st, wall_ns 
 {
     struct store_iter it;
 
-    if (stack_is_deploying(st) || stack_is_trial(st) || now - st->updated_at < KEEP_NS)
+    if (stack_is_deploying(st) || stack_is_trial(st) || now - st->updated_at < KEEP_NS ||
+        !str_is_empty(st->backups.trial.proven))
         return false;
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (is_of_stack(&service->spec.labels, st->name))

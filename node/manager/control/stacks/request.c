@@ -287,6 +287,23 @@ int admit_stack_cancel(struct admit *a, const struct stack *st)
     return history_write(a, st, &next);
 }
 
+int admit_stack_retire(struct admit *a, const char *name)
+{
+    const struct stack *st = stack_named(a->store, name);
+    struct stack next = { 0 };
+    int rc;
+
+    if (st == NULL || str_is_empty(st->backups.trial.proven))
+        return admit_stack_remove(a, name);
+    rc = fields_copy(&stack_type, st, &next);
+    if (rc == 0 && stack_is_deploying(st))
+        rc = history_end(&next, OUTCOME_FAILED, "the stack was removed during the deploy", a->wall);
+    if (rc == 0)
+        rc = history_write(a, st, &next);
+    fields_deinit(&stack_type, &next);
+    return rc;
+}
+
 int admit_stack_remove(struct admit *a, const char *name)
 {
     const struct stack *st = stack_named(a->store, name);

@@ -74,6 +74,8 @@ NODISCARD int admit_stack_cancel(struct admit *a, const struct stack *st);
  * A removed stack can still be cloned from the rewind points of its volumes. Its service specs are
  * therefore kept for as long as those rewind points exist. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
+/* The same for a pipeline. The stack's record stays if it protects a backup that has passed a trial. */
+NODISCARD int admit_stack_retire(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 

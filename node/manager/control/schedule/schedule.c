@@ -434,13 +434,15 @@ static struct pair_rating rate_holder(const struct schedule *s, const struct pai
     return best;
 }
 
-/* Whether the node lacks a program for the service's backups, or for its container's init. */
-static bool lacks_program(const struct node_problems *problems, const struct service *service)
+/* Whether the node lacks a program for the backups of the task's volumes, or for its init. */
+static bool lacks_program(const struct node_problems *problems, const struct service *service,
+                          const struct wanted_volumes *volumes)
 {
     const struct task_container *c = service == NULL ? NULL : service->spec.task.container;
 
     return c != NULL && problems->missing_programs.count > 0 &&
-           ((outside_programs_include(&problems->missing_programs, PROGRAM_FOR_BACKUPS) &&
+           ((volumes->count > 0 &&
+             outside_programs_include(&problems->missing_programs, PROGRAM_FOR_BACKUPS) &&
              str_map_get(&service->spec.labels, LABEL_BACKUP_REPOSITORY) != NULL) ||
             (outside_programs_include(&problems->missing_programs, PROGRAM_FOR_INIT) &&
              c->init != NULL && *c->init));
@@ -477,7 +479,7 @@ static void rate_holders(struct schedule *s, struct plan *p, const struct task *
 
         c->lacks_mirrors =
             needs.bytes > 0 && (!str_is_empty(problems->mirror_failure) || problems->lacks_rsync);
-        c->lacks_program = lacks_program(problems, service);
+        c->lacks_program = lacks_program(problems, service, &wanted);
     }
     s->holders =
         all == NULL ? NULL : arena_alloc(&p->arena, s->candidate_count + 1, sizeof(*s->holders));

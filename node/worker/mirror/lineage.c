@@ -9,7 +9,7 @@
 
 #include "base/byte_order.h"
 
-#define ATTRIBUTE "trusted.shoal.lineage"
+#define ATTRIBUTE "trusted.shoal_lineage"
 
 #define SUPERBLOCK_AT 1024
 /* Offsets in the superblock, and values of its fields. */

@@ -21,8 +21,9 @@
 #include "base/sys/file.h"
 
 /* The limit on pending reads, and separately on pending writes. */
-#define REQUESTS_MAX   (2 * EXT4_REQUESTS_MAX)
-#define BATCH_REQUESTS 64
+#define REQUESTS_MAX    (2 * EXT4_REQUESTS_MAX)
+#define BATCH_REQUESTS  64
+#define HEADERS_LEN_MAX 4096 /* of a request, before its data */
 
 struct open_read {
     fuse_req_t request;
@@ -40,7 +41,6 @@ struct open_write {
 static struct {
     struct replica *replica;
     struct fuse_session *session;
-    struct fuse_buf request; /* libfuse allocates it once */
     bool is_ending;
     time_t flush_count;
     /* The sequence number of the last write that was acknowledged before it was durable. Reads
@@ -179,6 +179,20 @@ struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, in
     return NULL;
 }
 
+/* fuse_session_receive_buf() would call perror(), past drop_message(), when an unmount aborts the read. */
+int device_handle_request(struct fuse_session *session)
+{
+    static _Alignas(uint64_t) uint8_t request[HEADERS_LEN_MAX + DEVICE_IO_LEN_MAX];
+    const ssize_t len = read(fuse_session_fd(session), request, sizeof(request));
+
+    if (len < 0) /* ENOENT: the request was interrupted */
+        return errno == EINTR || errno == ENOENT ? -EAGAIN : -errno;
+    if (len == 0 || fuse_session_exited(session))
+        return -ENODEV;
+    fuse_session_process_buf(session, &(struct fuse_buf){ .mem = request, .size = (size_t)len });
+    return 0;
+}
+
 void device_attach(struct replica *r, int fd)
 {
     static const struct fuse_lowlevel_ops ops = { .init = on_init,
@@ -224,15 +238,12 @@ int device_fd(void)
  * flush. */
 void device_read(void)
 {
-    int rc = 1;
+    int rc = 0;
 
-    for (int i = 0; i < BATCH_REQUESTS && rc > 0 && device_fd() >= 0; i++) {
-        rc = fuse_session_receive_buf(device.session, &device.request);
-        if (rc > 0)
-            fuse_session_process_buf(device.session, &device.request);
-        else if (rc != -EAGAIN && rc != -EINTR)
-            device_detach(); /* the last mount is gone */
-    }
+    for (int i = 0; i < BATCH_REQUESTS && rc == 0 && device_fd() >= 0; i++)
+        rc = device_handle_request(device.session);
+    if (rc < 0 && rc != -EAGAIN)
+        device_detach();
 }
 
 bool device_step(void)

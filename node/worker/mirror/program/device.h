@@ -25,6 +25,8 @@
 struct fuse_lowlevel_ops;
 /* Makes `fd` non-blocking, and returns a session of libfuse that owns it, or NULL. */
 struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, int fd);
+/* Handles one request. Returns 0, -EAGAIN if none waits, or another error once the last mount is gone. */
+NODISCARD int device_handle_request(struct fuse_session *session);
 
 /* Starts to serve the replica on `fd`, a descriptor of /dev/fuse. Takes ownership of `fd`, and
  * closes it on failure. A process can serve only one device. */

@@ -116,19 +116,17 @@ static int serve(struct errmsg *why)
         .init = on_init, .getattr = on_getattr, .open = on_open, .read = on_read, .write = on_write
     };
     struct fuse_session *session = device_open_session(&ops, POINT_VIEW_FUSE_FD);
-    struct fuse_buf request = { 0 };
 
     if (session == NULL)
         return errmsg_set(why, -EIO, "cannot use /dev/fuse");
     for (;;) {
-        const int rc = fuse_session_receive_buf(session, &request);
+        const int rc = device_handle_request(session);
 
-        if (rc > 0)
-            fuse_session_process_buf(session, &request);
-        else if (rc != -EAGAIN && rc != -EINTR)
+        if (rc < 0 && rc != -EAGAIN)
             return view.error;
-        else if (poll(&(struct pollfd){ POINT_VIEW_FUSE_FD, POLLIN, 0 }, 1, FOLLOW_MS) == 0 &&
-                 view.error == 0)
+        if (rc == -EAGAIN &&
+            poll(&(struct pollfd){ POINT_VIEW_FUSE_FD, POLLIN, 0 }, 1, FOLLOW_MS) == 0 &&
+            view.error == 0)
             view.error = past_copy(&view.past, view.changed, why);
     }
 }

@@ -82,7 +82,11 @@ expect_exit 0 shoal 1 service update --volume-rewind 1h db
 expect_match_within 30 'can go back to' shoal 1 volume status data
 expect_prints before shoal 1 volume extract data /plain
 expect_exit 0 shoal 1 volume diff --from 0s --to 0s data
+device=$(realpath "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on 2)")")
+exec {held}<"/dev/${device##*/}" # or the next mount would take the device again
 expect_exit 0 shoal 1 volume rewind --yes --to 0s data
+expect_prints 'write back' cat "$device/queue/write_cache"
+exec {held}<&-
 expect_within 60 db_is_on 2
 blank=$(date -u +%FT%TZ) # a rewind over so much blank space asks the point's file system for its free blocks
 expect_exit 0 sh -c 'yes rubbish | dd of="$0" bs=1M count=20 iflag=fullblock conv=fsync' "$(mounted_on 2)/added"
@@ -90,6 +94,7 @@ expect_exit 0 shoal 1 volume rewind --yes --to "$blank" data
 expect_within 60 db_is_on 2
 expect_exit 0 test -e "$(mounted_on 2)/plain" -a ! -e "$(mounted_on 2)/added"
 expect_exit 0 grep -qaF rubbish "$(volumes_of 2)"/.mirrors/*/image
+expect_exit 0 grep -qaF shoal_lineage "$(volumes_of 2)"/.mirrors/*/image
 
 say "-- networks with and without encryption, names, rules, a published port and a floating address"
 expect_exit 0 shoal 1 network create encrypted

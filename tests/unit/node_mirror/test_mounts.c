@@ -10,6 +10,7 @@
 #include "base/units.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/lineage.h"
+#include "tests/support/privileges.h"
 #include "tests/support/unit.h"
 
 #define SHUT_DOWN       _IOR('X', 125, uint32_t)
@@ -138,7 +139,7 @@ int main(void)
                                         set_up, tear_down),
     };
 
-    if (geteuid() != 0 || access("/dev/loop-control", W_OK) < 0) {
+    if (privileges_missing() != NULL || access("/dev/loop-control", W_OK) < 0) {
         (void)puts("skipped: needs root and loop devices");
         return 77;
     }

@@ -1,5 +1,6 @@
 /* A volume's record, its marks and the files that were sent to it outlast a crash. */
 #include <fcntl.h>
+#include <stdio.h>
 
 #include "runtime/volume/incomplete.h"
 #include "runtime/volume/mirrored.h"
@@ -8,6 +9,7 @@
 #include "runtime/volume/stranded.h"
 #include "runtime/volume/volume.h"
 #include "tests/support/flushes.h"
+#include "tests/support/privileges.h"
 
 static struct errmsg why;
 
@@ -84,5 +86,9 @@ int main(void)
         FLUSH_TEST(test_sent_files_are_on_disk_before_their_version_is),
     };
 
+    if (privileges_missing() != NULL) {
+        (void)puts("skipped: needs root, for trusted attributes");
+        return 77;
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

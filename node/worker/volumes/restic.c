@@ -18,12 +18,13 @@
 #include "base/sys/process.h"
 #include "base/text/parse.h"
 #include "node/shared/object/text/s3_credentials.h"
+#include "node/shared/object/volume_copy.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/holes.h"
 #include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/restic_output.h"
 
-#define ARGS_MAX        (RESTIC_ARGS_MAX + 16)
+#define ARGS_MAX        (RESTIC_ARGS_MAX + COPY_COMMANDS_MAX) /* each volume of a set adds a tag */
 #define CANCEL_CHECK_MS 100
 #define EXIT_WAIT_MS    10000
 #define EXIT_INCOMPLETE 3

@@ -1,4 +1,4 @@
-/* What a user is told when restic fails. A script stands in for it. */
+/* How restic is called, and what a user is told when it fails. A script stands in for it. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "node/shared/object/volume_copy.h"
 #include "node/worker/volumes/restic.h"
 #include "tests/support/unit.h"
 
@@ -52,10 +53,35 @@ TEST(test_a_failure_of_s3_names_the_proxy_that_may_have_caused_it)
     assert_int_equal(rmdir(dir), 0);
 }
 
+TEST(test_a_backup_can_have_a_tag_for_each_volume_of_the_largest_set)
+{
+    char dir[] = "/tmp/shoal-restic.XXXXXX", none[] = "", tags[2 * COPY_COMMANDS_MAX] = "a";
+    const struct path text = path_of(
+        "#!/bin/sh\n[ $(printf '%%s\\n' \"$@\" | grep -cx -e --tag=a) = %d ]\n", COPY_COMMANDS_MAX);
+    struct backup_settings settings = { .repository = dir, .host_key = none };
+    struct background_job job = { 0 };
+    struct restic r;
+    int rc;
+
+    for (size_t i = 1; i + 1 < sizeof(tags); i++)
+        tags[i] = i % 2 == 0 ? 'a' : ',';
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(file_replace_in(dir, "restic", slice_of_str(text.text), 0700, FILE_SYNCED), 0);
+    assert_int_equal(setenv("PATH", path_of("%s:/usr/bin:/bin", dir).text, 1), 0);
+    assert_int_equal(
+        restic_open(&r, &job, &settings, "data", dir, slice_of_str("word"), slice_of_str("")), 0);
+    rc = RESTIC(&r, "backup", "--tag", tags, "data");
+    restic_close(&r);
+    assert_int_equal(unlink(path_of("%s/restic", dir).text), 0);
+    assert_int_equal(rmdir(dir), 0);
+    assert_int_equal(rc, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_failure_of_s3_names_the_proxy_that_may_have_caused_it),
+        cmocka_unit_test(test_a_backup_can_have_a_tag_for_each_volume_of_the_largest_set),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

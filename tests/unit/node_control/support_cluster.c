@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/manager/control/tasks/replace.h"
 #include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
@@ -319,4 +320,22 @@ void world_change(struct world *w, const struct id *service, uint64_t replicas, 
         world_apply(w, admit_service_update(world_admit(w), service, s->version.index, &spec)), 0);
     fields_deinit(&service_spec_type, &spec);
     (void)world_settle(w);
+}
+
+static const struct task *unaccepted_successor(const struct world *w)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t)
+        if (t->succession.cause == REPLACE_LOST && t->status.state == TASK_ASSIGNED &&
+            task_is_live(t))
+            return t;
+    return NULL;
+}
+
+void world_accept_successors(struct world *w)
+{
+    (void)world_settle(w);
+    for (const struct task *t; (t = unaccepted_successor(w)) != NULL; (void)world_settle(w))
+        world_report(w, t, TASK_PREPARING, 0);
 }

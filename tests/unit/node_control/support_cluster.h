@@ -45,6 +45,8 @@ void world_advance(struct world *w, int64_t ns);
 
 /* Every task on a live node goes to the state that is desired of it; then settles. */
 void world_agents(struct world *w);
+/* The nodes accept the tasks that are to replace those of lost nodes. Settles. */
+void world_accept_successors(struct world *w);
 void world_report(struct world *w, const struct task *t, enum task_state state, int64_t exit_code);
 /* Answers the task's command to pre-pull, whose version it fills in. Does not settle. */
 void world_report_fetch(struct world *w, const struct task *t, struct fetch_status answer);

@@ -218,7 +218,7 @@ TEST(test_the_address_of_a_replaced_task_on_a_lost_node_is_withdrawn)
     open_told(&b);
     task = task_on(&b, 1)->id;
     control_heard(b.w.control, &b.w.nodes[1], CONTROL_LEFT, b.w.now);
-    (void)world_settle(&b.w);
+    world_accept_successors(&b.w);
     assert_non_null(store_task(b.w.store, &task));
     turn(&b);
     assert_true(row_of(&b, 0, "port", &task, &b.ingress)->gone);

@@ -186,7 +186,7 @@ TEST(test_a_service_is_unreachable_while_no_task_can_start)
     (void)world_settle(&w);
     for (size_t lost = 1; lost <= 2; lost++) {
         control_heard(w.control, &world_task(&w, &id, 1)->node_id, CONTROL_UNREACHABLE, w.now);
-        (void)world_settle(&w);
+        world_accept_successors(&w);
         assert_int_equal(is_unreachable(&w), lost == 2); /* at first its successor starts */
     }
     world_deinit(&w);

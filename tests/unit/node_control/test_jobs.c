@@ -272,7 +272,7 @@ TEST(test_work_of_a_lost_node_is_done_elsewhere)
     while (!id_equal(&w.nodes[i], &lost))
         i++;
     control_heard(w.control, &lost, CONTROL_UNREACHABLE, w.now);
-    (void)world_settle(&w);
+    world_accept_successors(&w);
     assert_int_equal(report_all(&w, &job, TASK_COMPLETE), 1);
     assert_int_equal(world_count(&w, &job, TASK_COMPLETE), 1);
     world_deinit(&w);

@@ -12,6 +12,7 @@
 #define CACHE                                                                                      \
     MOUNT("'Type':'volume','Source':'data','VolumeOptions':{'Labels':{'shoal.volume.cache':'true'" \
           "}}")
+#define HOST_PATH   MOUNT("'Type':'bind','Source':'/srv'")
 #define PINNED      "'TaskTemplate':{'Placement':{'Constraints':['node.hostname==h2']}}"
 #define START_FIRST "'UpdateConfig':{'Parallelism':1,'Order':'start-first'}"
 #define STOP_FIRST  "'UpdateConfig':{'Parallelism':1,'Order':'stop-first'}"
@@ -223,18 +224,51 @@ TEST(test_a_node_that_returns_waits_a_moment_for_the_others)
     }
 }
 
-TEST(test_a_task_with_constraints_is_given_up_only_for_a_node_that_answers)
+TEST(test_a_task_is_given_up_only_for_a_node_that_answers)
 {
-    struct scene s;
+    static const char *const specs[] = {
+        "'TaskTemplate':{'Placement':{'Constraints':['node.hostname!=h9']}}", STOP_FIRST, HOST_PATH
+    };
 
-    open_scene(&s, "'TaskTemplate':{'Placement':{'Constraints':['node.hostname!=h9']}}");
-    hear(&s, CONTROL_UNREACHABLE);
-    assert_int_equal(successor(&s)->status.state, TASK_ASSIGNED);
-    assert_true(old_stays(&s));
-    world_report(&s.w, successor(&s), TASK_PREPARING, 0);
-    (void)world_settle(&s.w);
-    assert_false(old_stays(&s));
-    world_deinit(&s.w);
+    for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
+        struct scene s;
+
+        open_scene(&s, specs[i]);
+        hear(&s, CONTROL_UNREACHABLE);
+        assert_int_equal(successor(&s)->status.state, TASK_ASSIGNED);
+        assert_true(old_stays(&s));
+        world_report(&s.w, successor(&s), TASK_PREPARING, 0);
+        (void)world_settle(&s.w);
+        assert_false(old_stays(&s));
+        assert_int_equal(successor(&s)->desired_state, TASK_RUNNING);
+        world_deinit(&s.w);
+    }
+}
+
+TEST(test_tasks_outlast_an_outage_whose_nodes_go_and_return_one_by_one)
+{
+    for (int i = 0; i < 4; i++) {
+        const bool writes = i / 2 == 1, follows = i % 2 == 1;
+        struct scene s;
+
+        open_scene(&s, writes ? HOST_PATH : STOP_FIRST);
+        hear(&s, CONTROL_UNREACHABLE);
+        control_heard(s.w.control, &s.w.nodes[0], CONTROL_UNREACHABLE, s.w.now);
+        (void)world_settle(&s.w);
+        pass(&s.w, 60);
+        control_heard(s.w.control, &s.w.nodes[0], CONTROL_ALIVE, s.w.now);
+        (void)world_settle(&s.w);
+        world_report(&s.w, successor(&s), TASK_READY, 0);
+        pass(&s.w, 9);
+        assert_true(old_stays(&s));
+        assert_int_equal(successor(&s)->desired_state, writes ? TASK_READY : TASK_RUNNING);
+        if (follows)
+            hear(&s, CONTROL_ALIVE);
+        pass(&s.w, 3);
+        assert_int_equal(old_stays(&s), follows);
+        assert_true(follows ? successor(&s) == NULL : successor(&s)->desired_state == TASK_RUNNING);
+        world_deinit(&s.w);
+    }
 }
 
 TEST(test_a_lost_task_is_given_up_when_another_node_suits)
@@ -246,6 +280,8 @@ TEST(test_a_lost_task_is_given_up_when_another_node_suits)
     hear(&s, CONTROL_UNREACHABLE);
     assert_true(old_stays(&s));
     set_node(&s.w, 0, AVAILABILITY_ACTIVE);
+    world_report(&s.w, successor(&s), TASK_PREPARING, 0);
+    (void)world_settle(&s.w);
     assert_false(old_stays(&s));
     assert_int_equal(successor(&s)->sharing, TASK_SHARING_ALONE);
     world_deinit(&s.w);
@@ -349,7 +385,8 @@ int main(void)
         cmocka_unit_test(test_a_drain_without_a_place_says_so_and_ends_at_its_deadline),
         cmocka_unit_test(test_a_task_that_fits_nowhere_else_survives_an_outage),
         cmocka_unit_test(test_a_node_that_returns_waits_a_moment_for_the_others),
-        cmocka_unit_test(test_a_task_with_constraints_is_given_up_only_for_a_node_that_answers),
+        cmocka_unit_test(test_a_task_is_given_up_only_for_a_node_that_answers),
+        cmocka_unit_test(test_tasks_outlast_an_outage_whose_nodes_go_and_return_one_by_one),
         cmocka_unit_test(test_a_lost_task_is_given_up_when_another_node_suits),
         cmocka_unit_test(test_an_update_stops_first_where_a_node_may_have_only_one_task),
         cmocka_unit_test(test_an_update_that_fits_nowhere_stops_nothing),

@@ -541,7 +541,9 @@ static void explain_slots(struct explainer *e, const struct slots *slots)
             break;
         end = slot_end(&e->tasks, begin);
         of.task = plan_get_task(&e->p, &of.slot->live);
-        of.previous = previous_of(e->tasks.items + begin, end - begin);
+        of.previous = plan_get_task(&e->p, &of.slot->older); /* it counts if its node is lost */
+        if (of.previous == NULL || !task_is_dead(&e->p, of.previous))
+            of.previous = previous_of(e->tasks.items + begin, end - begin);
         of.fetcher = prepull_lacking(&e->p, e->s, &prepull, of.slot);
         if (of.task != NULL && has_completed(e, of.task))
             completed++;

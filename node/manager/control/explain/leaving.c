@@ -59,7 +59,7 @@ static void explain_replaced(struct explainer *e, const struct slot *slot)
         return;
     if (state.cause == REPLACE_LOST)
         say(e, WHY_MOVING, old, &state,
-            "the task continues if the node returns before another suitable node is found");
+            "the task continues if the node returns before another node takes it over");
     else if (state.proven_at != 0)
         say(e, WHY_MOVING, old, &state, "its replacement runs and is being monitored");
     else if (update_is_dirty(e->s, t, plan_get_node(&e->p, &t->node_id)))

@@ -305,36 +305,41 @@ static bool has_just_got_node_back(struct plan *p, const struct task *t)
            !plan_is_due(p, n->status.since + NODES_RETURN_WAIT_NS);
 }
 
-/* Returns whether the replacement task `t` may have been assigned to an unreachable node. With
- * placement constraints, the old task and its replacement are often at the same site. If that site
- * is cut off, its nodes are marked down some seconds apart. The replacement's node may thus still
- * be listed as up. */
-static bool may_be_cut_off_too(const struct task *t)
+bool replace_awaits_loss(struct plan *p, const struct task *t)
 {
-    return t->status.state == TASK_ASSIGNED && t->spec.placement != NULL &&
-           t->spec.placement->constraints.count > 0;
+    const struct task *old =
+        t->succession.cause == REPLACE_LOST ? plan_get_task(p, &t->succession.old_id) : NULL;
+
+    return old != NULL && task_is_live(old) && old->volumes.count == 0 &&
+           replace_keeps_data(p, &old->spec);
+}
+
+/* Returns whether the replacement task `t` may have changed the data that `old` has open. */
+static bool may_have_written(struct plan *p, const struct task *old, const struct task *t)
+{
+    return t->status.state >= TASK_ASSIGNED && replace_keeps_data(p, &old->spec) &&
+           !(t->desired_state == TASK_READY && replace_awaits_loss(p, t));
 }
 
 /* Decides the outcome if the old task's node was lost. A node that seems down may still be running
- * the task, so the task is given up only once its replacement has a node. If the lost node returns
- * before that, the old task continues. If it returns later, the old task continues only if it is
- * ready, the new task is not proven, and the new task cannot have written to the service's data. If the new
- * task's node was away too, the old one gets some seconds to follow it. */
+ * the task, so the task is given up only once another node has accepted its replacement. To be
+ * assigned is not enough: the nodes of one outage are marked down some seconds apart. If the new
+ * task's node was away too, the old one gets some seconds to follow it.
+ *
+ * When the lost node returns, the old task continues if its replacement has no node, or else if it
+ * is ready and the new task is not proven. It never continues on data that the new task may have
+ * written. */
 static enum replace_outcome outcome_of_loss(struct plan *p, const struct task *old,
                                             const struct task *t, wall_ns proven_at)
 {
     const bool is_placed = t->status.state >= TASK_ASSIGNED;
     const bool is_patient = is_placed && has_just_got_node_back(p, t);
 
-    if (plan_get_node(p, &old->node_id) == NULL)
+    if (plan_get_node(p, &old->node_id) == NULL || may_have_written(p, old, t))
         return REPLACE_DONE;
     if (is_on_down_node(p, old))
-        return is_placed &&
-                       (replace_keeps_data(p, &old->spec) || !(is_patient || may_be_cut_off_too(t)))
-                   ? REPLACE_DONE
-                   : REPLACE_OPEN;
-    if (is_placed && (!task_is_ready(old) || (has_passed(p, proven_at) && !is_patient) ||
-                      replace_keeps_data(p, &old->spec)))
+        return t->status.state > TASK_ASSIGNED && !is_patient ? REPLACE_DONE : REPLACE_OPEN;
+    if (is_placed && (!task_is_ready(old) || (has_passed(p, proven_at) && !is_patient)))
         return REPLACE_DONE;
     return REPLACE_UNDONE;
 }

@@ -13,7 +13,7 @@
  *   drain, misfit  the same                                the old task stops
  *   condition      the same; if it does not run, has a node  has none
  *   shutdown       is ready                                the old task stops
- *   lost           has a node                              has none: the old task cannot be stopped
+ *   lost           was accepted by a node                  has none: the old task cannot be stopped
  *
  * When the cause is gone, the new task stops and the old one continues. */
 #ifndef NODE_MANAGER_CONTROL_TASKS_REPLACE_H
@@ -66,6 +66,10 @@ wall_ns replace_deadline(const struct service *s, wall_ns since);
 /* Whether the task does not run, its node may never start or stop it, and it is harmless if it has
  * started after all. */
 bool replace_is_stranded(struct plan *p, const struct service *s, const struct task *t);
+
+/* Whether the task must not start yet, because it would write to a host path while the task that it
+ * replaces may still return with its lost node. */
+bool replace_awaits_loss(struct plan *p, const struct task *t);
 
 /* Why the task has to leave its node, which is up; REPLACE_NO_CAUSE: it need not. */
 enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *s,

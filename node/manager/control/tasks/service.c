@@ -305,7 +305,8 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
         const struct task *t = plan_get_task(p, &slot[i]->id);
         struct task *edited;
 
-        if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, s, slot, count))
+        if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, s, slot, count) ||
+            replace_awaits_loss(p, t))
             continue;
         if (!plan_is_due(p, t->start_after))
             continue;

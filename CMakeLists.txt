@@ -504,7 +504,7 @@ shoal_library(sim_cluster DIR chaos/sim/cluster
   USES base base_sys base_threads raft gossip overlaynet runtime runtime_volume chaos_scenario node_object node_store node_identity
        node_driver node_link node_manager node_agent node_host node_peer node_member node_volumes
        node_control_plan node_control_tasks node_control_dispatch node_control_stacks node_control_volumes node_backup sim
-       node_control_explain node_control_allocate node_control_operations
+       node_control_explain node_control_allocate node_control_operations node_control_schedule
        node_task_tokens node_floating overlaynet_wire overlaynet_kernel node_mirror_protocol node node_notify node_history)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 

@@ -186,6 +186,9 @@ endif()
 shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count ${count})
 shoal_add_test(scenario/sim/cluster_mix 300 ${sim} --once --seed 1 --count ${count} --set mix=1 --set services=0
   --set computers=3 --set duration_ms=15000 --set think_ms=1000 --set key_period_s=3600 --set joiners=0)
+math(EXPR clumsy "${count} / 2")
+shoal_add_test(scenario/sim/cluster_clumsy 300 ${sim} --once --seed 1 --count ${clumsy} --set mix=2 --set services=0
+  --set computers=3 --set duration_ms=20000 --set think_ms=1000 --set key_period_s=3600 --set joiners=0 --set volumes=0)
 shoal_add_test(scenario/sim/cluster_moves 300 ${sim} --once --seed 1 --count ${count} --set volumes=1 --set mix=0
   --set services=0 --set computers=3 --set duration_ms=12000 --set think_ms=600)
 shoal_add_test(scenario/sim/cluster_recovery 300 ${sim} --once --seed 1 --count ${count} --set recovery=1)

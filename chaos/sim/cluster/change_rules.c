@@ -10,6 +10,7 @@
 #include "base/sys/clock.h"
 #include "chaos/sim/cluster/sim.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/schedule/successor.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/replace.h"
@@ -299,6 +300,7 @@ static void note_service(struct world *w, const struct service *before, const st
                    is == NULL ? "" : str_or_empty(is->message));
     tallies[TALLY_REVERTS] += s->spec_version != before->spec_version &&
                               s->revisions.items[s->revisions.count - 1].cause == REVISION_REVERT;
+    tallies[TALLY_HOLDS] += update_obstacle(s) != NULL && update_obstacle(before) == NULL;
     tallies[TALLY_PAUSES] +=
         is != NULL && is->state == UPDATE_PAUSED && (was == NULL || was->state != UPDATE_PAUSED);
     tallies[TALLY_SCHEDULED_RUNS] +=
@@ -316,8 +318,10 @@ void check_change_rules(struct world *w, const struct store *store,
             check_deploy(w, store, object_stack(c->before), object_stack(c->after));
         if (c->kind == OBJECT_SERVICE && c->before == NULL && c->after != NULL)
             w->result.tallies[TALLY_CHECKS] += !id_is_none(&object_service(c->after)->checks);
-        if (c->kind == OBJECT_TASK && c->before == NULL && c->after != NULL)
+        if (c->kind == OBJECT_TASK && c->before == NULL && c->after != NULL) {
             check_prepulled(w, store, object_task(c->after));
+            check_new_task(w, store, changes, object_task(c->after));
+        }
         if (c->before == NULL || c->after == NULL)
             continue;
         if (c->kind == OBJECT_SERVICE)

@@ -16,8 +16,13 @@
 
 #define JOB       "job"
 #define SECRET_OF "key"
-#define IMPATIENT 0.25 /* chance of a request during a change */
-#define BAD       0.3  /* chance of a change that cannot work */
+#define NO_NODE   "node.hostname==none"
+#define TOO_MUCH  (INT64_C(512) << 30) /* memory */
+#define IMPATIENT 0.25                 /* chance of a request during a change */
+#define BAD       0.3                  /* chance of a change that cannot work */
+
+/* The value of the column `mix` whose users make more mistakes, and keep the default update settings. */
+#define MIX_CLUMSY 2
 
 enum role { OF_SERVICE, OF_JOB, OF_STACK, ROLES };
 
@@ -51,6 +56,8 @@ struct parts {
     struct restart_policy restart;
     struct update_config update;
     struct placement placement;
+    struct resources reservations;
+    struct resource_requirements resources;
     struct network_target network;
     struct file_target file;
     struct secret_ref secret;
@@ -72,15 +79,26 @@ static void add_label(struct parts *p, const char *key, const char *value)
     p->labels[p->spec.labels.count++] = (struct str_map_item){ unconst(key), unconst(value) };
 }
 
-/* A spec that cannot work either crashes or suits no node. */
+bool mix_fits_nowhere(const struct task_spec *spec)
+{
+    return (spec->placement != NULL && spec->placement->constraints.count > 0 &&
+            strcmp(spec->placement->constraints.items[0], NO_NODE) == 0) ||
+           (spec->resources != NULL && spec->resources->reservations != NULL &&
+            spec->resources->reservations->memory_bytes == TOO_MUCH);
+}
+
+/* A spec that cannot work crashes, suits no node, or reserves too much. */
 static void begin_spec(struct mixer *u, struct parts *p, const char *name, double bad_chance)
 {
-    bool is_bad = draws(u, bad_chance), crashes = is_bad && draws(u, 0.7);
+    const bool is_clumsy = u->world->options.mix == MIX_CLUMSY;
+    bool is_bad = draws(u, is_clumsy ? 2 * bad_chance : bad_chance);
+    bool crashes = is_bad && draws(u, is_clumsy ? 0.4 : 0.7);
 
     *p = (struct parts){ .monitor = (int64_t)NS_PER_S,
                          .deadline = 6 * (int64_t)NS_PER_S,
                          .restart_delay = 400 * (int64_t)NS_PER_MS,
-                         .constraint = unconst("node.hostname==none") };
+                         .constraint = unconst(NO_NODE),
+                         .reservations.memory_bytes = TOO_MUCH };
     (void)snprintf(p->image, sizeof(p->image), "%s:%u", crashes ? "bad" : "web", u->serial);
     p->container.image = p->image;
     p->restart = (struct restart_policy){ .condition = RESTART_ANY, .delay = &p->restart_delay };
@@ -93,10 +111,13 @@ static void begin_spec(struct mixer *u, struct parts *p, const char *name, doubl
     p->spec = (struct service_spec){
         .name = unconst(name),
         .labels.items = p->labels,
-        .task = { .container = &p->container,
-                  .restart = &p->restart,
-                  .placement = is_bad && !crashes ? &p->placement : NULL },
+        .task = { .container = &p->container, .restart = &p->restart },
     };
+    p->resources.reservations = &p->reservations;
+    if (is_bad && !crashes && u->serial % 2 == 0)
+        p->spec.task.placement = &p->placement;
+    else if (is_bad && !crashes)
+        p->spec.task.resources = &p->resources;
 }
 
 static void make_replicated(struct parts *p, uint64_t replicas)
@@ -114,6 +135,7 @@ static void make_job(struct parts *p, uint64_t completions)
     p->job = (struct replicated_job){ &p->replicas, &p->replicas };
     p->spec.mode.replicated_job = &p->job;
     p->spec.task.placement = NULL;
+    p->spec.task.resources = NULL;
     p->restart.condition = RESTART_NONE;
 }
 
@@ -130,7 +152,7 @@ static void vary(struct mixer *u, struct parts *p)
     p->restart.condition = draws(u, 0.4) ? RESTART_ON_FAILURE : RESTART_ANY;
     if (p->image[0] == 'b' && draws(u, 0.5))
         (void)snprintf(p->image, sizeof(p->image), IMAGE_THAT_QUITS ":%u", u->serial);
-    if (p->spec.task.placement == NULL && draws(u, 0.4)) {
+    if (!mix_fits_nowhere(&p->spec.task) && draws(u, 0.4)) {
         p->zones.descriptor = unconst("node.labels.zone");
         p->preference.spread = &p->zones;
         p->placement = (struct placement){ .preferences = { &p->preference, 1 } };
@@ -153,7 +175,6 @@ static bool is_bad_secret(const struct secret *secret)
 static bool needs_repair(const struct store *store, const struct service *s)
 {
     const struct task_container *c = s->spec.task.container;
-    const struct placement *placement = s->spec.task.placement;
     enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
     struct id id;
 
@@ -163,8 +184,7 @@ static bool needs_repair(const struct store *store, const struct service *s)
     if (s->spec.task.restart->condition != RESTART_ANY) /* a task may have ended for good */
         return true;
     return strncmp(c->image, "bad", 3) == 0 || canary_is_active(s) || state == UPDATE_PAUSED ||
-           state == UPDATE_ROLLBACK_PAUSED ||
-           (placement != NULL && placement->constraints.count > 0);
+           state == UPDATE_ROLLBACK_PAUSED || mix_fits_nowhere(&s->spec.task);
 }
 
 static bool stack_needs_repair(const struct store *store)
@@ -221,7 +241,7 @@ static enum tally update(struct mixer *u, struct admit *a, const struct service 
 
     begin_spec(u, &p, MIX_SERVICE, s == NULL ? BAD / 3 : BAD);
     make_replicated(&p, s == NULL ? prng_range(&u->prng, 2, 3) : service_replicas(&s->spec));
-    is_bad = p.image[0] == 'b' || p.spec.task.placement != NULL;
+    is_bad = p.image[0] == 'b' || mix_fits_nowhere(&p.spec.task);
     vary(u, &p);
     (void)snprintf(p.secret_id, sizeof(p.secret_id), "%s", secret->id.text);
     p.file.name = unconst(SECRET_OF);
@@ -469,6 +489,10 @@ void mix_begin(struct world *w)
         *u = (struct mixer){ .world = w, .role = (enum role)i, .prng = prng_fork_u64(&root, i) };
         u->order = draws(u, 0.7) ? ORDER_START_FIRST : ORDER_STOP_FIRST;
         u->on_failure = (enum failure_action)prng_below(&u->prng, 3);
+        if (w->options.mix == MIX_CLUMSY) {
+            u->order = ORDER_STOP_FIRST;
+            u->on_failure = FAILURE_PAUSE;
+        }
         u->is_global = draws(u, 0.3);
         u->is_scheduled = draws(u, 0.4);
         think(u);

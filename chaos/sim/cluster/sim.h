@@ -398,6 +398,10 @@ void check_change_rules(struct world *w, const struct store *store,
 void check_runs_once(struct computer *c, const struct sim_container *k); /* it has started */
 const char *outcomes_unsettled(struct daemon *leader);
 
+/* --- working_tasks.c */
+void check_new_task(struct world *w, const struct store *store, const struct store_changes *changes,
+                    const struct task *next); /* of that entry */
+
 /* --- mix.c: users who mix all kinds of change */
 #define MIX_STACK        "k"
 #define MIX_SERVICE      "app"
@@ -406,6 +410,7 @@ enum { MIX_STACK_SERVICES = 3, MIX_PORT = 8080 };
 extern const char *const mix_stack_services[MIX_STACK_SERVICES];
 void mix_begin(struct world *w);
 void mix_deinit(struct world *w);
+bool mix_fits_nowhere(const struct task_spec *spec);
 const char *mix_unsettled(const struct store *store);
 
 /* --- operator.c: users */

@@ -53,7 +53,7 @@
     X(outage, "weight: a computer is off for 15 to 60 s")                          \
     X(joiners, "the last computers: they join by token during the run")            \
     X(volumes, "one more service has a volume: 1 by name, 2 per slot")             \
-    X(mix, "1: three more users mix all kinds of change")                          \
+    X(mix, "1: three more users mix all kinds of change; 2: clumsily")             \
     X(recovery, "1: the only user keeps and recovers data; no seed draws it")      \
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another")   \
     X(mirrors, "1: the only user has a mirrored volume; 2: its steps fail")        \
@@ -73,6 +73,8 @@
     X(TALLY_ROLLBACKS, "rollbacks")                          \
     X(TALLY_REVERTS, "automatic rollbacks")                  \
     X(TALLY_PAUSES, "pauses")                                \
+    X(TALLY_HOLDS, "updates held")                           \
+    X(TALLY_HALTED_REPAIRS, "repairs in a halted update")    \
     X(TALLY_SECRETS, "secrets")                              \
     X(TALLY_ROTATIONS, "rotations")                          \
     X(TALLY_SCALINGS, "scalings")                            \

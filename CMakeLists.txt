@@ -101,7 +101,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
     JANSSON=jansson CURL=libcurl ARCHIVE=libarchive ZSTD=libzstd MNL=libmnl BPF=libbpf
-    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto SSL=libssl FUSE=fuse3
+    SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto SSL=libssl FUSE=fuse3
     NGHTTP2=libnghttp2 PROTOBUF=libprotobuf-c)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
@@ -224,7 +224,7 @@ shoal_library(overlaynet_control DIR overlaynet/control
        overlaynet_kernel LIBS PkgConfig::UV)
 shoal_library(overlaynet_services DIR overlaynet/services
   USES base base_sys base_threads overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
-  LIBS PkgConfig::UV PkgConfig::CARES)
+  LIBS PkgConfig::UV)
 shoal_library(overlaynet DIR overlaynet
   USES base overlaynet_address overlaynet_wire overlaynet_path overlaynet_names overlaynet_rules overlaynet_datapath
        overlaynet_kernel overlaynet_control overlaynet_services)

@@ -12,10 +12,12 @@
 #include "base/text/scan.h"
 
 #define FLAG_QR    0x8000u
+#define FLAG_AA    0x0400u
 #define FLAG_TC    0x0200u
 #define FLAG_RD    0x0100u
 #define FLAG_RA    0x0080u
 #define OPCODE(f)  (((f) >> 11) & 15u)
+#define RCODE(f)   ((f)&15u)
 #define LABEL_MAX  63
 #define NAME_MAX_  255 /* as bytes, with lengths and the root */
 #define OPT_LEN    11
@@ -266,6 +268,45 @@ struct ip_addr dns_reverse_address(struct slice name)
     if (ends_with(name, of_ip6))
         return read_reversed6(slice_of(name.ptr, name.len - strlen(of_ip6)));
     return (struct ip_addr){ 0 };
+}
+
+static bool repeats_question(struct slice message, struct slice query, const struct dns_query *q)
+{
+    const size_t end = DNS_HEADER_LEN + q->question_len;
+
+    if (message.len < end)
+        return false;
+    for (size_t i = DNS_HEADER_LEN; i < end; i++)
+        if (ascii_lower((char)message.ptr[i]) != ascii_lower((char)query.ptr[i]))
+            return false;
+    return true;
+}
+
+enum dns_outcome dns_outcome_of(struct slice message, struct slice query, const struct dns_query *q)
+{
+    unsigned flags;
+
+    if (message.len < DNS_HEADER_LEN || be_get16(message.ptr) != q->id)
+        return DNS_NO_REPLY;
+    flags = be_get16(message.ptr + 2);
+    if ((flags & FLAG_QR) == 0)
+        return DNS_NO_REPLY;
+    /* Some servers send these errors without the question. */
+    if (RCODE(flags) == DNS_SERVFAIL || RCODE(flags) == DNS_NOTIMP || RCODE(flags) == DNS_REFUSED)
+        return DNS_FAILED;
+    if (RCODE(flags) == DNS_FORMERR)
+        return DNS_DENIED;
+    if (!repeats_question(message, query, q))
+        return DNS_NO_REPLY;
+    if (RCODE(flags) != DNS_NOERROR)
+        return DNS_DENIED;
+    if (be_get16(message.ptr + 6) > 0 || (flags & FLAG_TC) != 0)
+        return DNS_FOUND;
+    /* glibc too passes over the empty reply of a server that neither has the zone nor recurses. */
+    if ((flags & (FLAG_AA | FLAG_RA)) == 0 && be_get16(message.ptr + 10) == 0)
+        return DNS_FAILED;
+    /* Most names have no IPv6 address, and getaddrinfo() waits to hear that. */
+    return q->type == DNS_TYPE_AAAA ? DNS_FOUND : DNS_DENIED;
 }
 
 bool dns_is_truncated(struct slice reply)

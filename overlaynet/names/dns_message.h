@@ -14,6 +14,7 @@
 #define DNS_HEADER_LEN      12
 #define DNS_NAME_TEXT_MAX   254   /* with the NUL */
 #define DNS_MESSAGE_MAX     65535 /* over TCP */
+#define DNS_TCP_PREFIX      2     /* the length of a message, before it */
 #define DNS_UDP_MAX         4096  /* largest datagram: clients are on the same loopback interface */
 #define DNS_UDP_DEFAULT_MAX 512   /* to clients that do not announce a larger size */
 
@@ -30,7 +31,8 @@ enum dns_rcode {
     DNS_FORMERR = 1,
     DNS_SERVFAIL = 2,
     DNS_NXDOMAIN = 3,
-    DNS_NOTIMP = 4
+    DNS_NOTIMP = 4,
+    DNS_REFUSED = 5
 };
 
 struct dns_query {
@@ -71,6 +73,17 @@ struct ip_addr dns_reverse_address(struct slice name);
  * `out`, and returns their number. Stops at the first record that cannot be parsed. */
 size_t dns_reply_addresses(struct slice reply, const struct dns_query *q, struct ip_addr *out,
                            size_t max);
+
+enum dns_outcome {
+    DNS_NO_REPLY, /* the message is not a reply to this query */
+    DNS_FOUND,    /* it has records, is truncated, or knows the name but no IPv6 address */
+    DNS_DENIED,   /* there is no such name or record, or the query is at fault */
+    DNS_FAILED    /* this server cannot tell, but another may */
+};
+
+/* What `message` says about `query`, which dns_query_read() has read into `q`. */
+enum dns_outcome dns_outcome_of(struct slice message, struct slice query,
+                                const struct dns_query *q);
 
 /* True when the reply does not have all records: they are to be asked for over TCP. */
 bool dns_is_truncated(struct slice reply);

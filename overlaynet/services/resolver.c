@@ -15,11 +15,13 @@
 #include <uv.h>
 
 #include "base/sys/file.h"
+#include "overlaynet/names/resolv_conf.h"
 #include "overlaynet/names/resolver_answer.h"
 #include "overlaynet/services/resolver_upstream.h"
 
-#define TCP_PREFIX 2 /* length of a message, before it */
-#define BACKLOG    16
+#define BACKLOG 16
+
+_Static_assert(OVERLAY_SERVERS_MAX <= NAME_SERVERS_MAX, "all servers of a container are asked");
 
 struct resolver {
     uv_loop_t *loop;
@@ -34,7 +36,7 @@ struct resolver {
     void (*closed)(void *ctx);
     void *closed_ctx;
     uint8_t in[DNS_MESSAGE_MAX];
-    uint8_t out[TCP_PREFIX + DNS_MESSAGE_MAX];
+    uint8_t out[DNS_TCP_PREFIX + DNS_MESSAGE_MAX];
 };
 
 struct resolver_seat {
@@ -61,7 +63,7 @@ struct connection {
     unsigned refs; /* the handle, and each question */
     bool is_closing, is_idle;
     size_t len;
-    uint8_t in[TCP_PREFIX + RESOLVER_QUERY_MAX];
+    uint8_t in[DNS_TCP_PREFIX + RESOLVER_QUERY_MAX];
 };
 
 /* A query that other name servers were asked. */
@@ -122,7 +124,7 @@ static void connection_close(struct connection *c)
 
 /* --- Answers --------------------------------------------------------------------------------- */
 
-/* Sends `len` bytes at r->out + TCP_PREFIX. */
+/* Sends `len` bytes at r->out + DNS_TCP_PREFIX. */
 static void send_reply(struct resolver_seat *seat, struct connection *c,
                        const struct sockaddr_in *to, size_t len)
 {
@@ -130,14 +132,14 @@ static void send_reply(struct resolver_seat *seat, struct connection *c,
     uv_buf_t buf;
 
     if (c == NULL) {
-        buf = uv_buf_init((char *)out + TCP_PREFIX, (unsigned)len);
+        buf = uv_buf_init((char *)out + DNS_TCP_PREFIX, (unsigned)len);
         if (!seat->is_closing)
             (void)uv_udp_try_send(&seat->udp, &buf, 1, (const struct sockaddr *)to);
         return;
     }
     out[0] = (uint8_t)(len >> 8);
     out[1] = (uint8_t)len;
-    buf = uv_buf_init((char *)out, (unsigned)(len + TCP_PREFIX));
+    buf = uv_buf_init((char *)out, (unsigned)(len + DNS_TCP_PREFIX));
     if (!c->is_closing && uv_try_write((uv_stream_t *)&c->tcp, &buf, 1) != (int)buf.len)
         connection_close(c);
 }
@@ -172,7 +174,7 @@ static void on_upstream(void *ctx, int err, struct slice reply)
 {
     struct question *q = ctx;
     struct resolver_seat *seat = q->seat;
-    uint8_t *out = seat->resolver->out + TCP_PREFIX;
+    uint8_t *out = seat->resolver->out + DNS_TCP_PREFIX;
     struct slice query = slice_of(q->bytes, q->len);
     size_t max = q->connection != NULL ? DNS_MESSAGE_MAX : resolver_udp_max(&q->query);
     size_t len;
@@ -220,7 +222,7 @@ static void forward(struct resolver_seat *seat, struct connection *c,
     seat->refs++;
     if (c != NULL)
         c->refs++;
-    ask_upstream(ask, q->has_edns ? DNS_UDP_LARGE : DNS_UDP);
+    ask_upstream(ask, DNS_UDP);
 }
 
 static void answer(struct resolver_seat *seat, struct connection *c, const struct sockaddr_in *from,
@@ -241,7 +243,7 @@ static void answer(struct resolver_seat *seat, struct connection *c, const struc
             return;
         max = resolver_udp_max(&q);
     }
-    switch (resolver_answer(&view, query, &r->random, &q, r->out + TCP_PREFIX, max, &len)) {
+    switch (resolver_answer(&view, query, &r->random, &q, r->out + DNS_TCP_PREFIX, max, &len)) {
     case RESOLVER_DROP:
         if (c != NULL)
             connection_close(c);
@@ -291,15 +293,15 @@ static bool take_queries(struct connection *c)
 {
     size_t at = 0;
 
-    while (!c->is_closing && c->len - at >= TCP_PREFIX) {
+    while (!c->is_closing && c->len - at >= DNS_TCP_PREFIX) {
         size_t len = (size_t)c->in[at] << 8 | c->in[at + 1];
 
         if (len > RESOLVER_QUERY_MAX)
             return false;
-        if (c->len - at - TCP_PREFIX < len)
+        if (c->len - at - DNS_TCP_PREFIX < len)
             break;
-        answer(c->seat, c, NULL, slice_of(c->in + at + TCP_PREFIX, len));
-        at += TCP_PREFIX + len;
+        answer(c->seat, c, NULL, slice_of(c->in + at + DNS_TCP_PREFIX, len));
+        at += DNS_TCP_PREFIX + len;
     }
     memmove(c->in, c->in + at, c->len - at);
     c->len -= at;
@@ -350,7 +352,7 @@ static void on_sweep(uv_timer_t *timer)
         LIST_EACH_SAFE (it, &CONTAINER_OF(seat, struct resolver_seat, link)->connections) {
             struct connection *c = CONTAINER_OF(it, struct connection, link);
 
-            if (c->is_idle)
+            if (c->is_idle && c->refs == 1) /* no question of it is at a name server */
                 connection_close(c);
             else
                 c->is_idle = true;

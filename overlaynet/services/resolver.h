@@ -47,7 +47,7 @@ void resolver_sockets_close(struct resolver_sockets *sockets);
 NODISCARD int resolver_seat_new(struct resolver *r, struct resolver_sockets *sockets,
                                 struct resolver_seat **out);
 /* Gives it name servers of its own, once; they are asked from inside `netns`, which is taken, also when
- * the call fails.  -ENOMEM, ERR_UNAVAILABLE */
+ * the call fails.  -ENOMEM */
 NODISCARD int resolver_seat_set_servers(struct resolver_seat *seat, const struct ip_addr *servers,
                                         size_t count, int netns);
 void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *endpoint_id,

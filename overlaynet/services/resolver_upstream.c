@@ -1,328 +1,370 @@
-/* c-ares says which sockets it waits for; the loop polls them and a timer drives its time-outs.
+/* A question has a connected socket for each server that it awaits. So its source port is as hard
+ * to guess as its id, and the kernel reports at once that a server's port is closed.
  *
- * Replies by UDP are returned as they come. c-ares itself would ask again by TCP for each one over 512
- * bytes, and then cut it there, unless its channel is one for EDNS. */
-#define CARES_NO_DEPRECATED /* ares_send() sends the client's own bytes */
+ * A question that a later server has answered does not show whether the earlier ones are slow or
+ * silent. One such question at a time therefore stays open, as the "probe", until they have replied
+ * or a denial would have stopped waiting for them. */
 #include "overlaynet/services/resolver_upstream.h"
 
-#include <ares.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <net/if.h>
+#include <netinet/in.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/uio.h>
-#include <unistd.h>
 #include <uv.h>
 
 #include "base/buf.h"
+#include "base/byte_order.h"
+#include "base/check.h"
 #include "base/collections/list.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/file.h"
+#include "base/sys/socket.h"
+#include "base/text/parse.h"
 #include "overlaynet/kernel/netns.h"
-#include "overlaynet/names/dns_message.h"
+#include "overlaynet/names/lookup.h"
 
-#define RESOLV_CONF "/etc/resolv.conf"
-#define TICK_MS     250 /* while something is asked */
-#define CHECK_MS    2000
-
-struct channel {
-    struct upstream *upstream;
-    ares_channel ares; /* NULL = none */
-};
+#define RESOLV_CONF         "/etc/resolv.conf"
+#define RESOLV_CONF_LEN_MAX MIB
+#define CHECK_MS            2000
+#define DNS_PORT            53
 
 struct upstream {
     uv_loop_t *loop;
-    uv_timer_t tick;
-    struct channel channels[3]; /* by enum dns_transport */
-    char *servers;              /* separated by commas; NULL: those of RESOLV_CONF */
-    int netns;                  /* where sockets are opened; -1: where the thread is */
-    bool is_closing;
-    bool lost_edns;          /* c-ares turned it off in its channel, after a server's error */
-    struct timespec read_at; /* modification time of the file that is in force */
-    uint64_t checked_at;     /* ms of the loop */
-    size_t pending;
+    uv_timer_t closer; /* only to call `closed` from the loop */
+    struct resolv_conf conf;
+    bool is_silent[NAME_SERVERS_MAX];
+    bool has_own_servers, is_closing;
+    int netns;           /* where sockets are opened; -1: where the thread is */
+    uint64_t checked_at; /* ms of the loop */
+    struct list questions;
+    size_t pending; /* questions that are not answered */
+    struct question *probe;
     unsigned open_handles;
-    struct list polls;
     void (*closed)(void *ctx);
     void *closed_ctx;
 };
 
-struct poll {
-    struct list link;
-    uv_poll_t handle;
-    struct channel *channel;
-    ares_socket_t fd;
+/* A question at one server. */
+struct exchange {
+    uv_poll_t poll;
+    struct question *question;
+    size_t server;
+    int fd;
+    struct buf received;
 };
 
 struct question {
+    struct list link;
     struct upstream *upstream;
-    enum dns_transport transport;
-    upstream_done done;
+    uv_timer_t timer;
+    struct lookup lookup;
+    struct exchange *exchanges[NAME_SERVERS_MAX]; /* NULL: none */
+    unsigned open_handles;
+    bool uses_tcp;
+    upstream_done done; /* NULL: it was called */
     void *ctx;
+    struct dns_query query;
+    size_t len;      /* of the query */
+    uint8_t bytes[]; /* its length, as TCP needs it, and then the query */
 };
 
-static void free_upstream(struct upstream *u)
-{
-    fd_close(u->netns);
-    free(u->servers);
-    free(u);
-}
+static void advance(struct question *q);
 
-static void end_if_closed(struct upstream *u)
+/* --- Ending ---------------------------------------------------------------------------------- */
+
+static void upstream_unref(struct upstream *u)
 {
     if (--u->open_handles > 0)
         return;
     u->closed(u->closed_ctx);
-    free_upstream(u);
+    fd_close(u->netns);
+    free(u);
 }
 
-/* --- Waiting for sockets --------------------------------------------------------------------- */
-
-static void on_poll_closed(uv_handle_t *handle)
+static void question_unref(struct question *q)
 {
-    struct poll *p = CONTAINER_OF((uv_poll_t *)handle, struct poll, handle);
-    struct upstream *u = p->channel->upstream;
+    struct upstream *u = q->upstream;
 
-    free(p);
-    end_if_closed(u);
-}
-
-static void on_ready(uv_poll_t *handle, int status, int events)
-{
-    struct poll *p = CONTAINER_OF(handle, struct poll, handle);
-    ares_socket_t in = status < 0 || (events & UV_READABLE) != 0 ? p->fd : ARES_SOCKET_BAD;
-    ares_socket_t out = status < 0 || (events & UV_WRITABLE) != 0 ? p->fd : ARES_SOCKET_BAD;
-
-    ares_process_fd(p->channel->ares, in, out);
-}
-
-static struct poll *find_poll(struct upstream *u, ares_socket_t fd)
-{
-    LIST_EACH (it, &u->polls) {
-        struct poll *p = CONTAINER_OF(it, struct poll, link);
-
-        if (p->fd == fd)
-            return p;
-    }
-    return NULL;
-}
-
-static struct poll *add_poll(struct channel *c, ares_socket_t fd)
-{
-    struct upstream *u = c->upstream;
-    struct poll *p = calloc(1, sizeof(*p));
-
-    if (p == NULL)
-        return NULL;
-    p->channel = c;
-    p->fd = fd;
-    if (uv_poll_init(u->loop, &p->handle, fd) < 0) {
-        free(p);
-        return NULL; /* the question times out */
-    }
-    u->open_handles++;
-    list_push_back(&u->polls, &p->link);
-    return p;
-}
-
-static void on_socket(void *ctx, ares_socket_t fd, int readable, int writable)
-{
-    struct channel *c = ctx;
-    struct poll *p = find_poll(c->upstream, fd);
-
-    if (readable == 0 && writable == 0) {
-        if (p != NULL) {
-            list_remove(&p->link);
-            uv_close((uv_handle_t *)&p->handle, on_poll_closed);
-        }
+    if (--q->open_handles > 0)
         return;
-    }
-    if (p == NULL)
-        p = add_poll(c, fd);
-    if (p != NULL)
-        (void)uv_poll_start(&p->handle,
-                            (readable != 0 ? UV_READABLE : 0) | (writable != 0 ? UV_WRITABLE : 0),
-                            on_ready);
+    free(q);
+    upstream_unref(u);
 }
 
-/* --- Sockets in another namespace: only the first call matters, c-ares wants all ---------------- */
-
-static ares_socket_t open_socket(int family, int type, int protocol, void *ctx)
+static void on_exchange_closed(uv_handle_t *handle)
 {
-    const struct upstream *u = ctx;
-    int home, fd, rc = netns_enter(u->netns, &home);
+    struct exchange *x = CONTAINER_OF((uv_poll_t *)handle, struct exchange, poll);
 
-    if (rc < 0) {
-        errno = -rc;
-        return ARES_SOCKET_BAD;
+    fd_close(x->fd);
+    buf_deinit(&x->received);
+    question_unref(x->question);
+    free(x);
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    question_unref(CONTAINER_OF((uv_timer_t *)handle, struct question, timer));
+}
+
+static void answer(struct question *q, int err, struct slice reply)
+{
+    const upstream_done done = q->done;
+
+    q->done = NULL;
+    q->upstream->pending--;
+    done(q->ctx, err, reply);
+}
+
+static void question_close(struct question *q)
+{
+    if (q->upstream->probe == q)
+        q->upstream->probe = NULL;
+    list_remove(&q->link);
+    for (size_t i = 0; i < q->lookup.server_count; i++)
+        if (q->exchanges[i] != NULL)
+            uv_close((uv_handle_t *)&q->exchanges[i]->poll, on_exchange_closed);
+    uv_close((uv_handle_t *)&q->timer, on_timer_closed);
+}
+
+/* --- One server ------------------------------------------------------------------------------ */
+
+static struct slice query_of(const struct question *q)
+{
+    return slice_of(q->bytes + DNS_TCP_PREFIX, q->len);
+}
+
+/* Empty while a reply over TCP is incomplete. */
+static struct slice reply_of(const struct exchange *x)
+{
+    const struct buf *b = &x->received;
+
+    if (!x->question->uses_tcp)
+        return buf_slice(b);
+    if (b->len < DNS_TCP_PREFIX || b->len - DNS_TCP_PREFIX < be_get16(b->ptr))
+        return slice_of(NULL, 0);
+    return slice_of(b->ptr + DNS_TCP_PREFIX, be_get16(b->ptr));
+}
+
+static bool send_query(const struct exchange *x)
+{
+    const struct question *q = x->question;
+    const struct slice bytes =
+        q->uses_tcp ? slice_of(q->bytes, DNS_TCP_PREFIX + q->len) : query_of(q);
+
+    return socket_send(x->fd, bytes) == (int)bytes.len;
+}
+
+static enum dns_outcome receive(struct exchange *x)
+{
+    const struct question *q = x->question;
+    uint8_t bytes[DNS_MESSAGE_MAX];
+    const ssize_t len = recv(x->fd, bytes, sizeof(bytes), 0);
+
+    if (len < 0)
+        return errno == EAGAIN || errno == EINTR ? DNS_NO_REPLY : DNS_FAILED;
+    if (!q->uses_tcp)
+        buf_clear(&x->received);
+    if ((len == 0 && q->uses_tcp) || buf_append(&x->received, bytes, (size_t)len) < 0)
+        return DNS_FAILED;
+    return dns_outcome_of(reply_of(x), query_of(q), &q->query);
+}
+
+static void on_ready(uv_poll_t *poll, int status, int events)
+{
+    struct exchange *x = CONTAINER_OF(poll, struct exchange, poll);
+    struct question *q = x->question;
+    enum dns_outcome outcome = DNS_FAILED;
+
+    if (status == 0 && (events & UV_WRITABLE) == 0)
+        outcome = receive(x);
+    else if (status == 0 && send_query(x) && uv_poll_start(poll, UV_READABLE, on_ready) == 0)
+        outcome = DNS_NO_REPLY;
+    if (outcome == DNS_NO_REPLY)
+        return;
+    (void)uv_poll_stop(poll); /* cannot fail */
+    q->upstream->is_silent[x->server] = false;
+    lookup_note(&q->lookup, x->server, outcome);
+    advance(q);
+}
+
+static int connect_to(int fd, const struct name_server *server)
+{
+    struct sockaddr_in v4 = { .sin_family = AF_INET, .sin_port = htons(DNS_PORT) };
+    struct sockaddr_in6 v6 = { .sin6_family = AF_INET6, .sin6_port = htons(DNS_PORT) };
+    uint64_t index = 0;
+
+    if (server->addr.len == IP4_LEN) {
+        memcpy(&v4.sin_addr, server->addr.bytes, IP4_LEN);
+        return connect(fd, (const struct sockaddr *)&v4, sizeof(v4));
     }
-    fd = socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
-    rc = errno;
-    netns_leave(home);
-    errno = rc;
+    if (server->zone[0] != '\0' && !parse_uint(server->zone, 1, UINT32_MAX, &index))
+        index = if_nametoindex(server->zone);
+    v6.sin6_scope_id = (uint32_t)index;
+    memcpy(&v6.sin6_addr, server->addr.bytes, IP6_LEN);
+    return connect(fd, (const struct sockaddr *)&v6, sizeof(v6));
+}
+
+/* Returns the descriptor, or an error. Over TCP the connection is still being made. */
+static int open_socket(const struct upstream *u, const struct name_server *server, int type)
+{
+    int home = -1, fd = u->netns < 0 ? 0 : netns_enter(u->netns, &home);
+
+    if (fd < 0)
+        return fd;
+    fd = socket_open(server->addr.len == IP4_LEN ? AF_INET : AF_INET6, type | SOCK_NONBLOCK);
+    if (u->netns >= 0)
+        netns_leave(home);
+    if (fd >= 0 && connect_to(fd, server) < 0 && errno != EINPROGRESS) {
+        fd_close(fd);
+        return ERR_UNAVAILABLE;
+    }
     return fd;
 }
 
-static int close_socket(ares_socket_t fd, UNUSED void *ctx)
+static bool ask_server(struct question *q, size_t server)
 {
-    return close(fd);
-}
+    const struct upstream *u = q->upstream;
+    struct exchange *x = q->exchanges[server];
 
-static int connect_socket(ares_socket_t fd, const struct sockaddr *to, ares_socklen_t len,
-                          UNUSED void *ctx)
-{
-    return connect(fd, to, len);
-}
-
-static ares_ssize_t receive(ares_socket_t fd, void *out, size_t len, int flags,
-                            struct sockaddr *from, ares_socklen_t *from_len, UNUSED void *ctx)
-{
-    return recvfrom(fd, out, len, flags, from, from_len);
-}
-
-static ares_ssize_t send_all(ares_socket_t fd, const struct iovec *parts, int count,
-                             UNUSED void *ctx)
-{
-    return writev(fd, parts, count);
-}
-
-static const struct ares_socket_functions socket_functions = { .asocket = open_socket,
-                                                               .aclose = close_socket,
-                                                               .aconnect = connect_socket,
-                                                               .arecvfrom = receive,
-                                                               .asendv = send_all };
-
-/* --- Channels -------------------------------------------------------------------------------- */
-
-static int open_channel(struct channel *c, enum dns_transport transport)
-{
-    static const int flags[] = { [DNS_UDP] = ARES_FLAG_IGNTC,
-                                 [DNS_UDP_LARGE] = ARES_FLAG_IGNTC | ARES_FLAG_EDNS,
-                                 [DNS_TCP] = ARES_FLAG_USEVC };
-    struct upstream *u = c->upstream;
-    struct ares_options options = { .flags = flags[transport],
-                                    .timeout = UPSTREAM_TIMEOUT_MS,
-                                    .tries = UPSTREAM_TRIES,
-                                    .ednspsz = DNS_UDP_MAX,
-                                    .sock_state_cb = on_socket,
-                                    .sock_state_cb_data = c };
-    ares_channel opened;
-
-    if (ares_init_options(&opened, &options,
-                          ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_EDNSPSZ |
-                              ARES_OPT_SOCK_STATE_CB) != ARES_SUCCESS)
-        return ERR_UNAVAILABLE;
-    if (u->servers != NULL && ares_set_servers_csv(opened, u->servers) != ARES_SUCCESS) {
-        ares_destroy(opened);
-        return ERR_UNAVAILABLE;
+    if (x != NULL)
+        return q->uses_tcp || send_query(x);
+    /* resolv.conf may have lost servers since the question began. */
+    if (server >= u->conf.server_count || (x = malloc(sizeof(*x))) == NULL)
+        return false;
+    *x = (struct exchange){ .question = q, .server = server };
+    x->fd = open_socket(u, &u->conf.servers[server], q->uses_tcp ? SOCK_STREAM : SOCK_DGRAM);
+    if (x->fd < 0 || uv_poll_init(u->loop, &x->poll, x->fd) < 0) {
+        fd_close(x->fd);
+        free(x);
+        return false;
     }
-    if (u->netns >= 0)
-        ares_set_socket_functions(opened, &socket_functions, u);
-    if (c->ares != NULL)
-        ares_destroy(c->ares); /* ends what is being asked */
-    c->ares = opened;
-    return 0;
+    buf_init(&x->received, DNS_TCP_PREFIX + DNS_MESSAGE_MAX);
+    q->exchanges[server] = x;
+    q->open_handles++;
+    return (q->uses_tcp || send_query(x)) &&
+           uv_poll_start(&x->poll, q->uses_tcp ? UV_WRITABLE : UV_READABLE, on_ready) == 0;
 }
 
-static int open_channels(struct upstream *u)
-{
-    struct stat st;
-    int rc = 0;
+/* --- A question ------------------------------------------------------------------------------ */
 
-    u->lost_edns = false;
-    u->read_at = (struct timespec){ 0 };
-    if (stat(RESOLV_CONF, &st) == 0)
-        u->read_at = st.st_mtim;
-    for (size_t i = 0; rc == 0 && i < ARRAY_LEN(u->channels); i++)
-        rc = open_channel(&u->channels[i], (enum dns_transport)i);
-    return rc;
+static void on_timer(uv_timer_t *timer)
+{
+    advance(CONTAINER_OF(timer, struct question, timer));
 }
 
-static void close_channels(struct upstream *u)
+static void wait_until(struct question *q, mono_ns now, mono_ns until)
 {
-    for (size_t i = 0; i < ARRAY_LEN(u->channels); i++)
-        if (u->channels[i].ares != NULL)
-            ares_destroy(u->channels[i].ares); /* ends all questions and closes all sockets */
+    (void)uv_timer_start(&q->timer, on_timer, (until - now) / NS_PER_MS + 1, 0); /* cannot fail */
 }
 
-static void follow_configuration(struct upstream *u)
+/* Closes a question that is answered, unless it is the probe or can become it. */
+static void settle(struct question *q, mono_ns now)
 {
-    struct stat st;
+    struct upstream *u = q->upstream;
+    const bool is_over = now >= q->lookup.denial_due;
+    bool awaits = false;
 
-    if (u->servers != NULL || uv_now(u->loop) - u->checked_at < CHECK_MS)
+    for (size_t i = 0; i < q->lookup.server_count; i++) {
+        awaits = awaits || lookup_awaits(&q->lookup, i);
+        if (is_over && lookup_awaits(&q->lookup, i))
+            u->is_silent[i] = true;
+    }
+    if (is_over || !awaits || (u->probe != NULL && u->probe != q)) {
+        question_close(q);
         return;
+    }
+    u->probe = q;
+    wait_until(q, now, q->lookup.denial_due);
+}
+
+static void advance(struct question *q)
+{
+    const mono_ns now = uv_hrtime();
+
+    while (q->done != NULL) {
+        const struct lookup_step step = lookup_next(&q->lookup, now);
+
+        switch (step.action) {
+        case LOOKUP_ASK:
+            if (ask_server(q, step.server))
+                break;
+            if (q->exchanges[step.server] != NULL)
+                (void)uv_poll_stop(&q->exchanges[step.server]->poll); /* cannot fail */
+            lookup_note(&q->lookup, step.server, DNS_FAILED);
+            break;
+        case LOOKUP_WAIT:
+            wait_until(q, now, step.until);
+            return;
+        case LOOKUP_ANSWER:
+            answer(q, 0, reply_of(q->exchanges[step.server]));
+            break;
+        case LOOKUP_FAIL:
+            answer(q, ERR_UNAVAILABLE, slice_of(NULL, 0));
+            break;
+        }
+    }
+    settle(q, now);
+}
+
+/* --- Settings -------------------------------------------------------------------------------- */
+
+/* Servers of a container's own replace the host's, but the host's options apply to them too, as in
+ * the container's resolv.conf. Without the file, the defaults apply. */
+static void read_settings(struct upstream *u)
+{
+    struct resolv_conf conf;
+    struct buf text;
+    int rc;
+
     u->checked_at = uv_now(u->loop);
-    if (stat(RESOLV_CONF, &st) < 0 ||
-        (st.st_mtim.tv_sec == u->read_at.tv_sec && st.st_mtim.tv_nsec == u->read_at.tv_nsec))
+    buf_init(&text, RESOLV_CONF_LEN_MAX);
+    rc = file_read(AT_FDCWD, RESOLV_CONF, &text);
+    conf = resolv_conf_read(buf_slice(&text));
+    buf_deinit(&text);
+    if (rc < 0 && u->conf.server_count > 0) {
+        log_debug("resolver", "cannot read %s: %s; keeping the previous settings", RESOLV_CONF,
+                  err_text(rc));
         return;
-    if (open_channels(u) < 0)
-        log_warn("resolver", "cannot reload %s; keeping the previous settings", RESOLV_CONF);
-}
-
-static void on_tick(uv_timer_t *timer)
-{
-    struct upstream *u = CONTAINER_OF(timer, struct upstream, tick);
-
-    if (u->pending == 0)
-        (void)uv_timer_stop(timer); /* cannot fail */
-    for (size_t i = 0; u->pending > 0 && i < ARRAY_LEN(u->channels); i++)
-        ares_process_fd(u->channels[i].ares, ARES_SOCKET_BAD, ARES_SOCKET_BAD);
+    }
+    if (memcmp(conf.servers, u->conf.servers, sizeof(conf.servers)) != 0)
+        memset(u->is_silent, 0, sizeof(u->is_silent));
+    u->conf = conf;
 }
 
 /* --- Life ------------------------------------------------------------------------------------ */
 
-static int keep_servers(struct upstream *u, const struct ip_addr *servers, size_t count)
-{
-    char text[IP_TEXT_MAX];
-    struct buf list;
-    int rc = 0;
-
-    buf_init(&list, count * IP_TEXT_MAX + 1);
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        rc = buf_printf(&list, "%s%s", i == 0 ? "" : ",", ip_format(&servers[i], text));
-    if (rc == 0)
-        u->servers = strndup((const char *)list.ptr, list.len);
-    buf_deinit(&list);
-    return u->servers == NULL ? -ENOMEM : 0;
-}
-
 int upstream_new(const struct upstream_config *cfg, struct upstream **out)
 {
     struct upstream *u = calloc(1, sizeof(*u));
-    int rc = 0;
 
+    CHECK(cfg->server_count <= NAME_SERVERS_MAX);
     if (u == NULL) {
         fd_close(cfg->netns);
         return -ENOMEM;
     }
     u->loop = cfg->loop;
     u->netns = cfg->netns;
-    list_init(&u->polls);
-    for (size_t i = 0; i < ARRAY_LEN(u->channels); i++)
-        u->channels[i].upstream = u;
-    if (cfg->server_count > 0)
-        rc = keep_servers(u, cfg->servers, cfg->server_count);
-    if (rc == 0 && ares_library_init(ARES_LIB_INIT_ALL) != ARES_SUCCESS)
-        rc = ERR_UNAVAILABLE;
-    if (rc == 0)
-        rc = open_channels(u);
-    if (rc < 0) {
-        close_channels(u);
-        free_upstream(u);
-        return rc;
-    }
-    (void)uv_timer_init(u->loop, &u->tick); /* cannot fail */
+    list_init(&u->questions);
+    read_settings(u);
+    u->has_own_servers = cfg->server_count > 0;
+    if (u->has_own_servers)
+        u->conf.server_count = cfg->server_count;
+    for (size_t i = 0; i < cfg->server_count; i++)
+        u->conf.servers[i] = (struct name_server){ .addr = cfg->servers[i] };
+    (void)uv_timer_init(u->loop, &u->closer); /* cannot fail */
     u->open_handles = 1;
     *out = u;
     return 0;
 }
 
-static void on_tick_closed(uv_handle_t *handle)
+static void on_closer_closed(uv_handle_t *handle)
 {
-    end_if_closed(CONTAINER_OF((uv_timer_t *)handle, struct upstream, tick));
+    upstream_unref(CONTAINER_OF((uv_timer_t *)handle, struct upstream, closer));
 }
 
 void upstream_close(struct upstream *u, void (*closed)(void *ctx), void *ctx)
@@ -330,70 +372,46 @@ void upstream_close(struct upstream *u, void (*closed)(void *ctx), void *ctx)
     u->is_closing = true;
     u->closed = closed;
     u->closed_ctx = ctx;
-    close_channels(u);
-    uv_close((uv_handle_t *)&u->tick, on_tick_closed);
-}
+    LIST_EACH_SAFE (it, &u->questions) {
+        struct question *q = CONTAINER_OF(it, struct question, link);
 
-/* --- Questions ------------------------------------------------------------------------------- */
-
-static int err_from_ares(int status)
-{
-    switch (status) {
-    case ARES_SUCCESS:
-        return 0;
-    case ARES_ETIMEOUT:
-        return ERR_TIMEOUT;
-    case ARES_EDESTRUCTION:
-    case ARES_ECANCELLED:
-        return ERR_CLOSED;
-    default:
-        return ERR_UNAVAILABLE;
+        if (q->done != NULL)
+            answer(q, ERR_CLOSED, slice_of(NULL, 0));
+        question_close(q);
     }
-}
-
-/* Replies that only say that there is no such name or record are replies like any other. */
-static void on_reply(void *ctx, int status, UNUSED int timeouts, unsigned char *reply, int len)
-{
-    struct question *q = ctx;
-    bool has_reply = reply != NULL && len >= DNS_HEADER_LEN;
-    int err = has_reply ? 0 : err_from_ares(status);
-
-    q->upstream->pending--;
-    if (has_reply && q->transport == DNS_UDP_LARGE && (reply[3] & 15) == DNS_FORMERR)
-        q->upstream->lost_edns = true;
-    if (err == 0 && !has_reply)
-        err = ERR_UNAVAILABLE;
-    q->done(q->ctx, err, slice_of(reply, has_reply ? (size_t)len : 0));
-    free(q);
+    uv_close((uv_handle_t *)&u->closer, on_closer_closed);
 }
 
 void upstream_ask(struct upstream *u, enum dns_transport transport, struct slice query,
                   upstream_done done, void *ctx)
 {
-    struct question *q = NULL;
-    uint8_t *copy;
+    struct question *q;
 
     if (u->is_closing || u->pending == UPSTREAM_PENDING_MAX) {
         done(ctx, u->is_closing ? ERR_CLOSED : ERR_FULL, slice_of(NULL, 0));
         return;
     }
-    follow_configuration(u);
-    if (u->lost_edns && u->pending == 0 &&
-        open_channel(&u->channels[DNS_UDP_LARGE], DNS_UDP_LARGE) == 0)
-        u->lost_edns = false;
-    copy = malloc(query.len);
-    if (copy != NULL)
-        q = malloc(sizeof(*q));
+    q = malloc(sizeof(*q) + DNS_TCP_PREFIX + query.len);
     if (q == NULL) {
-        free(copy);
         done(ctx, -ENOMEM, slice_of(NULL, 0));
         return;
     }
-    *q = (struct question){ .upstream = u, .transport = transport, .done = done, .ctx = ctx };
-    memcpy(copy, query.ptr, query.len);
-    dns_set_id(copy, (uint16_t)randombytes_uniform(65536)); /* hard to guess for an attacker */
-    if (u->pending++ == 0)
-        (void)uv_timer_start(&u->tick, on_tick, TICK_MS, TICK_MS); /* cannot fail */
-    ares_send(u->channels[transport].ares, copy, (int)query.len, on_reply, q);
-    free(copy);
+    if (!u->has_own_servers && uv_now(u->loop) - u->checked_at >= CHECK_MS)
+        read_settings(u);
+    *q = (struct question){ .upstream = u,
+                            .open_handles = 1,
+                            .uses_tcp = transport == DNS_TCP || u->conf.uses_tcp,
+                            .done = done,
+                            .ctx = ctx,
+                            .len = query.len };
+    be_put(q->bytes, query.len, DNS_TCP_PREFIX);
+    memcpy(q->bytes + DNS_TCP_PREFIX, query.ptr, query.len);
+    dns_set_id(q->bytes + DNS_TCP_PREFIX, (uint16_t)randombytes_uniform(65536));
+    CHECK(dns_query_read(query_of(q), &q->query) == 0);
+    lookup_init(&q->lookup, &u->conf, u->is_silent, uv_hrtime());
+    (void)uv_timer_init(u->loop, &q->timer); /* cannot fail */
+    list_push_back(&u->questions, &q->link);
+    u->open_handles++;
+    u->pending++;
+    advance(q);
 }

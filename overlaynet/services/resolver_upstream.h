@@ -1,8 +1,8 @@
 /* overlaynet/services/resolver_upstream.h - Forwards containers' DNS queries to other name servers:
  * the host's, as /etc/resolv.conf names them, or those that a container's spec names.
  *
- * Runs on the loop, by c-ares: retries and other servers. Replies are those of the server, also
- * truncated ones. A changed resolv.conf is used from the next question on. */
+ * Runs on the loop; overlaynet/names/lookup.h decides. Replies are those of the server, also
+ * truncated ones. A changed resolv.conf is used within two seconds. */
 #ifndef OVERLAYNET_SERVICES_RESOLVER_UPSTREAM_H
 #define OVERLAYNET_SERVICES_RESOLVER_UPSTREAM_H
 
@@ -11,8 +11,6 @@
 #include "overlaynet/address/ip.h"
 
 #define UPSTREAM_PENDING_MAX 1024
-#define UPSTREAM_TIMEOUT_MS  2000 /* for the first try of a server; doubles */
-#define UPSTREAM_TRIES       2
 
 struct upstream;
 struct uv_loop_s;
@@ -25,18 +23,16 @@ struct upstream_config {
                 * fails. -1: the thread's */
 };
 
-NODISCARD int upstream_new(const struct upstream_config *cfg,
-                           struct upstream **out); /* -ENOMEM, ERR_UNAVAILABLE */
+NODISCARD int upstream_new(const struct upstream_config *cfg, struct upstream **out); /* -ENOMEM */
 
 /* Ends all questions with ERR_CLOSED. */
 void upstream_close(struct upstream *u, void (*closed)(void *ctx), void *ctx);
 
-/* `err` 0 or ERR_TIMEOUT, ERR_UNAVAILABLE, ERR_FULL, ERR_CLOSED; the reply is borrowed. Always
+/* `err` 0 or ERR_UNAVAILABLE, ERR_FULL, ERR_CLOSED, -ENOMEM; the reply is borrowed. Always
  * called, once, perhaps before upstream_ask() returns. */
 typedef void (*upstream_done)(void *ctx, int err, struct slice reply);
 
-/* DNS_UDP_LARGE is for queries that announce with EDNS how large a datagram may be. */
-enum dns_transport { DNS_UDP, DNS_UDP_LARGE, DNS_TCP };
+enum dns_transport { DNS_UDP, DNS_TCP };
 
 /* Asks; copies the query, which is a well-formed one, and gives it an id of its own. */
 void upstream_ask(struct upstream *u, enum dns_transport transport, struct slice query,

@@ -14,6 +14,7 @@ resolves() { inside "$1" nslookup "$2" 2>/dev/null | grep -qF "$3"; } # SERVICE 
 
 # name_server ADDRESS ANSWER: every name that ends in .example has that address; what it was asked is in
 # $WORK/asked.ADDRESS. It answers SERVFAIL while $WORK/asked.ADDRESS.fail exists.
+# It does not answer while $WORK/asked.ADDRESS.silent exists.
 name_server() {
     ip -n "$CLUSTER-client" addr add "$1/24" dev eth0 2>/dev/null || true
     setsid ip netns exec "$CLUSTER-client" python3 - "$1" "$2" "$WORK/asked.$1" <<'PYTHON' &
@@ -31,6 +32,8 @@ while True:
     name, kind, end = ".".join(labels), query[end + 2], end + 5
     with open(log, "a") as f:
         f.write(name + "\n")
+    if os.path.exists(log + ".silent"):
+        continue
     known = labels[-1] == "example" and labels[0] == "outside"
     record = b"\xc0\x0c\0\1\0\1\0\0\0\1\0\4" + socket.inet_aton(answer) if known and kind == 1 else b""
     flags = b"\x81\x80" if known else b"\x81\x83"
@@ -87,6 +90,17 @@ create --name hidden --dns 10.99.0.55 web:1 sleep 1d
 expect_running 1 hidden 1
 within 30 resolves hidden outside.example .200 || fail "the third name server is not asked"
 expect_match_within 30 "cannot reach the external host outside.example, because that host's address ${address%.*}.200 is inside the subnet of the container's network back" shoal 1 doctor
+
+say "-- behind a closed port and three silent name servers, the last is reached within the container's one attempt"
+ip -n "$CLUSTER-client" addr add 10.99.0.56/24 dev eth0
+for i in 57 58 59; do
+    : >"$WORK/asked.10.99.0.$i.silent"
+    name_server "10.99.0.$i" 192.0.2.7
+done
+create --name hasty --dns=10.99.0.{56,57,58,59,54} --dns-option attempts:1 web:1 sleep 1d
+expect_running 1 hasty 1
+expect_exit 0 inside hasty musl-lookup outside.example
+expect_exit 0 grep -qx outside.example "$WORK/asked.10.99.0.59"
 
 say "-- musl, as in Alpine, finds services while the name server outside fails"
 expect_exit 0 inside client musl-lookup outside.example

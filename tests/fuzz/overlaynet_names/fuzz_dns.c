@@ -54,6 +54,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if (size >= DNS_HEADER_LEN && dns_query_read(slice_of(query, size), &q) == 0)
         CHECK(resolver_refuse(slice_of(query, size), &q, DNS_SERVFAIL, reply, max) <= max);
+    /* The first half as a query, the second as a server's reply to it. */
+    if (dns_query_read(slice_of(query, size / 2), &q) == 0)
+        (void)dns_outcome_of(slice_of(data + size / 2, size - size / 2), slice_of(query, size / 2),
+                             &q);
     q = (struct dns_query){ .question_len =
                                 size % 32 }; /* the same bytes, as another server's reply */
     CHECK(dns_reply_addresses(slice_of(query, size), &q, &(struct ip_addr){ 0 }, 1) <= 1);

@@ -1,0 +1,58 @@
+/* overlaynet/names/lookup.h - Decides for one forwarded query when to ask which name server, and
+ * whose reply the container gets. Pure.
+ *
+ * A container has the host's timeout, but only one server: this node. So a lookup must reach all
+ * of the host's servers within the time that the host gives to one of them.
+ *
+ *   - Servers are asked in their order. The next one is asked as soon as the last has failed, or
+ *     after a head start. Those that were asked before may still reply.
+ *   - The first reply with records wins.
+ *   - A denial waits for the servers before it, because a company's slow server knows names that a
+ *     public one denies. It does not wait for a server that is known to be silent, and it reaches
+ *     the container before the container's timeout. */
+#ifndef OVERLAYNET_NAMES_LOOKUP_H
+#define OVERLAYNET_NAMES_LOOKUP_H
+
+#include "overlaynet/names/dns_message.h"
+#include "overlaynet/names/resolv_conf.h"
+
+#define LOOKUP_HEAD_START_NS (400 * NS_PER_MS) /* less if there are many servers */
+#define LOOKUP_REPEAT_NS     (2 * NS_PER_S)    /* then a server is asked a second time */
+#define LOOKUP_NS_MIN        (6 * NS_PER_S)    /* a container may wait longer than its host */
+
+struct lookup {
+    struct {
+        unsigned sends;
+        mono_ns asked_at;
+        enum dns_outcome outcome;
+        bool is_silent;
+    } servers[NAME_SERVERS_MAX];
+    size_t server_count;
+    mono_ns head_start;
+    mono_ns denial_due, deadline;
+};
+
+/* `is_silent` says for each server whether it has lately left a query without a reply. */
+void lookup_init(struct lookup *l, const struct resolv_conf *conf, const bool *is_silent,
+                 mono_ns now);
+
+/* Notes what a server has replied; DNS_FAILED also if it cannot be reached. */
+void lookup_note(struct lookup *l, size_t server, enum dns_outcome outcome);
+
+struct lookup_step {
+    enum lookup_action {
+        LOOKUP_ASK,    /* send the query to `server`, and call again */
+        LOOKUP_WAIT,   /* call again at `until`, or after lookup_note() */
+        LOOKUP_ANSWER, /* with the reply of `server` */
+        LOOKUP_FAIL
+    } action;
+    size_t server;
+    mono_ns until;
+};
+
+struct lookup_step lookup_next(struct lookup *l, mono_ns now);
+
+/* Whether the server was asked, and has not replied. */
+bool lookup_awaits(const struct lookup *l, size_t server);
+
+#endif /* OVERLAYNET_NAMES_LOOKUP_H */

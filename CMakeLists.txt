@@ -485,8 +485,8 @@ shoal_library(node_maintenance DIR node/daemon/maintenance
        node_manager node_member LIBS PkgConfig::UV)
 shoal_embed(node/daemon/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/daemon/maintenance/guard.sh)
 shoal_library(node_catalog DIR node/daemon/catalog
-  USES base base_sys base_threads runtime_host runtime node_object node_https node_control_stacks node_manager node_peer
-       node_agent node_volumes node_member LIBS PkgConfig::UV PURE_FILES entries.c)
+  USES base base_sys base_threads runtime_host runtime node_object node_https node_control_plan node_control_stacks node_manager
+       node_peer node_agent node_volumes node_member LIBS PkgConfig::UV PURE_FILES entries.c)
 shoal_library(node DIR node/daemon
   USES base base_sys base_threads overlaynet_address overlaynet runtime runtime_host node_object node_control_allocate
        node_control_admit node_control_follow node_backup node_manager node_agent node_local node_api node_options

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/daemon/catalog/job.h"
+#include "node/manager/control/plan/successor.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/worker/peer/node_volume.h"
 #include "node/worker/peer/requests.h"
@@ -30,6 +31,7 @@ static void job_free(struct catalog_job *j)
     fields_deinit(&catalog_answer_type, &j->answer);
     fields_deinit(&stack_backups_type, &j->record);
     str_clear(&j->author);
+    str_clear(&j->repository);
     free(j);
 }
 
@@ -121,16 +123,14 @@ static struct catalog_order order_of(const struct store *s, const struct catalog
 
 /* Returns whether the leader may now start the job that `order` describes. Both of these must hold:
  *   - No other job started by the leader uses the same repository, because removing old backups
- *     needs exclusive access. A job that is no longer due does not count here, even if it is still
- *     stopping.
+ *     needs exclusive access. A job that was cancelled counts until it has stopped.
  *   - Fewer than LEADER_JOBS_MAX jobs are running, including listings and restores for clients. */
-static bool may_start(const struct catalog *c, const struct store *s, struct catalog_order order)
+static bool may_start(const struct catalog *c, struct catalog_order order)
 {
     LIST_EACH (link, &c->jobs) {
         const struct catalog_job *j = CONTAINER_OF(link, struct catalog_job, link);
-        const struct backup_settings *running = j->done != NULL ? NULL : order_of(s, j).settings;
 
-        if (running != NULL && strcmp(running->repository, order.settings->repository) == 0)
+        if (j->done == NULL && strcmp(j->repository, order.settings->repository) == 0)
             return false;
     }
     return c->job_count < LEADER_JOBS_MAX;
@@ -147,12 +147,13 @@ static void follow_order(struct catalog *c, const struct store *s, const struct 
     const struct catalog_order order = catalog_order_of(st, work);
     struct catalog_job *j;
 
-    if (id_is_none(&order.id) || !may_start(c, s, order) || (j = calloc(1, sizeof(*j))) == NULL)
+    if (id_is_none(&order.id) || !may_start(c, order) || (j = calloc(1, sizeof(*j))) == NULL)
         return;
     j->id = order.id;
     j->work = work;
     j->run = runs[work];
-    if (str_set(&j->request.stack, st->name) < 0 || job_start(c, j, s) < 0)
+    if (str_set(&j->request.stack, st->name) < 0 ||
+        str_set(&j->repository, order.settings->repository) < 0 || job_start(c, j, s) < 0)
         job_free(j);
 }
 
@@ -196,10 +197,12 @@ void catalog_tick(struct catalog *c)
     }
     if (s == NULL)
         return;
+    trial_each_leftover(s, delete_leftover, c);
+    if (successor_is_expected(s, member_node_id(c->cfg.member)))
+        return;
     STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
         for (enum catalog_work work = 0; work < CATALOG_WORK_COUNT; work++)
             follow_order(c, s, st, work);
-    trial_each_leftover(s, delete_leftover, c);
 }
 
 /* --- Opening and closing */

@@ -37,6 +37,7 @@ struct catalog_job {
 
     /* Set only if the leader has started the job by itself: */
     enum catalog_work work;
+    char *repository;            /* for the event loop; the thread has its own in `request` */
     struct stack_backups record; /* the stack's backup state when the job started */
     char snapshot[65];           /* the ID of the backup that the job has saved */
     struct errmsg shortfall;     /* what is missing from the saved backup, or "" */

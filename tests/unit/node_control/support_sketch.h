@@ -72,8 +72,8 @@ static inline void say_whether(bool is_true)
 /* --- Objects */
 
 /* By kind: the cluster z, nodes h, services s, tasks t, networks n, secrets k, configs c, volumes v,
- * stacks a, their contents r, and grants g. */
-static const char sketch_letters[] = "xzhstnkc_var_g";
+ * stacks a, their contents r, the maintenance m, and grants g. */
+static const char sketch_letters[] = "xzhstnkc_varmg";
 
 struct sketch {
     struct object *objects[OBJECT_KIND_MAX + 1][10];

@@ -101,6 +101,30 @@ TEST(test_a_voter_hands_over_only_to_a_sound_active_manager)
                   cases, has_successor);
 }
 
+static void leaves_backups(struct plan *p)
+{
+    say_whether(successor_is_expected(p->store, &sketch_get(p, "h1")->id));
+}
+
+#define UPGRADE "m1.state=running .run=x1 .action=upgrade "
+
+TEST(test_a_voter_leaves_backups_to_a_manager_that_will_lead)
+{
+    static const struct sketch_case cases[] = {
+        { "it hands over", "", "yes" },
+        { "the leader is active", "h1.availability=active", "no" },
+        { "both are drained", "h2.availability=drain", "no" },
+        { "the other cannot lead", "h2.log_lags", "no" },
+        { "it hands over after an upgrade", UPGRADE "h2.engine.version=0.1.0", "yes" },
+        { "an upgrade with an active leader", UPGRADE "h1.availability=active", "no" },
+        { "an upgrade with both drained", UPGRADE "h2.availability=drain", "no" },
+    };
+
+    check_answers("h1.spec.role=manager .availability=drain h1.observed.direct.0=h2"
+                  " h2.spec.role=manager h2.manager.raft_id=2",
+                  cases, leaves_backups);
+}
+
 static void hold(struct plan *p)
 {
     say_whether(schedule_hold_for_stray(p, object_task(sketch_get(p, "t1"))));
@@ -138,6 +162,7 @@ int main(void)
         cmocka_unit_test(test_tasks_stop_once_the_worker_has_proved_its_takeover),
         cmocka_unit_test(test_addresses_are_left_only_to_a_worker_that_is_down_and_awaited),
         cmocka_unit_test(test_a_voter_hands_over_only_to_a_sound_active_manager),
+        cmocka_unit_test(test_a_voter_leaves_backups_to_a_manager_that_will_lead),
         cmocka_unit_test(test_a_task_waits_for_a_stray_copy),
     };
 

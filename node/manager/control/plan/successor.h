@@ -12,4 +12,8 @@
  * stay. */
 const struct node *successor_of(const struct store *s, const struct id *leader);
 
+/* Whether the leader is drained and will hand over, now or when an upgrade or reboot of the nodes
+ * has ended. It then leaves the extra programs to its successor. */
+bool successor_is_expected(const struct store *s, const struct id *leader);
+
 #endif /* NODE_MANAGER_CONTROL_PLAN_SUCCESSOR_H */

@@ -147,12 +147,6 @@ void images_find_keeper(UNUSED struct images *im, UNUSED const char *reference,
     done(owner, ERR_UNSUPPORTED, IMAGE_LOCAL);
 }
 
-void images_share(UNUSED struct images *im, UNUSED const char *reference, UNUSED uint64_t namer,
-                  agent_image_done done, void *owner)
-{
-    done(owner, ERR_UNSUPPORTED, "no builds");
-}
-
 void grants_ask(UNUSED struct uv_loop_s *loop, UNUSED struct links *links,
                 UNUSED const struct id *manager, UNUSED const struct credential *credential,
                 grant_found done, void *owner)

@@ -113,17 +113,6 @@ void member_fetch_image(struct member *m, const char *reference, const struct re
         images_fetch(m->images, reference, auth, on_progress, done, owner);
 }
 
-void member_share_image(void *member, const char *reference, uint64_t namer, member_done done,
-                        void *owner)
-{
-    struct member *m = member;
-
-    if (m->images == NULL || member_manager(m) == NULL)
-        done(owner, ERR_UNAVAILABLE, "this node is not a manager");
-    else
-        images_share(m->images, reference, namer, done, owner);
-}
-
 void member_resolve_image(struct member *m, const char *reference, const char *present,
                           const struct registry_auth *auth, member_image_resolved done, void *owner)
 {

@@ -8,7 +8,8 @@
 #include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/manager/control/copies/image_needs.h"
+#include "node/manager/control/copies/image_keepers.h"
+#include "node/worker/peer/images.h"
 
 int member_list_service_images(void *member, struct service_images *out)
 {
@@ -79,6 +80,22 @@ void member_confirm_service_images(void *member, service_images_found done, void
         *c = (struct confirmation){ member, done, owner };
         manager_read(manager, on_store_refreshed, c);
     }
+}
+
+void member_share_image(void *member, const char *reference, uint64_t namer, member_done done,
+                        void *owner)
+{
+    const struct member *m = member;
+    const struct manager *manager = member_manager(member);
+    struct id keepers[IMAGE_KEEPERS];
+    size_t count;
+
+    if (m->images == NULL || manager == NULL) {
+        done(owner, ERR_UNAVAILABLE, "this node is not a manager");
+        return;
+    }
+    count = image_first_keepers(manager_store(manager), reference, member_node_id(m), keepers);
+    images_share(m->images, reference, namer, keepers, count, done, owner);
 }
 
 struct service_images member_take_announced_images(void *member)

@@ -70,10 +70,11 @@ typedef void (*images_keeper_found)(void *owner, int err, enum image_origin orig
 void images_find_keeper(struct images *im, const char *reference, bool wants_source,
                         images_keeper_found done, void *owner);
 
-/* Has the other managers fetch and tag an image that a deploy has built, named with tag and digest. `done`
+/* Has `keepers` fetch and tag an image that a deploy has built, named with tag and digest. `done`
  * exactly once, perhaps before it returns: when the first has it, or at once if there are none. The
  * others continue.  ERR_INVALID, ERR_UNAVAILABLE (all have failed) */
-void images_share(struct images *im, const char *reference, uint64_t namer, agent_image_done done,
+void images_share(struct images *im, const char *reference, uint64_t namer,
+                  const struct id *keepers, size_t keeper_count, agent_image_done done,
                   void *owner);
 /* The images that deploys have shared through this node or with it since the last call, and so are about to
  * use. Returns owned. */

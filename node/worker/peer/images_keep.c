@@ -1,6 +1,6 @@
-/* node/worker/peer/images_keep.c - Copies a built image to the other managers, so that it outlives the
- * node that has built it. Each fetches it and gives it its tag, which also keeps it from being
- * removed as an unused copy. */
+/* node/worker/peer/images_keep.c - Copies a built image to the nodes that the caller has chosen, so
+ * that it outlives the node that has built it. Each fetches it and gives it its tag, which also
+ * keeps it from being removed as an unused copy. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,8 +128,8 @@ static void on_answer(void *owner, const struct id *node, int err, void *answer)
     close_question(s);
 }
 
-void images_share(struct images *im, const char *reference, uint64_t namer, agent_image_done done,
-                  void *owner)
+void images_share(struct images *im, const char *reference, uint64_t namer,
+                  const struct id *keepers, size_t keeper_count, agent_image_done done, void *owner)
 {
     struct sharing *s;
 
@@ -144,14 +144,12 @@ void images_share(struct images *im, const char *reference, uint64_t namer, agen
     }
     announce(im, reference);
     *s = (struct sharing){ .done = done, .owner = owner, .open = 1 };
-    for (size_t i = 0; i < im->peer_count; i++) {
-        const struct id *node = &im->peers[i];
-        int rc;
+    for (size_t i = 0; i < keeper_count; i++) {
+        const struct id *node = &keepers[i];
+        const int rc =
+            peer_ask(im->cfg.links, node, PEER_KEEP,
+                     &(struct keep_request){ unconst(reference), namer }, on_answer, s, NULL);
 
-        if (!im->cfg.is_manager(im->cfg.ctx, node))
-            continue;
-        rc = peer_ask(im->cfg.links, node, PEER_KEEP,
-                      &(struct keep_request){ unconst(reference), namer }, on_answer, s, NULL);
         if (rc < 0)
             note_failure(s, node, err_text(rc));
         else

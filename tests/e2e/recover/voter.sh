@@ -15,6 +15,7 @@ in_small_memory() (
     "$@"
 )
 join_voter() { shoal 3 join --voter --token "$(shoal 1 token "$1" -q)" --advertise-addr "$(address 3)" "${@:2}" "$(address 1):2377"; } # ROLE [OPTION..]
+images_of() { shoal "$1" image ls | xargs; }
 expect_only_votes() {
     expect_prints '' containers 3
     expect_prints '' shoal 3 image ls -q
@@ -57,6 +58,20 @@ expect_mirror_on 2
 expect_within 60 survives 3 shop
 expect_absent '^(warning|error|note).*h3' shoal 3 doctor
 expect_only_votes
+
+say "-- nor a built image, or a project's files"
+mkdir -p "$WORK/site/"{app,data}
+echo row >"$WORK/site/data/table"
+printf '%s\n' 'FROM web:1' 'COPY Dockerfile /' >"$WORK/site/app/Dockerfile"
+cat >"$WORK/site/compose.yaml" <<'END'
+x-shoal: {survive: true}
+services:
+  web: {build: app, command: [sleep, 1d], stop_signal: KILL, volumes: ["./data:/data:ro"], deploy: {update_config: {monitor: 1ms}}}
+END
+expect_absent 'only one node' shoal 1 stack deploy -c "$WORK/site/compose.yaml" site
+expect_success 'shoal.alt/site-project-files.*shoal.alt/site-web|shoal.alt/site-web.*shoal.alt/site-project-files' images_of 2
+expect_only_votes
+expect_exit 0 shoal 1 stack rm site
 
 say "-- either machine may be lost"
 for i in 1 2; do

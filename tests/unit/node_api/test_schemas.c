@@ -132,7 +132,7 @@ static const struct own_route {
       .out.more = "" },
     { "GET /images/{id}/files", "The files of a project's path that a deploy has sent in this image",
       .out.more = "Files:array" },
-    { "POST /images/{id}/share", "Have the other managers fetch and tag `shoal.alt/NAME:TAG@DIGEST`; 503 if there are some and none has it",
+    { "POST /images/{id}/share", "Have up to two other managers that are not drained fetch and tag `shoal.alt/NAME:TAG@DIGEST`; 503 if there are some and none has it",
       .status = "204" },
     { "GET /volumes/{id}/protection", "What the removal of this node's volume would end", .out.more = "Protection SetAsideAs" },
     { "POST /volumes/{id}/abandon", .summary = "End a claim; 404 without one, 409 while it is in use" },

@@ -174,6 +174,36 @@ TEST(test_a_needed_image_has_two_keepers)
     check_rows(BASELINE, cases, ARRAY_LEN(cases), say_keepers);
 }
 
+static bool say_first_keepers(const struct store *s)
+{
+    struct id keepers[IMAGE_KEEPERS];
+    const size_t count = image_first_keepers(s, BUILT, &node_of(s, "h1")->id, keepers);
+
+    for (size_t i = 0; i < count; i++)
+        say("%s ", node_name(store_node(s, &keepers[i])));
+    return true;
+}
+
+#define MANAGER(h) NODE(h) #h ".spec.role=manager "
+
+TEST(test_a_new_image_goes_to_two_managers_that_are_not_drained)
+{
+    static const struct sketch_case cases[] = {
+        { "both others", "", "h2 h3 " },
+        { "not a voter", DRAINED(h2), "h3 " },
+        { "even if it is the only other", "-h3" DRAINED(h2), "" },
+        { "not a worker", "h2.spec.role=worker", "h3 " },
+        { "the two best of three", MANAGER(h4) HAS(h4, IS_BUILT), "h4 h2 " },
+        { "not a full disk", "h2.disk_full", "h3 " },
+        { "not another architecture", ARM(h2), "h3 " },
+        { "unless no other is left", ARM(h2) DRAINED(h3), "h2 " },
+        { "older nodes may try too", "h2.images.listing=unlisted h3.images.listing=unlisted",
+          "h2 h3 " },
+    };
+
+    check_rows(BASELINE MANAGER(h2) MANAGER(h3), cases, ARRAY_LEN(cases), say_first_keepers);
+}
+
 TEST(test_only_needed_images_without_a_registry_are_kept)
 {
     static const struct sketch_case cases[] = {
@@ -554,6 +584,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_needed_image_has_two_keepers),
+        cmocka_unit_test(test_a_new_image_goes_to_two_managers_that_are_not_drained),
         cmocka_unit_test(test_only_needed_images_without_a_registry_are_kept),
         cmocka_unit_test(test_a_tag_is_copied_only_from_a_drained_node),
         cmocka_unit_test(test_an_image_is_available_only_on_evidence),

@@ -22,7 +22,6 @@
 #include "node/manager/control/copies/image_sources.h"
 #include "node/manager/control/plan/nodes.h"
 
-#define KEEPERS 2
 /* After this many nodes have failed to fetch an image, no further node tries, because the sending
  * node is probably at fault. */
 #define FAILED_KEEPERS_MAX 3
@@ -46,19 +45,18 @@ static bool lists(const struct node *n, uint64_t key)
 
 enum claim_to_keep { KEEPS_IT, HAS_IT, FETCHES_IT, COULD_FETCH_IT, HAS_FAILED, CANNOT_KEEP_IT };
 
-static enum claim_to_keep claim_of(const struct node *n, const struct needed_image *need,
+static enum claim_to_keep claim_of(const struct node *n, const char *reference, uint64_t key,
                                    const struct node *source)
 {
-    const bool is_keeper = kept_image_find(&n->kept_images, need->reference) != NULL;
-    const struct node_image *original = node_image_find(&source->description.images, need->key);
+    const bool is_keeper = kept_image_find(&n->kept_images, reference) != NULL;
+    const struct node_image *original = node_image_find(&source->description.images, key);
 
-    if (!node_may_keep_images(n) || !image_suits_node(source, n, need->key))
+    if (!node_may_keep_images(n) || !image_suits_node(source, n, key))
         return CANNOT_KEEP_IT;
-    if (lists(n, need->key))
+    if (lists(n, key))
         return is_keeper ? KEEPS_IT : HAS_IT;
     if (is_keeper)
-        return image_failure_find(&n->description.images, need->key) != NULL ? HAS_FAILED
-                                                                             : FETCHES_IT;
+        return image_failure_find(&n->description.images, key) != NULL ? HAS_FAILED : FETCHES_IT;
     /* Rule out a node whose disk is failing or too full. A fetch temporarily needs twice the
      * image's size. */
     if (n->description.problems.disk_full || node_disk_fails(n) ||
@@ -89,9 +87,19 @@ static bool ranks_before(const struct keeper *a, const struct keeper *b)
 }
 
 struct choice {
-    struct keeper best[KEEPERS];
+    struct keeper best[IMAGE_KEEPERS];
     const struct node *failed; /* a keeper that has failed to fetch the image; NULL: none */
 };
+
+static void consider(struct choice *c, const struct keeper *k)
+{
+    if (ranks_before(k, &c->best[0])) {
+        c->best[1] = c->best[0];
+        c->best[0] = *k;
+    } else if (ranks_before(k, &c->best[1])) {
+        c->best[1] = *k;
+    }
+}
 
 static struct choice choose(const struct store *s, const struct needed_image *need,
                             const struct node *source)
@@ -101,19 +109,16 @@ static struct choice choose(const struct store *s, const struct needed_image *ne
     size_t failures = 0;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        const struct keeper k = { n, claim_of(n, need, source) };
+        const struct keeper k = { n, claim_of(n, need->reference, need->key, source) };
 
         if (k.claim == HAS_FAILED) {
             c.failed = n;
             failures++;
-        } else if (k.claim != CANNOT_KEEP_IT && ranks_before(&k, &c.best[0])) {
-            c.best[1] = c.best[0];
-            c.best[0] = k;
-        } else if (k.claim != CANNOT_KEEP_IT && ranks_before(&k, &c.best[1])) {
-            c.best[1] = k;
+        } else if (k.claim != CANNOT_KEEP_IT) {
+            consider(&c, &k);
         }
     }
-    for (size_t i = 0; failures >= FAILED_KEEPERS_MAX && i < KEEPERS; i++)
+    for (size_t i = 0; failures >= FAILED_KEEPERS_MAX && i < IMAGE_KEEPERS; i++)
         if (c.best[i].claim == COULD_FETCH_IT)
             c.best[i].node = NULL;
     return c;
@@ -124,7 +129,7 @@ const struct node *image_next_keeper(const struct store *s, const struct needed_
 {
     const struct choice c = choose(s, need, source);
 
-    for (size_t i = 0; i < KEEPERS; i++)
+    for (size_t i = 0; i < IMAGE_KEEPERS; i++)
         if (c.best[i].node != NULL && !id_equal(&c.best[i].node->id, &source->id))
             return c.best[i].node;
     if (c.failed != NULL)
@@ -136,6 +141,26 @@ const struct node *image_next_keeper(const struct store *s, const struct needed_
             "no other node can store the image. A suitable node is ready, is not drained, matches "
             "the image's architecture, has enough disk space and runs Shoal 0.15.0 or later");
     return NULL;
+}
+
+size_t image_first_keepers(const struct store *s, const char *reference, const struct id *source,
+                           struct id out[IMAGE_KEEPERS])
+{
+    const struct node *from = store_node(s, source);
+    const uint64_t key = image_key(reference);
+    struct choice c = { .failed = NULL };
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (from != NULL && n != from && n->spec.role == ROLE_MANAGER && !node_is_drained(n))
+            consider(&c, &(struct keeper){ n, claim_of(n, reference, key, from) });
+    /* The store may know too little, as of an older node, or of an image that its source has yet to
+     * report as independent of the architecture. So if no manager seems fit, the others may try. */
+    for (size_t i = 0; i < IMAGE_KEEPERS && c.best[i].node != NULL; i++)
+        if (c.best[i].claim < HAS_FAILED || c.best[0].claim >= HAS_FAILED)
+            out[count++] = c.best[i].node->id;
+    return count;
 }
 
 bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
@@ -200,13 +225,13 @@ static void add_keepers(struct pass *w, struct needed_image *need, const struct 
     const struct choice c = choose(s, need, source);
     struct store_iter it;
 
-    for (size_t i = 0; i < KEEPERS; i++)
+    for (size_t i = 0; i < IMAGE_KEEPERS; i++)
         if (c.best[i].node != NULL)
             add_keeper(w, c.best[i].node, need, takes_tag);
     if (c.best[1].node != NULL && c.best[1].claim <= HAS_IT)
         return;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (claim_of(n, need, source) == HAS_FAILED ||
+        if (claim_of(n, need->reference, need->key, source) == HAS_FAILED ||
             (node_serves_images(n) && lists(n, need->key) &&
              image_suits_node(source, n, need->key)))
             add_keeper(w, n, need, /*takes_tag=*/false);

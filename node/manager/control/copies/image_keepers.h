@@ -6,6 +6,8 @@
 #include "node/manager/control/copies/image_needs.h"
 #include "node/manager/control/plan/plan.h"
 
+#define IMAGE_KEEPERS 2
+
 /* Writes into the plan which images each node must keep. The result depends only on the store,
  * so call this function again when image_keepers_may_change() is true for a change to the store.
  * Returns the minimum pause before the next call. The more work this call did, the longer the
@@ -33,5 +35,11 @@ bool image_tag_is_leaving(const struct store *s, const struct needed_image *need
  * none, returns NULL with the reason in `why`. */
 const struct node *image_next_keeper(const struct store *s, const struct needed_image *need,
                                      const struct node *source, struct errmsg *why);
+
+/* Chooses the nodes that copy an image which a deploy has just built on node `source`, before any
+ * service needs it. They are other managers, so that a deploy through one of them finds the image.
+ * Returns how many it has stored in `out`; 0 if every other manager is drained. */
+size_t image_first_keepers(const struct store *s, const char *reference, const struct id *source,
+                           struct id out[IMAGE_KEEPERS]);
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_IMAGE_KEEPERS_H */

@@ -461,7 +461,7 @@ shoal_library(node_floating DIR node/worker/floating USES base base_sys overlayn
   LIBS PkgConfig::UV PURE_FILES holding.c hook_schedule.c)
 shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime runtime_host node_object node_report node_link node_agent LIBS PkgConfig::UV
-  PURE_FILES image_fallback.c image_relay.c image_search.c)
+  PURE_FILES image_fallback.c image_relay.c image_search.c registry_silence.c)
 shoal_library(node_mirror_points DIR node/worker/mirror/points PURE USES base)
 shoal_library(node_mirror_protocol DIR node/worker/mirror/protocol PURE USES base node_object node_mirror_points)
 shoal_library(node_mirror DIR node/worker/mirror USES base base_sys node_object node_mirror_points node_mirror_protocol)

@@ -7,6 +7,7 @@
 #include "node/worker/peer/image_relay.h"
 #include "node/worker/peer/image_search.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/peer/registry_silence.h"
 #include "node/worker/peer/service_images.h"
 #include "runtime/arrival.h"
 
@@ -23,11 +24,7 @@ struct images {
     struct image_relay relay;
     uv_timer_t timer;        /* runs while there are fetches or resolutions */
     struct list resolutions; /* images_resolve.c */
-    struct {
-        char name[256];
-        mono_ns until; /* it need not be waited for */
-    } silent_registries[8];
-    size_t next_silent_registry;
+    struct registry_silence silence;
     struct service_images announced; /* images_keep.c */
 };
 

@@ -3,17 +3,16 @@
  *
  *     the registry answers             its answer counts
  *     it fails                         the latest answer of the nodes counts, once all have answered
- *     it is silent for PATIENCE_NS     the same, if a node has the image and none has pulled it
- *     it is silent for GIVE_UP_NS      it has failed
+ *     it is silent for a short while   the same, if a node has the image and none has pulled it
+ *     it is silent for its full time   it has failed
  *
- * A registry on the loopback address is waited for until GIVE_UP_NS: no firewall keeps it silent.
+ * A registry on the loopback address gets its full time: no firewall keeps it silent.
  *
  * If a worker's answer would replace the digest that a service has, all nodes are asked a second time:
  * whether they have pulled that digest. image_fallback.h decides whether the answer of the nodes comes
  * with the registry's error.
  *
- * A registry that was silent is hardly waited for again for a minute: clusters without access to the
- * internet use images whose names mean a public registry. */
+ * registry_silence.h sets both times. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,10 +25,6 @@
 #include "node/worker/peer/image_answer.h"
 #include "node/worker/peer/image_fallback.h"
 #include "node/worker/peer/images_impl.h"
-
-#define PATIENCE_NS (3 * NS_PER_S)
-#define GIVE_UP_NS  (30 * NS_PER_S)
-#define SILENCE_NS  (60 * NS_PER_S)
 
 struct resolution {
     struct list link;
@@ -46,8 +41,7 @@ struct resolution {
     unsigned calls; /* that will come back, with this as their owner */
 
     bool is_registry_silent; /* it has not answered yet, or never will */
-    mono_ns patience_end;    /* with an answer of a node .. */
-    mono_ns give_up_at;      /* .. and without one */
+    struct registry_wait wait;
     struct image_fallback fallback;
     char registry_message[512];
 
@@ -74,34 +68,6 @@ static bool is_loopback(const char *registry)
            strncmp(registry, "[::1]", 5) == 0 ||
            (strncmp(registry, "127.", 4) == 0 &&
             registry[strspn(registry, "0123456789.:")] == '\0');
-}
-
-static bool is_known_silent(const struct images *im, const char *registry)
-{
-    for (size_t i = 0; i < ARRAY_LEN(im->silent_registries); i++)
-        if (strcmp(im->silent_registries[i].name, registry) == 0 &&
-            uv_hrtime() < im->silent_registries[i].until)
-            return true;
-    return false;
-}
-
-static void note_silent(struct images *im, const char *registry)
-{
-    size_t i = im->next_silent_registry;
-
-    if (is_known_silent(im, registry))
-        return;
-    im->next_silent_registry = (i + 1) % ARRAY_LEN(im->silent_registries);
-    (void)snprintf(im->silent_registries[i].name, sizeof(im->silent_registries[i].name), "%s",
-                   registry);
-    im->silent_registries[i].until = uv_hrtime() + SILENCE_NS;
-}
-
-static void note_answer(struct images *im, const char *registry)
-{
-    for (size_t i = 0; i < ARRAY_LEN(im->silent_registries); i++)
-        if (strcmp(im->silent_registries[i].name, registry) == 0)
-            im->silent_registries[i].until = 0;
 }
 
 /* --- The end */
@@ -291,10 +257,10 @@ static void on_registry(void *owner, int err, const char *message,
         return;
     }
     r->is_registry_silent = false;
-    if (err == ERR_UNAVAILABLE || err == ERR_TIMEOUT)
-        note_silent(im, r->registry);
-    else
-        note_answer(im, r->registry);
+    registry_silence_note(&im->silence, r->registry,
+                          err == ERR_UNAVAILABLE || err == ERR_TIMEOUT ? REGISTRY_SILENT
+                                                                       : REGISTRY_ANSWERED,
+                          uv_hrtime());
     if (err == 0) {
         note_resolved(r, info->digest);
         end(r, 0, "", info);
@@ -428,9 +394,10 @@ static void advance(struct resolution *r)
                          r->fallback.is_present_pulled ||
                          (r->fallback.is_pulled && !r->fallback.has_digest);
 
-        if (uv_hrtime() < (is_needed ? r->give_up_at : r->patience_end))
+        if (uv_hrtime() < (is_needed ? r->wait.give_up_at : r->wait.patience_end))
             return;
-        note_silent(r->images, r->registry);
+        registry_silence_note(&r->images->silence, r->registry,
+                              is_needed ? REGISTRY_SILENT : REGISTRY_SLOW, uv_hrtime());
         r->fallback.err = ERR_TIMEOUT;
         (void)snprintf(r->registry_message, sizeof(r->registry_message),
                        "registry %s: does not answer", r->registry);
@@ -481,7 +448,6 @@ void images_resolve(struct images *im, const char *reference, const char *presen
                     const struct registry_auth *auth, images_resolved done, void *owner)
 {
     struct resolution *r;
-    bool is_silent;
 
     if (strlen(reference) >= IMAGES_REFERENCE_MAX) {
         done(owner, ERR_TOO_LARGE, "the image name is longer than 4095 bytes", NULL);
@@ -506,9 +472,7 @@ void images_resolve(struct images *im, const char *reference, const char *presen
     r->fallback.has_login =
         auth != NULL && !(str_is_empty(auth->username) && str_is_empty(auth->identity_token) &&
                           str_is_empty(auth->registry_token));
-    is_silent = is_known_silent(im, r->registry);
-    r->patience_end = is_silent ? 0 : uv_hrtime() + PATIENCE_NS;
-    r->give_up_at = uv_hrtime() + (is_silent ? PATIENCE_NS : GIVE_UP_NS);
+    r->wait = registry_silence_wait(&im->silence, r->registry, uv_hrtime());
     list_push_back(&im->resolutions, &r->link);
     images_run_timer(im);
     if (auth != NULL) {

@@ -163,7 +163,7 @@ static bool connects_from_here(const char *address)
 {
     struct host_port at;
     struct errmsg why;
-    int fd = host_port_parse(slice_of_str(address), &at) < 0 ? -1 : tcp_connect(&at, &why);
+    int fd = host_port_parse(slice_of_str(address), &at) < 0 ? -1 : tcp_connect(&at, 0, &why);
 
     fd_close(fd);
     return fd >= 0;

@@ -331,14 +331,14 @@ static int start_tls(SSL_CTX *ctx, int fd, const char *host, struct errmsg *why)
     return rc;
 }
 
-static int dial_tls(const struct api_url *url, struct errmsg *why)
+static int dial_tls(const struct api_url *url, long limit_s, struct errmsg *why)
 {
     SSL_CTX *ctx = NULL;
     int fd, rc = load_certificates(&ctx, why);
 
     if (rc < 0)
         return rc;
-    rc = fd = tcp_connect(&url->at, why);
+    rc = fd = tcp_connect(&url->at, limit_s, why);
     if (fd >= 0) {
         rc = start_tls(ctx, fd, url->at.host, why);
         (void)close(fd); /* the child has its copy */
@@ -347,7 +347,7 @@ static int dial_tls(const struct api_url *url, struct errmsg *why)
     return rc;
 }
 
-int dial(const char *url, struct errmsg *why)
+int dial(const char *url, long limit_s, struct errmsg *why)
 {
     struct api_url parts;
     int rc = api_url_parse(url, &parts, why);
@@ -357,6 +357,6 @@ int dial(const char *url, struct errmsg *why)
     if (parts.scheme == API_SSH)
         rc = dial_ssh(&parts, why);
     else
-        rc = parts.scheme == API_TLS ? dial_tls(&parts, why) : dial_unix(&parts, why);
+        rc = parts.scheme == API_TLS ? dial_tls(&parts, limit_s, why) : dial_unix(&parts, why);
     return rc < 0 ? errmsg_prefix(why, rc, "cannot connect to %s", url) : rc;
 }

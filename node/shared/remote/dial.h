@@ -13,8 +13,9 @@
 #include "node/shared/remote/api_url.h"
 
 /* Returns the socket. `url`: see api_url.h. Certificates are in $SHOAL_CERT_PATH, else
- * $DOCKER_CERT_PATH, else ~/.docker.  ERR_INVALID, ERR_UNAUTHENTICATED, errors of connect(2) */
-NODISCARD int dial(const char *url, struct errmsg *why);
+ * $DOCKER_CERT_PATH, else ~/.docker. `limit_s` is as for tcp_connect(); ssh connects after the
+ * call has returned.  ERR_INVALID, ERR_UNAUTHENTICATED, errors of connect(2) */
+NODISCARD int dial(const char *url, long limit_s, struct errmsg *why);
 
 /* An ssh that dial() starts between these two calls prints nothing; the second returns what it said. */
 void dial_hold_errors(void);

@@ -59,9 +59,10 @@ int tcp_listen(const char *address, struct errmsg *why)
     return fd < 0 ? errmsg_system(why, fd, "cannot listen on %s", address) : fd;
 }
 
-static int connect_to(const struct addrinfo *a)
+static int connect_to(const struct addrinfo *a, long limit_s)
 {
-    const struct timeval limit = { .tv_sec = TCP_CONNECT_S };
+    const struct timeval limit = { .tv_sec =
+                                       limit_s > 0 ? MIN(limit_s, TCP_CONNECT_S) : TCP_CONNECT_S };
     int fd = socket_open(a->ai_family, SOCK_STREAM);
 
     if (fd < 0)
@@ -73,7 +74,7 @@ static int connect_to(const struct addrinfo *a)
     return fd;
 }
 
-int tcp_connect(const struct host_port *to, struct errmsg *why)
+int tcp_connect(const struct host_port *to, long limit_s, struct errmsg *why)
 {
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *found;
@@ -82,7 +83,7 @@ int tcp_connect(const struct host_port *to, struct errmsg *why)
     if (rc != 0)
         return errmsg_set(why, ERR_NOT_FOUND, "%s", gai_strerror(rc));
     for (const struct addrinfo *a = found; a != NULL && fd < 0; a = a->ai_next)
-        fd = connect_to(a);
+        fd = connect_to(a, limit_s);
     freeaddrinfo(found);
     return fd < 0 ? errmsg_set(why, fd, "%s", err_text(fd)) : fd;
 }

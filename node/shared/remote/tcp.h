@@ -12,9 +12,10 @@
  *   ERR_INVALID, errors of bind(2) */
 NODISCARD int tcp_listen(const char *address, struct errmsg *why);
 
-/* Returns a connected, blocking socket, whose calls time out after TCP_CONNECT_S.
+/* Returns a connected, blocking socket, whose calls time out after TCP_CONNECT_S, or after `limit_s`
+ * if that is less and not 0. So does the connection to each address of the host.
  *   ERR_NOT_FOUND, errors of connect(2) */
-NODISCARD int tcp_connect(const struct host_port *to, struct errmsg *why);
+NODISCARD int tcp_connect(const struct host_port *to, long limit_s, struct errmsg *why);
 
 /* Sends keystrokes at once, and notices within minutes that the peer has vanished. */
 void tcp_set_interactive(int fd);

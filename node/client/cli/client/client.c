@@ -283,13 +283,20 @@ static int exchange(struct client *c, const char *body, struct buf *answer, long
     return rc;
 }
 
+/* Call after prepare(). 0: no limit. */
+static void set_limit(struct client *c, long limit_s)
+{
+    (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, limit_s);
+    c->remote.limit_s = limit_s;
+}
+
 int client_get(struct client *c, const char *path, long timeout_s, struct buf *out)
 {
     long status = 0;
     int rc;
 
     prepare(c, "GET", path);
-    (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, timeout_s);
+    set_limit(c, timeout_s);
     rc = exchange(c, NULL, out, &status);
     return rc < 0 ? rc : (int)status;
 }
@@ -335,7 +342,7 @@ int client_try(struct client *c, const char *method, const char *path, const jso
     buf_init(&answer, ANSWER_LEN_MAX);
     prepare(c, method, path);
     if (c->is_quiet)
-        (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, (long)CLIENT_POLL_S);
+        set_limit(c, CLIENT_POLL_S);
     if (body == NULL && strcmp(method, "POST") == 0)
         text = strdup("");
     why[0] = '\0';

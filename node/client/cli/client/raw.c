@@ -27,7 +27,7 @@ const char *raw_token(void)
 int raw_connect(const char *socket)
 {
     struct errmsg why;
-    int fd = dial(socket, &why);
+    int fd = dial(socket, 0, &why);
 
     if (fd >= 0)
         return fd;

@@ -47,7 +47,7 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
     (void)local_port;
     if (r->placeholder < 0)
         return CURL_PREREQFUNC_OK; /* a connection is used again */
-    fd = dial(r->url, &r->error);
+    fd = dial(r->url, r->limit_s, &r->error);
     if (fd < 0)
         return CURL_PREREQFUNC_ABORT;
     if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0 || dup2(fd, r->placeholder) < 0 ||
@@ -63,7 +63,7 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
 static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *address)
 {
     struct client_remote *r = ctx;
-    int fd = dial(r->url, &r->error);
+    int fd = dial(r->url, r->limit_s, &r->error);
 
     (void)purpose;
     (void)address;

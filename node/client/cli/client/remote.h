@@ -8,6 +8,7 @@
 
 struct client_remote {
     const char *url;
+    long limit_s;        /* of the transfer, or 0; libcurl cannot interrupt dial() */
     int placeholder;     /* libcurl's newest socket, until it is replaced; else -1 */
     struct errmsg error; /* why the transfer could not connect, or "" */
 };

@@ -814,6 +814,11 @@ static const char *refusal_of(struct world *w, int which, const char *members, b
 #define SECRET(name)                                                    \
     CONTAINER("\"Secrets\":[{\"SecretID\":\"-\",\"SecretName\":\"" name \
               "\",\"File\":{\"Name\":\"a\"}}]")
+#define S3_BACKUP(credentials)                                                                    \
+    "{\"Labels\":{\"" LABEL_BACKUP_REPOSITORY                                                     \
+    "\":\"s3:https://h/b\",\"" LABEL_BACKUP_PASSWORD_SECRET                                       \
+    "\":\"soon\",\"" LABEL_BACKUP_CREDENTIALS_SECRET "\":\"" credentials "\"},\"TaskTemplate\":{" \
+    "\"ContainerSpec\":{\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"v\",\"Target\":\"/v\"}]}}}"
 
 TEST(test_all_specs_are_admitted_before_the_first_step)
 {
@@ -836,6 +841,9 @@ TEST(test_all_specs_are_admitted_before_the_first_step)
           "nowhere" },
         { "so must its secrets", WEB, false, SECRET("never"), "secret never not found" },
         { "unless the client is about to create them", WEB, false, SECRET("soon"), "" },
+        { "also the credentials of a repository, which cannot be read yet", DB, false,
+          S3_BACKUP("soon"), "" },
+        { "unlike those that exist", DB, false, S3_BACKUP("word.1"), "word.1" },
         { "two services cannot have one port", EXTRA, false, PORT(8080),
           "in use by service 's_db'" },
         { "nor one host name", EXTRA, false,

@@ -26,13 +26,16 @@
 
 /* Checks the format of the secret, so that a mistake is reported with the request. A missing secret
  * passes here, and is refused when a job begins. The node parses the secret again for each job,
- * because the secret may have been replaced. */
+ * because the secret may have been replaced. Only the stand-in for a secret that a deploy has yet to
+ * create is empty. */
 static int check_s3_credentials(const struct plan *p, const char *name, struct errmsg *why)
 {
     const struct secret *s = object_secret(store_find_name(p->store, OBJECT_SECRET, name));
     struct s3_credentials keys;
 
-    return s == NULL ? 0 : s3_credentials_parse(name, bytes_slice(&s->spec.data), &keys, why);
+    return s == NULL || s->spec.data.len == 0
+               ? 0
+               : s3_credentials_parse(name, bytes_slice(&s->spec.data), &keys, why);
 }
 
 static int check_schedule(const struct plan *p, const char *schedule, struct errmsg *why)

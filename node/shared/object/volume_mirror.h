@@ -221,6 +221,8 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     /* managers use it to tell when the old limits are no longer needed. */                       \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 15, BOOL, ANY, refuses_mirror, NULL, OPTIONAL) /* see mirror_awaited_peer() */           \
+    /* The volume is mounted by processes of a version before 0.15.0. */                          \
+    X(S, 16, BOOL, ANY, has_old_mount, NULL, OPTIONAL)                                            \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 

@@ -51,4 +51,11 @@ struct id db_task(void);
 bool db_still_runs(struct id task);
 void assert_held_by(size_t node); /* after a while */
 
+/* Otherwise the nodes report the processes of 0.13.1. */
+static inline void run_current_processes(void)
+{
+    for (size_t i = 0; i < NODES; i++)
+        t.says[i].protocol = 4;
+}
+
 #endif /* TESTS_UNIT_NODE_CONTROL_SUPPORT_MIRRORS_H */

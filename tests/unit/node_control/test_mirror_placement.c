@@ -306,6 +306,7 @@ TEST(test_a_volume_is_not_protected_if_its_task_would_not_start_at_the_mirror)
 TEST(test_a_mirror_on_a_node_that_the_quorum_needs_is_a_warning)
 {
     begin_with_managers();
+    run_current_processes();
     mirror_volumes(2);
     set_role(t.holder, ROLE_WORKER);
     run(2);

@@ -22,7 +22,7 @@ static void report(struct plan *p)
     s.set = v->mirror->set;
     s.set.version -= row->status.set.version;
     s.is_connected = true;
-    s.protocol = 2;
+    s.protocol = s.protocol != 0 ? s.protocol : 4;
     s.room = 64 * MIB;
     assert_true(mirror_reported(p, v, &r, row->error));
 }
@@ -48,6 +48,10 @@ TEST(test_what_the_managers_keep_of_the_holder_s_report)
 #define REFUSED_CHECK " v1.mirror.failure=a v1.fsck.number=5 .outcome=failed "
     static const struct row rows[] = {
         { { UP }, "", { "nothing new", "", "" } },
+        { { UP, .protocol = 3 }, "", { "mounted by 0.14.0", "", "v1.of_holder.has_old_mount" } },
+        { { UP },
+          "",
+          { "mounted again", "v1.of_holder.has_old_mount", "v1.of_holder.has_old_mount=" } },
         { { UP, .dial_error = 5, .lag_s = 1, .syncs_writes = true },
           "",
           { "plain facts", "v1.follows_failed_mount",

@@ -779,6 +779,7 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     view->size = s->set.size;
     view->cannot_mount = s->cannot_mount;
     view->has_checksums = s->protocol >= 2;
+    view->has_old_mount = s->is_mounted && s->protocol < 4;
     view->lacks_points_before =
         s->points.oldest > m->points.aside.since ? m->points.aside.since : 0;
     points_follow_copy(m, s, holds);

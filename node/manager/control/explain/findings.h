@@ -383,6 +383,9 @@
     F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
       "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
       "use three managers, or put the mirror on a worker with `shoal volume mirror {VOLUME} NODE`") \
+    F(FINDING_MIRROR_OLD_MOUNT, "volume_mirror", SEVERITY_WARNING, \
+      "A mirrored volume has stayed mounted since a version before 0.15.0, whose processes can deadlock when a hypervisor freezes the machine for a snapshot.", \
+      "`shoal volume move {VOLUME} {NODE}` remounts the volume, and restarts its tasks once") \
     F(FINDING_MIRROR_FS_REPAIRED, "volume_mirror", SEVERITY_WARNING, \
       "The file system of a mirrored volume had errors, so its tasks were restarted after a repair.", \
       "check the memory of its holder and the application's data; `shoal volume verify {VOLUME}` ends this warning") \

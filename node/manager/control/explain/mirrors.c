@@ -134,6 +134,23 @@ static void check_quorum(const struct store *s, const struct volume *v, struct c
                          v->name, node_name(n));
 }
 
+/* A new mount helps only once both nodes are upgraded. CAPABILITY_WRITE_DELAY came with the same
+ * release as the processes that end such a deadlock. */
+static void check_mount(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct node *holder = store_node(s, &v->node_id),
+                      *other = store_node(s, &v->mirror->set.mirror.node_id);
+
+    if (v->mirror->of_holder.has_old_mount && holder != NULL && other != NULL &&
+        node_has(&holder->description, CAPABILITY_WRITE_DELAY) &&
+        node_has(&other->description, CAPABILITY_WRITE_DELAY))
+        finding_add_with(out, FINDING_MIRROR_OLD_MOUNT, &v->id,
+                         PARTICULARS(v->name, node_name(other)),
+                         "volume %s has not been remounted since Shoal was upgraded on %s, so a "
+                         "hypervisor's snapshot of that machine can deadlock it",
+                         v->name, v->node_name);
+}
+
 static void check_points_aside(const struct volume *v, struct cluster_health *out)
 {
     const struct points_aside *aside = &v->mirror->points.aside;
@@ -208,6 +225,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     check_points(s, v, out);
     check_points_aside(v, out);
     check_quorum(s, v, out);
+    check_mount(s, v, out);
     check_damage(s, v, out);
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),

@@ -29,8 +29,8 @@ const struct first_screen_row first_screen_rows[] = {
     { NULL, "Keep the data safe" },
     { "survival", "show what the loss of each machine would cost" },
     { "stack rewind", "take the data back to a minute of the past" },
-    { "volume backup", "back up a volume, now or on a schedule" },
-    { "volume restore", "bring back a volume from a backup" },
+    { "stack backup", "back up a stack with its volumes, secrets and images" },
+    { "stack restore", "bring a stack back from a backup, also on a new machine" },
     { "notify add", "get a message when a problem begins or ends" },
 
     { NULL, "Look after the machines" },

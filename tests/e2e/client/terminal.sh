@@ -72,5 +72,8 @@ node list:node ls
 deploy:stack deploy
 images:image ls
 docter:doctor
+snapshot create:stack points
+volume snapshot:volume points
+dashboard:ui
 node xy:
 xy:'

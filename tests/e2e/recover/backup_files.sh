@@ -25,6 +25,7 @@ within 30 grep -q 'scheduled backup to .* failed' "$WORK/1/log" || fail "a failu
 say "-- A failed backup leaves the previous one"
 within 30 leads 1 1 || fail "no leader"
 expect_exit 0 shoal 1 backup "$WORK/small/b"
+expect_match "no volume's data.*shoal stack backup"
 [ "$(stat -c %a "$WORK/small/b")" = 600 ] || fail "others may read the backup"
 head -c 200000 /dev/urandom | shoal 1 config create large - >/dev/null
 expect_error 'small/b: cannot write the backup: No space left' shoal 1 backup "$WORK/small/b"

@@ -70,6 +70,8 @@ TEST(test_the_first_screen_is_small_and_names_only_commands)
     for (const char *line = first; *line != '\0'; line += strcspn(line, "\n") + 1)
         assert_in_range(strcspn(line, "\n"), 0, 80);
     assert_non_null(strstr(first, "`shoal help` lists all commands"));
+    assert_non_null(strstr(first, "stack backup"));
+    assert_non_null(strstr(first, "stack restore"));
     assert_null(strstr(first, "volume unbind"));
     free(all);
     free(first);

@@ -106,6 +106,8 @@ static int save(const struct invocation *in, struct slice bytes, const uint8_t k
     if (backup_file_write(in->args.positional[0], bytes, key, &b, &why) < 0)
         return refuse_file(in, why.text);
     print_contents(&b);
+    (void)puts(
+        "It has no volume's data: `shoal stack backup` and `shoal volume backup` save that.");
     (void)puts("Restoring it needs the key that `shoal backup-key` prints: keep that outside the "
                "cluster.");
     backup_deinit(&b);
@@ -268,7 +270,7 @@ static int run_restore(struct invocation *in)
 const struct command backup_commands[] = {
     { .name = "backup",
       .usage = "FILE",
-      .help = "write an encrypted backup of the cluster's state, and verify it",
+      .help = "write an encrypted backup of the cluster's state; it saves no volume",
       .options = backup_options,
       .min_args = 1,
       .max_args = 1,

@@ -18,6 +18,7 @@
     X(ui_usage, "usage.js", "usage.js", SCRIPT)          \
     X(ui_timeline, "timeline.js", "timeline.js", SCRIPT) \
     X(ui_points, "points.js", "points.js", SCRIPT)       \
+    X(ui_promises, "promises.js", "promises.js", SCRIPT) \
     X(ui_logs, "logs.js", "logs.js", SCRIPT)             \
     X(ui_lists, "lists.js", "lists.js", SCRIPT)          \
     X(ui_pages, "pages.js", "pages.js", SCRIPT)          \

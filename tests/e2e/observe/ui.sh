@@ -3,6 +3,7 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
+. ../lib_backup.sh
 . ../lib_volume.sh
 needs_mirrors
 need jq ss chromium restic rsync
@@ -175,6 +176,37 @@ expect_within 60 shoal 1 exec blog_db.1 sh -c 'echo x >/data/file; busybox sync 
 for path in /stacks/blog/past /volumes/blog_data; do
     page past $path light
     expect_all "shoal [a-z]+ points $(cut -d/ -f3 <<<$path) " '>before deploying revision [0-9] of blog<' 'iB changed in blog_data<' '<line class="c0"'
+done
+
+say "-- each stack's protection, with the verdict of the command"
+expect_verdict() { # STACK VERDICT
+    expect_match_within 60 "^$1 $2" shoal 1 survival "$1"
+    expect_all "class=\"badge [a-z]+\"[^>]*>$2<"
+}
+expect_exit 0 shoal 1 secret create backup-key - <<<word
+cat >"$WORK/wiki.yaml" <<FILE
+name: wiki
+x-shoal: {backup: {repository: $WORK/backups, password-secret: key}}
+services:
+  db: {image: "shop:1", command: [sleep, "600"], stop_signal: SIGKILL, volumes: ["data:/data"], deploy: {update_config: {monitor: 100ms}}}
+volumes: {data: {}}
+secrets: {key: {external: true, name: backup-key}}
+FILE
+expect_exit 0 shoal 1 stack deploy -c "$WORK/wiki.yaml"
+page unprotected /stacks/wiki light
+expect_verdict wiki 'depends on a single machine'
+expect_all '>cannot go back<'
+sed -i 's/^x-shoal: {/&survive: true, /' "$WORK/wiki.yaml"
+expect_exit 0 shoal 1 stack deploy -c "$WORK/wiki.yaml"
+expect_within 180 has_backup 1 wiki
+expect_exit 0 shoal 1 stack trial wiki
+browser Runtime.evaluate '{"expression":"document.activeElement.blur()"}' >/dev/null # the README has this picture
+page protected /stacks/wiki light
+expect_verdict wiki 'survives the loss of any one machine'
+expect_all 'badge good">goes back [^<]+<' 'badge good">backup proved [^<]+<' '>last backup [^<]+<'
+for path in / /stacks /survival; do
+    page "verdicts${path#/}" $path light
+    expect_all '>blog<.*>no stack backup<' '>wiki<.*>survives the loss of any one machine<.*>backup proved '
 done
 
 say "-- a manager that falls silent costs no request"

@@ -3,6 +3,7 @@ import { h, joined, matches, plural, set, shortImage, size, withCode } from './e
 import { lastLine } from './logs.js';
 import { OUTCOMES, ago, cluster, current, isWrong, sum } from './model.js';
 import { anchor, badge, bar, between, empty, links, linkTo, list, pressure, section, table } from './parts.js';
+import { backupOf, promiseBadges, verdictOf } from './promises.js';
 import { usageCells } from './usage.js';
 
 const TILES_MAX = 12, CHIPS_MAX = 10;
@@ -76,6 +77,7 @@ function stackCard(stack) {
   return h('.card',
     h('', h('.row', linkTo(stack, stack.Name, 'a.name.cut'), badge(stack.state, '.end')),
       h('.soft', joined(`${sum(services, 'Running')} of ${plural(sum(services, 'Desired'), 'task')}`, lastDeploy(stack)))),
+    promiseBadges(stack),
     chips(stack.services.map(s => [s, short(s), s.state]), stack));
 }
 
@@ -227,8 +229,12 @@ export function survival({ Stacks, Nodes }) {
   const losses = Stacks.flatMap(stack => lossesOf(stack, Nodes)).filter(l => matches(l.stack.Name, l.Node, l.Cost));
   const backups = Stacks.flatMap(stack => stack.Backups).filter(b => matches(b.Volume));
   const entrances = Stacks.flatMap(stack => stack.Entrances ?? []).filter(e => matches(e.Service, e.Name));
+  const verdicts = Stacks.filter(stack => matches(stack.Name, verdictOf(stack)[1]));
   const unknown = Stacks.filter(stack => stack.Unknown && matches(stack.Name));
   return [
+    section('Verdicts', verdicts.length, table(['Stack', 'If a machine is lost', 'If all machines are lost'], verdicts, stack => [
+      stack.Name, badge(verdictOf(stack)), !stack.IsService && [badge(backupOf(stack)), h('p.soft', withCode(backupOf(stack)[2] ?? ''))],
+    ], 'No services.')),
     section('What the loss of a machine would cost', losses.length,
       table(['Stack', 'Loss of', 'Costs', 'Why', 'Way out'], losses, l => [
         l.stack.Name, l.Node, badge(l.Uncertain ? ['idle', 'not known'] : [COST_TONES[l.Cost] ?? 'idle', l.Cost]), l.Reason ?? '', h('.soft', l.Remedy ?? ''),

@@ -5,6 +5,7 @@ import { loadLastWords, loadSearch, loadTail, searchLink, searchPage, tail } fro
 import { ago, cluster, current, isWrong, sum } from './model.js';
 import { anchor, bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio } from './parts.js';
 import { pointsPage } from './points.js';
+import { loadSurvival, promiseCards, reloadSurvival, survival } from './promises.js';
 import { loadTimeline, timelineOf, timelinePage } from './timeline.js';
 import { loadUsage, usageCharts } from './usage.js';
 
@@ -42,9 +43,8 @@ const historyPage = {
   draw: () => notices.length ? lists.notices(notices) : empty('Nothing has happened yet.'),
 };
 
-let survival = null;
 const survivalPage = {
-  load: async () => { survival = await (await get('survival')).json(); },
+  load: reloadSurvival,
   draw: () => survival ? lists.survival(survival) : nothing(),
 };
 
@@ -55,6 +55,7 @@ const problemsPage = () => [
 const stackPage = stack => [
   heading(stack.Name, stack.state, between(' · ', ['stack', lists.lastDeploy(stack), searchLink(stack),
     volumesOf(stack.services).some(v => v.Mirror) && anchor(`${stack.href}/past`, 'See its past')])),
+  promiseCards(stack),
   lists.findings(findingsOf(stack, ...stack.services), FIRST_FINDINGS),
   lists.operations(unfinished(operationsOf(stack, ...stack.services))),
   lists.services(stack.services), unlessEmpty(hostsOf(stack.services), lists.hosts), lists.history(stack),
@@ -93,9 +94,11 @@ const networkPage = n => [
   heading(n.Name, null, between(' · ', [n.stack && ['stack ', linkTo(n.stack, n.Stack, 'a.more')], joined(lists.traits(n), ...n.Subnets)])),
   lists.findings(findingsOf(n)), lists.addresses(n), lists.notes(findingsOf(n))];
 
+const loadStacks = item => Promise.all([loadLastWords(item), loadSurvival()]);
+
 // By the address after #/, with * for the object that the page gets.
 export const PAGES = new Map([
-  ['', { draw: overviewPage, load: loadLastWords }],
+  ['', { draw: overviewPage, load: loadStacks }],
   ['problems', { draw: problemsPage, load: loadLastWords }],
   ['history', historyPage],
   ['usage', timelinePage(24)],
@@ -103,8 +106,8 @@ export const PAGES = new Map([
   ['usage-week', timelinePage(168)],
   ['survival', survivalPage],
   ['operations', { draw: () => cluster.Operations.length ? lists.operations(cluster.Operations) : empty('No operations yet.') }],
-  ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
-  ['stacks/*', { draw: stackPage, load: loadLastWords }],
+  ['stacks', { draw: () => lists.stacks(cluster.Stacks), load: loadSurvival }],
+  ['stacks/*', { draw: stackPage, load: loadStacks }],
   ['stacks/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
   ['stacks/*/past', pointsPage],
   ['services', { draw: () => [lists.operations(unfinished(cluster.Operations.filter(op => op.Kind === 'update'))), lists.services(cluster.Services)] }],

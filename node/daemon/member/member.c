@@ -46,7 +46,9 @@ int member_new(const struct member_config *cfg, struct member **out)
     CHECK(uv_timer_init(cfg->loop, &m->renew_timer) == 0);
     CHECK(uv_timer_init(cfg->loop, &m->settle_timer) == 0);
     CHECK(uv_timer_init(cfg->loop, &m->departure.timer) == 0);
+    CHECK(uv_timer_init(cfg->loop, &m->recovery.timer) == 0);
     m->timer.data = m;
+    m->recovery.timer.data = m;
     m->departure.timer.data = m;
     m->renew_timer.data = m;
     m->settle_timer.data = m;

@@ -65,8 +65,18 @@ struct leave {
     void *owner;
     enum leave_step step;
     mono_ns deadline; /* of the step */
+    bool is_checking; /* whether the cluster has a quorum that it could lose */
     bool is_proposing;
     bool is_let_go; /* raft has removed this manager */
+};
+
+/* member_recover.c */
+struct recovery_request {
+    struct cluster_spec spec;
+    char *listen, *advertise, *data_addr; /* empty: as before */
+    bool is_demoting;                     /* the other managers, while a quorum works */
+    mono_ns deadline;                     /* of that */
+    uv_timer_t timer;
 };
 
 struct problems {
@@ -228,7 +238,7 @@ struct member {
     void *done_owner;
     struct cluster *new_cluster; /* init: proposed once this manager leads */
     struct node *new_node;
-    struct cluster_spec recovery_spec; /* the settings that the request for a recovery names */
+    struct recovery_request recovery;
     struct leave leave;
     struct departure departure;
 
@@ -285,6 +295,7 @@ void departure_end(struct member *m, int err);
 void init_on_leading(struct member *m); /* this manager leads */
 void init_forget(struct member *m);
 void recover_on_leading(struct member *m);
+void recover_close(struct member *m);
 /* Completes the join of a manager once it can answer requests: it has its own node in the store and
  * knows a leader. */
 void join_on_contact(struct member *m); /* with the leader, or with this manager's store */
@@ -428,6 +439,8 @@ void role_on_cluster(void *ctx, const struct cluster_record *record);
 int role_admit(void *ctx, const struct cert *cert, enum node_role *role);
 void role_on_removed(void *ctx);
 void role_follow(struct member *m);
+/* On a manager: proposes that `node` becomes a worker. The owner of `done` is `m`. */
+void role_demote(struct member *m, const struct id *node, manager_done done);
 
 /* --- member_claims.c */
 NODISCARD int member_describe_claims(const struct member *m, struct node_description *out);

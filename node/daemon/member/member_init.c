@@ -130,7 +130,7 @@ void init_forget(struct member *m)
         object_free(OBJECT_NODE, (struct object *)(void *)m->new_node);
     m->new_cluster = NULL;
     m->new_node = NULL;
-    fields_deinit(&cluster_spec_type, &m->recovery_spec);
+    fields_deinit(&cluster_spec_type, &m->recovery.spec);
 }
 
 static void on_cluster_made(void *owner, int err, const struct errmsg *why)

@@ -20,6 +20,8 @@
 #define LET_GO_NS (10 * NS_PER_S)
 #define STOP_NS   (30 * NS_PER_S)
 
+#define ALREADY_LEAVING "This node is already leaving the swarm or shutting down."
+
 static void go_to(struct member *m, enum leave_step step, mono_ns time)
 {
     m->leave.step = step;
@@ -88,37 +90,14 @@ static void on_demoted(void *owner, int err, const struct errmsg *why)
         log_info("member", "cannot demote this manager yet: %s", why->text);
 }
 
-static void demote_self(struct member *m)
-{
-    const struct node *n = store_node(manager_store(m->manager), &m->identity.cert.node);
-    struct transaction t = { 0 };
-    struct errmsg why = { "" };
-    struct node_spec spec;
-    struct admit admit;
-    int rc = n == NULL ? ERR_NOT_FOUND : fields_copy(&node_spec_type, &n->spec, &spec);
-
-    manager_admit(m->manager, &admit, &t, &why);
-    if (rc == 0) {
-        spec.role = ROLE_WORKER;
-        rc = admit_node_update(&admit, &n->id, n->version.index, &spec);
-        fields_deinit(&node_spec_type, &spec);
-    }
-    m->leave.is_proposing = true;
-    if (rc < 0) {
-        fields_deinit(&transaction_type, &t);
-        on_demoted(m, rc, &why);
-        return;
-    }
-    manager_propose(m->manager, &t, on_demoted, m);
-}
-
 static void turn_demoting(struct member *m)
 {
     if (is_too_late(m)) {
         log_warn("member", "leaving without a demotion: the other managers do not respond");
         begin_stopping(m);
     } else if (!m->leave.is_proposing) {
-        demote_self(m);
+        m->leave.is_proposing = true;
+        role_demote(m, &m->identity.cert.node, on_demoted);
     }
 }
 
@@ -174,6 +153,7 @@ static void on_departed(void *owner, int err, const char *why)
         m->leave.done(m->leave.owner, err, why);
         return;
     }
+    recover_close(m);
     member_finish(m, ERR_UNAVAILABLE, "this node is leaving the cluster"); /* a join in progress */
     m->done = m->leave.done;
     m->done_owner = m->leave.owner;
@@ -198,6 +178,22 @@ static bool costs_majority(struct member *m, struct errmsg *why)
     return admit_node_absence(&admit, &m->identity.cert.node, "leave the cluster") < 0;
 }
 
+/* A link to another manager is no proof of a quorum: that manager may have been recovered, and
+ * refuse this one. Only a read is. */
+static void on_quorum_checked(void *owner, int err, UNUSED const struct errmsg *unread)
+{
+    struct member *m = owner;
+    struct errmsg why = { "" };
+
+    m->leave.is_checking = false;
+    if (m->is_closing || m->departure.done != NULL)
+        m->leave.done(m->leave.owner, ERR_UNAVAILABLE, ALREADY_LEAVING);
+    else if (err != ERR_UNAVAILABLE && member_manager(m) != NULL && costs_majority(m, &why))
+        m->leave.done(m->leave.owner, ERR_INVALID, why.text);
+    else
+        member_depart(m, on_departed, m);
+}
+
 void member_leave(struct member *m, enum member_leave_how how, member_done done, void *owner)
 {
     bool is_closed = m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED;
@@ -215,12 +211,8 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
              "ignore this message. ");
         return;
     }
-    if (m->departure.done != NULL) {
-        done(owner, ERR_UNAVAILABLE, "This node is already leaving the swarm or shutting down.");
-        return;
-    }
-    if (is_manager && !is_closed && costs_majority(m, &why)) {
-        done(owner, ERR_INVALID, why.text);
+    if (m->departure.done != NULL || m->leave.is_checking) {
+        done(owner, ERR_UNAVAILABLE, ALREADY_LEAVING);
         return;
     }
     if (how == LEAVE_TO_TAKE_OVER &&
@@ -243,5 +235,9 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     m->takes_over = how == LEAVE_TO_TAKE_OVER;
     m->former_keys = m->takes_over ? m->identity.keys : (struct node_keys){ 0 };
     m->leave = (struct leave){ .done = done, .owner = owner, .step = LEAVE_DEMOTING };
-    member_depart(m, on_departed, m);
+    m->leave.is_checking = is_manager && !is_closed && costs_majority(m, &why);
+    if (m->leave.is_checking)
+        manager_read(m->manager, on_quorum_checked, m);
+    else
+        member_depart(m, on_departed, m);
 }

@@ -654,7 +654,8 @@ static void close_rest(void *ctx)
         m->overlay = NULL;
         overlay_close(overlay, close_rest, m);
     } else {
-        m->open_timers = 4;
+        m->open_timers = 5;
+        uv_close((uv_handle_t *)&m->recovery.timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->departure.timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->renew_timer, on_timer_closed);
@@ -732,6 +733,7 @@ void member_close_parts(struct member *m)
     problems_close(m);
     observed_close(m);
     hand_over_close(m);
+    recover_close(m);
     departure_end(m, ERR_CLOSED);
     close_next(m);
 }

@@ -54,6 +54,28 @@ int role_admit(void *ctx, const struct cert *cert, enum node_role *role)
     return 0;
 }
 
+void role_demote(struct member *m, const struct id *node, manager_done done)
+{
+    const struct node *n = store_node(manager_store(m->manager), node);
+    struct transaction t = { 0 };
+    struct errmsg why = { "" };
+    struct admit admit;
+    int rc = ERR_NOT_FOUND;
+
+    manager_admit(m->manager, &admit, &t, &why);
+    if (n != NULL) {
+        struct node_spec spec = n->spec; /* borrows */
+
+        spec.role = ROLE_WORKER;
+        rc = admit_node_update(&admit, node, n->version.index, &spec);
+    }
+    if (rc == 0)
+        manager_propose(m->manager, &t, done, m);
+    else
+        done(m, rc, &why);
+    fields_deinit(&transaction_type, &t);
+}
+
 /* --- This node's own role */
 
 /* Becomes a manager once it has the certificate of one. Not while it departs: a worker that leaves

@@ -477,7 +477,7 @@ shoal_library(node_task_tokens DIR node/worker/task_tokens
   USES base base_sys runtime_host runtime node_object node_oidc node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/daemon/member
   USES base base_sys node_volumes node_floating node_history gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
-       node_control_copies node_control_explain node_control_plan node_control_volumes node_identity node_backup node_driver node_link node_manager node_agent
+       node_control_admit node_control_copies node_control_explain node_control_plan node_control_volumes node_identity node_backup node_driver node_link node_manager node_agent
        node_host node_peer node_oidc node_task_tokens
   LIBS PkgConfig::UV PURE_FILES member_list.c member_strain.c)
 shoal_library(node_maintenance DIR node/daemon/maintenance

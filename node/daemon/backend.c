@@ -224,6 +224,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .init = init,
                                  .join = join,
                                  .leave = leave,
+                                 .take_over = member_take_over,
                                  .unlock = unlock,
                                  .history = member_history,
                                  .readings = member_readings,

@@ -436,6 +436,12 @@ int copier_list_pending(UNUSED struct copier *c, UNUSED const char *state_dir,
     return 0;
 }
 
+int copier_each_copy(UNUSED const char *state_dir,
+                     UNUSED int (*each)(void *ctx, const struct disk_copy *copy), UNUSED void *ctx)
+{
+    return 0;
+}
+
 bool copier_holds_mirrored(struct copier *c)
 {
     LIST_EACH (link, &c->jobs) {

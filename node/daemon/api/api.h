@@ -49,6 +49,7 @@ struct volume_question;
 struct store;
 struct store_changes;
 struct survey;
+struct takeover;
 struct transaction;
 struct backup;
 struct backup_draft;
@@ -116,6 +117,10 @@ struct api_backend {
     void (*init)(void *ctx, const struct init_params *init, api_done done, void *owner);
     void (*join)(void *ctx, const struct join_params *join, api_done done, void *owner);
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
+    /* As member_take_over() of node/daemon/member/member.h. May be NULL. */
+    void (*take_over)(void *ctx, bool is_dry_run,
+                      void (*done)(void *owner, int err, const char *why, const struct takeover *t),
+                      void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
     /* Returns the manager's log of notable cluster events, or NULL; see

@@ -60,7 +60,9 @@ void handle_swarm_leave(struct request *r);
 void handle_swarm_inspect(struct request *r);
 void handle_swarm_update(struct request *r);
 void handle_swarm_unlock(struct request *r);
-void handle_swarm_recovery(struct request *r); /* recovery.c */
+void handle_swarm_recovery(struct request *r); /* recovery.c, as the next two */
+void handle_swarm_takeover(struct request *r);
+void handle_swarm_takeover_plan(struct request *r);
 void handle_swarm_single_use_token(struct request *r);
 void handle_swarm_unlock_key(struct request *r);
 /* nodes.c */

@@ -28,6 +28,7 @@ void member_serve(struct member *m)
     m->finder.deadline = 0;
     traffic_turn(m);
     cert_check_renewal(m);
+    takeover_resume(m);
 }
 
 /* --- Start of the program */
@@ -47,11 +48,14 @@ int member_new(const struct member_config *cfg, struct member **out)
     CHECK(uv_timer_init(cfg->loop, &m->settle_timer) == 0);
     CHECK(uv_timer_init(cfg->loop, &m->departure.timer) == 0);
     CHECK(uv_timer_init(cfg->loop, &m->recovery.timer) == 0);
+    CHECK(uv_timer_init(cfg->loop, &m->takeover.timer) == 0);
     m->timer.data = m;
+    m->takeover.timer.data = m;
     m->recovery.timer.data = m;
     m->departure.timer.data = m;
     m->renew_timer.data = m;
     m->settle_timer.data = m;
+    takeover_read(m);
     rc = member_read_identity(m);
     if (rc == 0 && m->identity.is_member)
         rc = member_read_file(m);
@@ -85,6 +89,8 @@ void member_start(struct member *m)
     m->is_runtime_ready = true;
     if (m->state == MEMBER_NONE && !m->identity.is_member && m->overlay != NULL)
         overlay_settle(m->overlay); /* no agent will */
+    if (m->state == MEMBER_NONE && !m->identity.is_member)
+        takeover_resume(m);
     if (m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED || !m->identity.is_member)
         return;
     rc = damage_take_back(m);

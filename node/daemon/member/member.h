@@ -13,6 +13,7 @@
  *     member_new            reads what the last run saved; member_start makes it active again
  *     member_init           creates a cluster with this node as its first manager
  *     member_recover        continues a cluster with this manager alone
+ *     member_take_over      continues alone when the other of two machines is lost
  *     member_restore        continues a cluster from a backup
  *     member_join           joins another node's cluster with a token
  *     member_leave          stops the tasks and deletes the cluster's state from this node
@@ -48,6 +49,7 @@ struct overlay;
 struct overlay_services;
 struct peer_call;
 struct store_changes;
+struct takeover;
 struct task_api;
 
 enum member_state {
@@ -114,6 +116,11 @@ void member_init(struct member *m, const struct init_params *init, member_done d
  *   ERR_FORBIDDEN: not a manager */
 void member_recover(struct member *m, const struct init_params *init, member_done done,
                     void *owner);
+
+/* Done when each volume is in service or has failed; the takeover continues after a restart. A dry run only
+ * checks and chooses. `t` is borrowed for the call, and NULL after an error.  Errors of takeover_check() */
+typedef void (*member_taken_over)(void *owner, int err, const char *why, const struct takeover *t);
+void member_take_over(void *member, bool is_dry_run, member_taken_over done, void *owner);
 
 /* As backup_draft_init(), of this manager's store as it is now.  ERR_UNAVAILABLE: not a manager */
 NODISCARD int member_draft_backup(const struct member *m, struct backup_draft *out,

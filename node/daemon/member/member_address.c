@@ -128,7 +128,7 @@ int member_set_addresses(struct member *m, const struct member_address_request *
 
 int member_keep_addresses(struct member *m, const struct member_address_request *r)
 {
-    const struct member_file *former = &m->former_file;
+    const struct member_file *former = &m->takeover.file.former;
     struct member_address_request kept = {
         .advertise = r->advertise,
         .listen = first_of(r->listen, former->listen),

@@ -4,6 +4,7 @@
  *     node/     identity: keys, certificate, roots (identity.h); file "keys-for"
  *     member/   file "member" (struct member_file) and its spare, file "data-key" (with autolock: in node/)
  *     raft/ store/   of a manager     agent/   the assignment     overlay/   its epoch
+ *     takeover  a file of member_takeover.c, which outlasts the membership
  *
  * A node is a member if its identity has a certificate. It is written last at init and join, and
  * removed first when the node leaves. */

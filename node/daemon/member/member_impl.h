@@ -10,6 +10,7 @@
 #include "node/shared/identity/renewal.h"
 #include "node/shared/identity/unlock_key.h"
 #include "node/shared/object/membership.h"
+#include "node/shared/object/takeover.h"
 #include "node/transport/driver/gossip_driver.h"
 #include "node/transport/link/enroll.h"
 #include "node/transport/link/gossip_streams.h"
@@ -51,6 +52,27 @@
     X(S, 51, STR, LEN(64), entrance_addr, NULL, OPTIONAL)
 FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
 
+/* Contents of the file "<state_dir>/takeover": member_takeover.c. */
+#define TAKEOVER_FILE_FIELDS(X, S)                                                            \
+    X(S, 1, ID, ANY, cluster, NULL, REQUIRED) /* in which the user has chosen */              \
+    X(S, 2, STRUCT, takeover, choice, NULL, OPTIONAL)                                         \
+    X(S, 3, BOOL, ANY, awaits_init, NULL, OPTIONAL) /* a client sends the steps; no choice */ \
+    /* a worker's struct node_keys, and its addresses */                                      \
+    X(S, 4, FIXED, SIZE(4 * CLUSTER_KEY_LEN), keys, NULL, SECRET(OPTIONAL))                   \
+    X(S, 5, STRUCT, member_file, former, NULL, OPTIONAL)
+FIELDS_STRUCT(takeover_file, TAKEOVER_FILE_FIELDS);
+_Static_assert(sizeof(struct node_keys) == 4 * CLUSTER_KEY_LEN,
+               "the file has the keys as they are");
+
+struct takeover_run {
+    struct takeover_file file; /* without a cluster: there is none */
+    uv_timer_t timer;
+    mono_ns patient_until;
+    bool is_busy;           /* a step will call back */
+    member_taken_over done; /* NULL: no request waits */
+    void *owner;
+};
+
 enum leave_step { LEAVE_DEMOTING, LEAVE_LET_GO, LEAVE_STOPPING };
 
 struct departure {
@@ -63,6 +85,7 @@ struct departure {
 struct leave {
     member_done done; /* until the node is drained */
     void *owner;
+    enum member_leave_how how;
     enum leave_step step;
     mono_ns deadline; /* of the step */
     bool is_checking; /* whether the cluster has a quorum that it could lose */
@@ -239,6 +262,7 @@ struct member {
     struct cluster *new_cluster; /* init: proposed once this manager leads */
     struct node *new_node;
     struct recovery_request recovery;
+    struct takeover_run takeover;
     struct leave leave;
     struct departure departure;
 
@@ -246,13 +270,7 @@ struct member {
     void *announced_ctx;
     bool is_closing; /* the parts are being closed */
     bool forgets;    /* and then their state is deleted */
-
-    /* These three fields carry the node's keys and addresses over from its old cluster to its new
-     * one during `shoal recover --take-over`. They stay set until the new cluster exists. */
-    bool takes_over;
-    struct node_keys former_keys;
-    struct member_file former_file;
-    int abandoned; /* the error with which init or join has failed, or 0 */
+    int abandoned;   /* the error with which init or join has failed, or 0 */
     void (*on_closed)(void *ctx);
     void *closed_ctx;
     int open_timers;
@@ -270,7 +288,7 @@ struct member_address_request {
     unsigned data_port;                         /* 0: the same */
 };
 NODISCARD int member_set_addresses(struct member *m, const struct member_address_request *r);
-/* For a takeover: what `r` does not change stays as in m->former_file. */
+/* For a takeover: what `r` does not change stays as it was in the former cluster. */
 NODISCARD int member_keep_addresses(struct member *m, const struct member_address_request *r);
 NODISCARD int member_resolve_addresses(struct member *m);
 
@@ -305,6 +323,20 @@ void join_is_late(struct member *m);
 /* The program stops. While tasks have containers the node stays a member: no one else would remove them. */
 void leave_on_close(struct member *m);
 void leave_on_removed(struct member *m); /* raft has removed this manager */
+
+/* member_takeover.c */
+void takeover_read(struct member *m);   /* at the start of the program */
+void takeover_resume(struct member *m); /* continues a stored takeover, if there is one */
+/* Before a worker leaves: stores its keys and addresses for the next init. */
+NODISCARD int takeover_keep_identity(struct member *m, struct errmsg *why);
+bool takeover_keeps_identity(const struct member *m);
+void takeover_forget(struct member *m); /* the node leaves for another reason */
+void takeover_close(struct member *m);
+
+/* member_refusals.c */
+bool refusals_by_managers(const struct member *m);
+bool refusal_is_worth_reporting(const struct member *m, const struct link_refusal *r);
+bool refusals_are_met(const struct member *m); /* either of these */
 
 /* member_volumes.c: keeps m->description.volumes up to date. */
 void volumes_open(struct member *m);

@@ -99,7 +99,7 @@ static int reuse_former_keys(struct member *m)
 {
     char dir[DAEMON_PATH_MAX + 64];
 
-    m->identity.keys = m->former_keys;
+    memcpy(&m->identity.keys, m->takeover.file.keys, sizeof(m->identity.keys));
     return identity_save(member_dir(m, "node", dir), &m->identity);
 }
 
@@ -146,9 +146,6 @@ static void on_cluster_made(void *owner, int err, const struct errmsg *why)
         return;
     }
     m->state = MEMBER_ACTIVE;
-    m->takes_over = false;
-    sodium_memzero(&m->former_keys, sizeof(m->former_keys));
-    fields_deinit(&member_file_type, &m->former_file);
     log_info("member", "cluster %s, node %s", m->identity.cert.cluster.text,
              m->identity.cert.node.text);
     member_serve(m);
@@ -182,6 +179,7 @@ void member_init(struct member *m, const struct init_params *init, member_done d
                                                       .listen = init->listen,
                                                       .data_addr = init->data_addr,
                                                       .data_port = init->data_port };
+    const bool takes_over = takeover_keeps_identity(m);
     int rc;
 
     if (init->force_new_cluster && m->state == MEMBER_ACTIVE) {
@@ -192,9 +190,9 @@ void member_init(struct member *m, const struct init_params *init, member_done d
         return;
     randombytes_buf(&m->file.raft_id, sizeof(m->file.raft_id));
     m->file.raft_id |= 1; /* never 0 */
-    rc = m->takes_over ? member_keep_addresses(m, &addresses) : member_set_addresses(m, &addresses);
+    rc = takes_over ? member_keep_addresses(m, &addresses) : member_set_addresses(m, &addresses);
     if (rc == 0)
-        rc = m->takes_over ? reuse_former_keys(m) : member_make_keys(m);
+        rc = takes_over ? reuse_former_keys(m) : member_make_keys(m);
     if (rc == 0)
         rc = member_read_data_key(m);
     m->new_cluster = calloc(1, sizeof(*m->new_cluster));

@@ -14,6 +14,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/manager/control/admit/takeover.h"
 
 #define STEP_MS   100
 #define DEMOTE_NS (5 * NS_PER_S)
@@ -153,6 +154,8 @@ static void on_departed(void *owner, int err, const char *why)
         m->leave.done(m->leave.owner, err, why);
         return;
     }
+    if (m->leave.how != LEAVE_TO_TAKE_OVER)
+        takeover_forget(m);
     recover_close(m);
     member_finish(m, ERR_UNAVAILABLE, "this node is leaving the cluster"); /* a join in progress */
     m->done = m->leave.done;
@@ -199,6 +202,7 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     bool is_closed = m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED;
     bool is_manager = m->manager != NULL && !m->closing_manager;
     struct errmsg why = { "" };
+    int rc;
 
     if (m->state != MEMBER_ACTIVE && (!is_closed || how != LEAVE_FORCED)) {
         done(owner, ERR_NOT_FOUND, "This node is not part of a swarm");
@@ -217,24 +221,14 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     }
     if (how == LEAVE_TO_TAKE_OVER &&
         member_list_count_others(&m->members, &m->identity.cert.node) > 1) {
-        done(owner, ERR_INVALID,
-             "--take-over is for two machines only, but this cluster has more. A takeover would "
-             "split the cluster in two if the lost manager came back. Start that manager again, or "
-             "restore a backup of the cluster with `shoal restore`. If neither is possible, make "
-             "sure that the manager never returns, and start a new cluster here with `shoal leave "
-             "--force` and `shoal init`. Then repeat this command to recover this node's copies of "
-             "the volumes");
+        done(owner, ERR_INVALID, TAKEOVER_OF_TOO_MANY);
         return;
     }
-    fields_deinit(&member_file_type, &m->former_file);
-    if (how == LEAVE_TO_TAKE_OVER &&
-        fields_copy(&member_file_type, &m->file, &m->former_file) < 0) {
-        done(owner, -ENOMEM, "out of memory");
+    if (how == LEAVE_TO_TAKE_OVER && (rc = takeover_keep_identity(m, &why)) < 0) {
+        done(owner, rc, why.text);
         return;
     }
-    m->takes_over = how == LEAVE_TO_TAKE_OVER;
-    m->former_keys = m->takes_over ? m->identity.keys : (struct node_keys){ 0 };
-    m->leave = (struct leave){ .done = done, .owner = owner, .step = LEAVE_DEMOTING };
+    m->leave = (struct leave){ .done = done, .owner = owner, .how = how, .step = LEAVE_DEMOTING };
     m->leave.is_checking = is_manager && !is_closed && costs_majority(m, &why);
     if (m->leave.is_checking)
         manager_read(m->manager, on_quorum_checked, m);

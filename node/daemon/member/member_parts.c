@@ -631,7 +631,6 @@ static void on_timer_closed(uv_handle_t *handle)
     identity_deinit(&m->identity);
     member_list_deinit(&m->members);
     fields_deinit(&member_file_type, &m->file);
-    fields_deinit(&member_file_type, &m->former_file);
     fields_deinit(&node_description_type, &m->claimed);
     fields_deinit(&cluster_record_type, &m->record);
     sodium_memzero(m->data_key, sizeof(m->data_key));
@@ -654,7 +653,8 @@ static void close_rest(void *ctx)
         m->overlay = NULL;
         overlay_close(overlay, close_rest, m);
     } else {
-        m->open_timers = 5;
+        m->open_timers = 6;
+        uv_close((uv_handle_t *)&m->takeover.timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->recovery.timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->departure.timer, on_timer_closed);
         uv_close((uv_handle_t *)&m->timer, on_timer_closed);
@@ -762,6 +762,7 @@ void member_close(struct member *m, void (*on_closed)(void *ctx), void *ctx)
     m->on_closed = on_closed;
     m->closed_ctx = ctx;
     m->on_announced = NULL;
+    takeover_close(m);
     member_finish(m, ERR_CLOSED, "the daemon is stopping"); /* a join, for example */
     if (m->state == MEMBER_PENDING)
         m->forgets = true; /* an incomplete init or join is undone */

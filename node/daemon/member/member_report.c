@@ -20,7 +20,6 @@
 
 #define INODES_FREE_MIN   256
 #define GOSSIP_SILENCE_NS (10 * NS_PER_S)
-#define REFUSAL_KEPT_NS   (30 * NS_PER_S)
 #define DUPLICATE_KEPT_NS (150 * NS_PER_S) /* gossip repeats its notice at least once a minute */
 
 static void read_machine(const char *state_dir, struct node_report *out)
@@ -214,39 +213,13 @@ static int find_relayed_manager(const struct member *m, struct node_report *out)
     return 0;
 }
 
-static bool is_refused(const struct member *m)
-{
-    for (size_t i = 0; i < m->finder.manager_count; i++)
-        if (link_is_refused(m->links, &m->finder.managers[i]))
-            return true;
-    return false;
-}
-
-/* A worker reports only what keeps it from the managers. A manager leaves out nodes that a user has removed,
- * and lists of members that were only behind. */
-static bool is_worth_reporting(const struct member *m, const struct link_refusal *r)
-{
-    bool is_listed = member_list_has(&m->members, &r->node);
-
-    if (id_is_none(&r->node) || uv_hrtime() - r->at > REFUSAL_KEPT_NS ||
-        link_is_up(m->links, &r->node))
-        return false;
-    if (!r->is_by_peer && (r->reason == ERR_UNAVAILABLE || r->reason == ERR_REMOVED))
-        return member_manager(m) != NULL && !is_listed && r->reason == ERR_UNAVAILABLE &&
-               !member_list_has_removed(&m->members, &r->node);
-    for (size_t i = 0; m->is_searching && i < m->finder.manager_count; i++)
-        if (id_equal(&m->finder.managers[i], &r->node))
-            return true;
-    return member_manager(m) != NULL && is_listed && r->reason != ERR_UNAVAILABLE;
-}
-
 static int read_refused_links(const struct member *m, struct node_report *out)
 {
     for (size_t i = 0; i < LINK_REFUSALS_MAX; i++) {
         const struct link_refusal *r = &links_refusals(m->links)[i];
         struct refused_link *link;
 
-        if (!is_worth_reporting(m, r))
+        if (!refusal_is_worth_reporting(m, r))
             continue;
         link = LIST_ADD(&out->refused_links);
         if (link == NULL || str_set(&link->name, member_list_has(&m->members, &r->node)
@@ -367,7 +340,7 @@ int member_report(void *member, struct node_report *out)
     out->cert_end = m->identity.cert.not_after;
     out->applied = manager == NULL ? 0 : store_applied(manager_store(manager));
     out->lacks_manager = manager == NULL && m->is_searching;
-    out->is_refused = is_refused(m);
+    out->is_refused = refusals_by_managers(m);
     rc = read_overlay(m, out);
     if (rc == 0)
         rc = read_refused_links(m, out);

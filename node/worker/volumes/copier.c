@@ -24,6 +24,7 @@
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "base/time/timer_scale.h"
+#include "node/shared/object/takeover.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/volumes/barrier.h"
@@ -588,6 +589,44 @@ int copier_list_pending(struct copier *c, const char *state_dir, struct pending_
         return -ENOMEM;
     s.dir = path_of("%s/" COPIES_DIR, state_dir);
     return dir_each(s.dir.text, note_pending, &s) == -ENOMEM ? -ENOMEM : 0;
+}
+
+struct copy_search {
+    struct path dir;
+    int (*each)(void *ctx, const struct disk_copy *copy);
+    void *ctx;
+};
+
+static int note_copy(void *arg, UNUSED int dir_fd, const char *entry)
+{
+    const struct copy_search *s = arg;
+    const struct path dir = path_of("%s/%s", s->dir.text, entry), name = staging_name(dir.text);
+    struct disk_copy copy = { .volume = str_or(name.text, "unnamed") };
+    struct volume_sync files = { 0 };
+    struct path source;
+
+    if (id_parse(slice_of_str(entry), &copy.id) < 0 || !has_data(dir.text) ||
+        access(path_of("%s/" MIRROR_REMOVED, dir.text).text, F_OK) == 0)
+        return 0;
+    if (mirror_image_room(dir.text) > 0 && !mirror_describe(dir.text, &copy))
+        return 0;
+    if (!copy.is_image && staging_describe(dir.text, &files, &(struct errmsg){ "" }) == 1)
+        copy.time = files.taken_at;
+    fields_deinit(&volume_sync_type, &files);
+    source = names_copied(copy.volume, &copy.id);
+    copy.source = source.text;
+    return s->each(s->ctx, &copy);
+}
+
+int copier_each_copy(const char *state_dir, int (*each)(void *ctx, const struct disk_copy *copy),
+                     void *ctx)
+{
+    struct copy_search s = { path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir), each, ctx };
+
+    if (dir_each(s.dir.text, note_copy, &s) == -ENOMEM)
+        return -ENOMEM;
+    s.dir = path_of("%s/" COPIES_DIR, state_dir);
+    return dir_each(s.dir.text, note_copy, &s) == -ENOMEM ? -ENOMEM : 0;
 }
 
 /* --- Life */

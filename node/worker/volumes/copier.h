@@ -63,6 +63,12 @@ void copier_describe_left(const char *state_dir, struct errmsg *out);
 NODISCARD int copier_list_pending(struct copier *c, const char *state_dir,
                                   struct pending_copy_list *out);
 
+/* Calls `each` for the same copies, and also for those that have a command. It stops at -ENOMEM from `each`,
+ * and returns that. Blocks briefly. */
+struct disk_copy;
+NODISCARD int copier_each_copy(const char *state_dir,
+                               int (*each)(void *ctx, const struct disk_copy *copy), void *ctx);
+
 /* Serves another node's PEER_VOLUME_FILES, PEER_VOLUME_SYNC or PEER_MIRROR request. The request
  * names a copy of a volume. Returns ERR_FORBIDDEN unless the managers have told this node to accept
  * data for that copy from the requesting node. */

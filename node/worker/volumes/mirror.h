@@ -44,6 +44,9 @@ NODISCARD int mirror_release(struct copy *c);
 NODISCARD int mirror_extract(struct copy *c, bool is_orphan);
 NODISCARD int mirror_discard(struct copy *c);
 
+/* Sets what the image in `dir` tells about its data. False: it was never used, and has none. On any thread. */
+bool mirror_describe(const char *dir, struct disk_copy *out);
+
 /* Returns whether a user removed the mirrored volume while it was mounted on this node. */
 bool mirror_is_removed(const struct copy *c);
 /* Starts to save the data of a removed mirrored volume, which is kept for a day in case the user

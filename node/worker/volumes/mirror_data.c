@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "node/shared/object/takeover.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
@@ -35,24 +36,37 @@
 #define BUSY_POLL_MS 20
 
 /* Unlike mirror_image_open(), it also works while a process has the copy. */
-static int peek(const struct copy *c, struct mirror_image *out)
+static int peek(const char *dir, struct mirror_image *out)
 {
     int rc;
 
     *out = (struct mirror_image){ .image_fd = -1 };
-    out->state_fd = open(path_of("%s/state", mirror_dir(c).text).text, O_RDONLY | O_CLOEXEC);
+    out->state_fd = open(path_of("%s/state", dir).text, O_RDONLY | O_CLOEXEC);
     rc = out->state_fd < 0 ? -errno : mirror_image_load(out, NULL);
     mirror_image_close(out);
     return rc;
 }
 
 /* Returns whether no process has ever served the image. */
-static bool is_unused(const struct copy *c)
+static bool is_unused(const char *dir)
 {
     struct mirror_image image;
-    int rc = peek(c, &image);
+    int rc = peek(dir, &image);
 
     return rc == -ENOENT || (rc == 0 && image.header.state.set.version == 0);
+}
+
+bool mirror_describe(const char *dir, struct disk_copy *out)
+{
+    struct mirror_image image;
+    struct stat st;
+    const bool is_whole = peek(dir, &image) == 0 && !image.header.state.is_partial;
+
+    out->is_image = true;
+    out->is_behind = !is_whole || image.header.state.is_behind;
+    if (is_whole && stat(path_of("%s/image", dir).text, &st) == 0)
+        out->time = (wall_ns)st.st_mtime * (wall_ns)NS_PER_S;
+    return !is_unused(dir);
 }
 
 /* --- Copying between a directory and the image, which no process serves meanwhile */
@@ -229,7 +243,7 @@ int mirror_give_name(struct copy *c, const char *volume)
 
     if (!mirrored_by(data_dir.text, c->id.text))
         return 0;
-    if (data_dir_is_empty(data_dir.text) && !is_unused(c))
+    if (data_dir_is_empty(data_dir.text) && !is_unused(mirror_dir(c).text))
         rc = retired_set(data_dir.text);
     if (rc < 0)
         return errmsg_system(&c->job.errmsg, rc, "cannot mark %s", data_dir.text);
@@ -352,7 +366,7 @@ int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
 {
     const bool precopies = c->report.command.mirror->precopies;
     struct mirror_image image;
-    int rc = peek(c, &image);
+    int rc = peek(mirror_dir(c).text, &image);
 
     if (rc == -ENOENT) {
         rc = !precopies ? make_image(c) : c->is_precopied ? 0 : precopy(c);
@@ -360,7 +374,7 @@ int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
         if (rc < 0 && !(c->job.is_cancelled && c->is_precopied))
             IGNORE(mirror_discard(c)); /* the sweep tries again */
         else if (rc == 0 && !precopies)
-            rc = peek(c, &image);
+            rc = peek(mirror_dir(c).text, &image);
     }
     memcpy(out_key, image.key, MIRROR_KEY_LEN);
     return rc;
@@ -373,7 +387,7 @@ int mirror_release(struct copy *c)
     const struct path name = staging_name(mirror_dir(c).text);
     const char *volume = str_or(name.text, "unnamed");
     struct mirror_image image;
-    int rc = peek(c, &image) == -ENOENT ? 0 : mirror_stop(c, volume);
+    int rc = peek(mirror_dir(c).text, &image) == -ENOENT ? 0 : mirror_stop(c, volume);
 
     return rc < 0 ? rc : mirror_give_name(c, volume);
 }
@@ -465,8 +479,9 @@ int mirror_extract(struct copy *c, bool is_orphan)
     rc = mirror_release(c);
     if (rc < 0)
         return rc;
-    rc = peek(c, &image);
-    empty.is_worthless = mirror_image_room(dir.text) == 0 || (rc == 0 && is_orphan && is_unused(c));
+    rc = peek(mirror_dir(c).text, &image);
+    empty.is_worthless =
+        mirror_image_room(dir.text) == 0 || (rc == 0 && is_orphan && is_unused(mirror_dir(c).text));
     if (deletion_refusal(&empty) == NULL)
         return mirror_discard(c);
     if (rc < 0 || (is_orphan && image.header.state.is_partial))

@@ -100,6 +100,27 @@ TEST(test_a_join_can_be_repeated_after_a_power_cut)
     expect_saved("node", "keys-for");
 }
 
+TEST(test_a_takeover_is_on_disk_before_the_worker_leaves)
+{
+    struct host_node *n = &hosts.nodes[1];
+    struct node_keys keys;
+
+    assert_int_equal(host_init(&hosts.nodes[0]), 0);
+    assert_int_equal(host_join(n, &hosts.nodes[0], ROLE_WORKER), 0);
+    keys = n->member->identity.keys;
+    host_node_stop(&hosts.nodes[0]);
+    flushes_watch();
+    assert_int_equal(host_leave(n, LEAVE_TO_TAKE_OVER), 0);
+    expect_flush("write */takeover*", "flush */takeover*", "remove */membership");
+
+    host_node_stop(n);
+    host_node_start(n);
+    assert_int_equal(host_init(n), 0);
+    assert_memory_equal(&n->member->identity.keys, &keys, sizeof(keys));
+    HOSTS_UNTIL(&hosts, access(path_of("%s/takeover", n->state_dir).text, F_OK) < 0);
+    expect_flush("remove */takeover", path_of("flush %s", n->state_dir).text, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +128,8 @@ int main(void)
                                         open_one, close_hosts),
         cmocka_unit_test_setup_teardown(test_a_join_can_be_repeated_after_a_power_cut, open_two,
                                         close_hosts),
+        cmocka_unit_test_setup_teardown(test_a_takeover_is_on_disk_before_the_worker_leaves,
+                                        open_two, close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,6 +10,7 @@
 #include "node/shared/object/catalog.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/point_marks.h"
+#include "node/shared/object/takeover.h"
 #include "node/shared/report/timeline_report.h"
 #include "tests/support/generated.h"
 
@@ -56,6 +57,8 @@ static const struct own_route {
     { "POST /log-level", "Change it until the daemon restarts", .query = "level!", .out.more = "Level" },
     { "POST /swarm/token", "Make a join token for one use", .query = "role!", .out.more = "Token ExpiresAt" },
     { "GET /swarm/recovery", "What a recovery from this manager would keep", .out.type = &state_summary_type },
+    { "GET /swarm/takeover", "Whether the survivor of two machines may take over, and with which copies", .out.type = &takeover_type },
+    { "POST /swarm/takeover", "Take over; answers when each volume is in service or has failed", .out.type = &takeover_type },
     { "GET /swarm/backup", "A backup of the cluster's state; `stale=1` needs no leader",
       .query = "stale", .out.media = BINARY },
     { "GET /swarm/backupkey", "The key of those backups", .query = "stale", .out.more = "BackupKey" },

@@ -1,9 +1,11 @@
 /* Shows what this manager's own copy of the cluster's state has, also when a majority of
- * the managers is lost. */
+ * the managers is lost; and answers the requests of a takeover. */
 #include <errno.h>
 
+#include "base/err.h"
 #include "node/daemon/api/http/server.h"
 #include "node/shared/backup/state_summary.h"
+#include "node/shared/object/takeover.h"
 
 static int add_managers(const struct store *s, struct str_list *names)
 {
@@ -53,4 +55,37 @@ void handle_swarm_recovery(struct request *r)
             fields_to_json(&state_summary_type, &sum, FIELDS_JSON_PLAIN, &json)); /* stays NULL */
     fields_deinit(&state_summary_type, &sum);
     reply_json(r, MHD_HTTP_OK, json);
+}
+
+static void on_takeover(void *owner, int err, const char *why, const struct takeover *t)
+{
+    struct request *r = owner;
+
+    if (!request_is_over(r) && err < 0)
+        reply_error(r, err, why);
+    else if (!request_is_over(r))
+        reply_object(r, &takeover_type, t);
+    request_release(r);
+}
+
+static void take_over(struct request *r, bool is_dry_run)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+
+    if (b->take_over == NULL) {
+        reply_error(r, ERR_UNSUPPORTED, NULL);
+        return;
+    }
+    request_hold(r);
+    b->take_over(b->ctx, is_dry_run, on_takeover, r);
+}
+
+void handle_swarm_takeover_plan(struct request *r)
+{
+    take_over(r, /*is_dry_run=*/true);
+}
+
+void handle_swarm_takeover(struct request *r)
+{
+    take_over(r, /*is_dry_run=*/false);
 }

@@ -47,6 +47,8 @@ static const struct route routes[] = {
     { "POST", "swarm/update", ROUTE_MANAGER, handle_swarm_update, ACCESS_ADMIN },
     { "POST", "swarm/token", ROUTE_MANAGER, handle_swarm_single_use_token, ACCESS_ADMIN },
     { "GET", "swarm/recovery", ROUTE_LOCAL, handle_swarm_recovery, ACCESS_ADMIN },
+    { "GET", "swarm/takeover", ROUTE_LOCAL, handle_swarm_takeover_plan, ACCESS_ADMIN },
+    { "POST", "swarm/takeover", ROUTE_LOCAL, handle_swarm_takeover, ACCESS_ADMIN },
     { "GET", "swarm/backup", ROUTE_LOCAL, handle_swarm_backup, ACCESS_ADMIN },
     { "GET", "swarm/backupkey", ROUTE_LOCAL, handle_swarm_backup_key, ACCESS_ADMIN },
     { "POST", "swarm/backupkey", ROUTE_MANAGER, handle_swarm_backup_key_rotate, ACCESS_ADMIN },

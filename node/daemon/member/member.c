@@ -143,6 +143,7 @@ void member_container(struct member *m, enum container_event_kind kind,
         agent_driver_container_event(m->agent, kind, info);
     if (info->event_volumes != NULL && info->event_volumes->count > 0)
         volumes_changed(m);
+    fence_on_container(m, info);
 }
 
 void member_find_image_keeper(struct member *m, const char *reference, bool wants_source,
@@ -175,6 +176,7 @@ void member_tick(struct member *m)
         task_tokens_tick(m->tokens);
     problems_tick(m);
     observed_tick(m);
+    fence_tick(m);
     volumes_tick(m);
     own_images_turn(m);
     restore_call_workers(m);

@@ -333,6 +333,10 @@ bool takeover_keeps_identity(const struct member *m);
 void takeover_forget(struct member *m); /* the node leaves for another reason */
 void takeover_close(struct member *m);
 
+/* member_fence.c */
+void fence_tick(struct member *m);
+void fence_on_container(struct member *m, const struct container_info *info);
+
 /* member_refusals.c */
 bool refusals_by_managers(const struct member *m);
 bool refusal_is_worth_reporting(const struct member *m, const struct link_refusal *r);

@@ -192,6 +192,7 @@ shoal_add_test(scenario/sim/cluster_clumsy 300 ${sim} --once --seed 1 --count ${
 shoal_add_test(scenario/sim/cluster_moves 300 ${sim} --once --seed 1 --count ${count} --set volumes=1 --set mix=0
   --set services=0 --set computers=3 --set duration_ms=12000 --set think_ms=600)
 shoal_add_test(scenario/sim/cluster_recovery 300 ${sim} --once --seed 1 --count ${count} --set recovery=1)
+shoal_add_test(scenario/sim/cluster_takeover 300 ${sim} --once --seed 1 --count ${count} --set takeover=1)
 shoal_add_test(scenario/sim/cluster_addresses 300 ${sim} --once --seed 1 --count ${count} --set addresses=2)
 shoal_add_test(scenario/sim/cluster_mirrors 300 ${sim} --once --seed 1 --count ${count} --set mirrors=1)
 math(EXPR exits "${count} / 2")

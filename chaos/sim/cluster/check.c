@@ -310,7 +310,8 @@ static void trace_change(struct daemon *d, const struct store_change *c)
 void check_reset(struct daemon *d, const struct store *s)
 {
     d->store_hash = 0;
-    if (!d->loop.dead && manager_of(d) != NULL && manager_store(manager_of(d)) == s)
+    if (!d->loop.dead && !d->world->is_split && manager_of(d) != NULL &&
+        manager_store(manager_of(d)) == s)
         compare_store(d, NULL);
 }
 
@@ -319,7 +320,7 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
     struct world *w = d->world;
     uint64_t index;
 
-    if (d->loop.dead || d->member->manager == NULL)
+    if (d->loop.dead || d->member->manager == NULL || w->is_split)
         return;
     index = store_applied(manager_store(d->member->manager));
     if (w->checks->stores[index % ENTRIES_MAX] == 0) {

@@ -437,9 +437,21 @@ int copier_list_pending(UNUSED struct copier *c, UNUSED const char *state_dir,
 }
 
 int copier_each_copy(UNUSED const char *state_dir,
-                     UNUSED int (*each)(void *ctx, const struct disk_copy *copy), UNUSED void *ctx)
+                     int (*each)(void *ctx, const struct disk_copy *copy), void *ctx)
 {
-    return 0;
+    const struct computer *c = running_daemon()->computer;
+    int rc = 0;
+
+    for (const struct omap_node *n = omap_first(&c->copies); n != NULL && rc == 0;
+         n = omap_next(n)) {
+        const struct sim_copy *copy = omap_value(n);
+        const struct path source = kept_name(copy, "copied");
+
+        if (copy->staged == STAGED_COMPLETE)
+            rc = each(ctx, &(struct disk_copy){
+                               .id = copy->id, .volume = copy->volume, .source = source.text });
+    }
+    return rc;
 }
 
 bool copier_holds_mirrored(struct copier *c)

@@ -75,7 +75,7 @@ int __wrap_identity_save_membership(const char *dir, const struct identity *id)
     mono_ns now = d->world->clock.now;
     int rc = __real_identity_save_membership(dir, id);
 
-    if (id->is_member && c->is_outside && !d->loop.dead)
+    if (id->is_member && c->is_outside && !d->loop.dead && !d->world->is_split)
         joins_on_grant(c, &id->cert);
     if (rc < 0 || d->loop.dead)
         return rc;
@@ -83,7 +83,7 @@ int __wrap_identity_save_membership(const char *dir, const struct identity *id)
         world_fail(d->world, "%u forgets its membership, but keeps containers of tasks", c->index);
     if (c->is_outside)
         c->joined_at = now;
-    else if (!id->is_member)
+    else if (!id->is_member && !d->world->is_split)
         joins_begin(c, 8000); /* it has left, and comes back as a new node */
     if (c->cert.not_after != id->cert.not_after) {
         d->world->result.renewals += !c->is_outside;

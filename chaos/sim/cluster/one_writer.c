@@ -35,7 +35,7 @@ static void check_writers_on(const struct computer *at, struct computer *c,
         if (other == k || other->state != CONTAINER_RUNNING || its == NULL ||
             strcmp(its, name) != 0)
             continue;
-        if (at != c && c->world->recovery != NULL)
+        if (at != c && (c->world->recovery != NULL || c->world->is_split))
             continue; /* its user goes on without waiting for the holder */
         if (at != c && c->world->mirrors != NULL)
             continue; /* a former holder can acknowledge no write, which mirror_user.c checks */

@@ -169,6 +169,7 @@ struct world {
     struct computer *victim; /* of the adversary's present act; NULL: any */
     unsigned birth_step;
     bool is_born, over, healing;
+    bool is_split;      /* by a takeover: the rules for one cluster and one log no longer apply */
     bool has_adversary; /* the users have finished their preparations, and faults may happen */
     mono_ns calm_since; /* no fault of network or process from then on */
     mono_ns accident;   /* the last time that a program ended by itself */
@@ -313,6 +314,10 @@ void drill_heal(struct world *w); /* also waits until the cluster has settled */
 /* --- overload.c: all processors are slow for a while */
 void overload_narrow(struct cluster_options *o);
 void overload_drill(struct world *w);
+
+/* --- takeover.c: one of two computers continues alone */
+void takeover_narrow(struct cluster_options *o);
+void takeover_run(struct world *w);
 
 /* --- lan.c, addresses.c: a floating address */
 bool lan_gets_answer(const struct computer *client, const struct computer *c); /* for the address */

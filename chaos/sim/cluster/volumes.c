@@ -196,7 +196,7 @@ static void check_plain_start(struct computer *c, const struct sim_container *k,
 
     if (data->at != NULL && content == data->content)
         w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
-    else if (data->at != NULL && w->recovery == NULL && !is_superseded(data, k) &&
+    else if (data->at != NULL && w->recovery == NULL && !w->is_split && !is_superseded(data, k) &&
              !is_unbound(data, data->epoch))
         world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
                    k->task.text, content == 0 ? "an empty" : "an old copy of", name,

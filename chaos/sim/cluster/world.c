@@ -211,6 +211,7 @@ static struct world *world_new(const struct cluster_options *o)
     receiver_narrow(&w->options);
     recovery_narrow(&w->options);
     overload_narrow(&w->options);
+    takeover_narrow(&w->options);
     year_narrow(&w->options);
     o = &w->options;
     prng_init(&root, o->seed);
@@ -433,6 +434,8 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     give_birth(w);
     if (o->overload != 0)
         overload_drill(w);
+    else if (o->takeover != 0)
+        takeover_run(w);
     else if (o->year != 0)
         year_run(w);
     else

@@ -58,6 +58,7 @@
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another")   \
     X(mirrors, "1: the only user has a mirrored volume; 2: its steps fail")        \
     X(receivers, "1: the managers send notifications to a receiver")               \
+    X(takeover, "1: one of two computers is lost, and the other takes over")       \
     X(year, "so many acts of an owner, each followed by the loss of each machine") \
     X(overload, "processors are so many times slower for duration_ms")             \
     X(restarts, "then: 1 the workers restart, 2 all do, 3 all are killed")         \
@@ -96,6 +97,7 @@
     X(TALLY_REFRESHES, "standby copies made")                \
     X(TALLY_FAILOVERS, "failovers")                          \
     X(TALLY_ADOPTIONS, "adoptions")                          \
+    X(TALLY_TAKEOVERS, "takeovers")                          \
     X(TALLY_RESTORES, "restores of the cluster")             \
     X(TALLY_LOST_DISKS, "lost disks")                        \
     X(TALLY_SPARED, "volumes spared")                        \

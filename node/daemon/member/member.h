@@ -137,6 +137,7 @@ void member_join(struct member *m, const struct join_params *join, member_done d
 
 enum member_leave_how {
     LEAVE_CAREFULLY,
+    LEAVE_UNCHECKED, /* the same, but no leader has said whether the node has last copies */
     LEAVE_FORCED,
     /* The worker of a two-machine cluster leaves to start a new cluster, because the manager is
      * lost. The next member_init() reuses the worker's keys. If the lost manager returns, it sees

@@ -322,6 +322,8 @@ NODISCARD int join_set_peer(struct member *m, const struct id *node, struct link
 void join_is_late(struct member *m);
 /* The program stops. While tasks have containers the node stays a member: no one else would remove them. */
 void leave_on_close(struct member *m);
+/* What the user should know after the node has left; `copies` is copier_describe_left(). */
+struct errmsg leave_warning(const struct member *m, const char *copies);
 void leave_on_removed(struct member *m); /* raft has removed this manager */
 
 /* member_takeover.c */

@@ -1,7 +1,7 @@
 /* node/daemon/member/member_last_copies.c - Hands over a worker's last copies of volumes and images
  * before it leaves the cluster. The worker asks the leader at each tick, until it may leave or is
- * refused. Without a first answer it leaves anyway, because its cluster may be gone. Once it has been
- * told to wait, it never leaves without permission. */
+ * refused. Without a first answer it leaves with a warning, because its cluster may be gone. Once it
+ * has been told to wait, it never leaves without permission. */
 #include "node/daemon/member/member_last_copies.h"
 
 #include "base/err.h"
@@ -94,22 +94,22 @@ int member_serve_last_copies(const struct peer_call *call)
 
 /* --- The worker */
 
-/* Leaves the cluster, unless `err` is negative. */
-static void end(struct member *m, int err, const char *why)
+/* `outcome` is an enum member_leave_how, or an error by which the node stays. */
+static void end(struct member *m, int outcome, const char *why)
 {
     const struct hand_over h = m->hand_over;
 
     m->hand_over = (struct hand_over){ .done = NULL };
-    if (err < 0)
-        h.done(h.owner, err, why);
+    if (outcome < 0)
+        h.done(h.owner, outcome, why);
     else
-        member_leave(m, LEAVE_CAREFULLY, h.done, h.owner);
+        member_leave(m, (enum member_leave_how)outcome, h.done, h.owner);
 }
 
 static void on_silence(struct member *m)
 {
     if (m->hand_over.told_to_wait_at == 0)
-        end(m, 0, "");
+        end(m, LEAVE_UNCHECKED, "");
     else if (uv_hrtime() - m->hand_over.told_to_wait_at >= SILENCE_NS)
         end(m, ERR_IN_USE,
             "the managers have stopped answering while this node handed over the last copy of a "
@@ -139,7 +139,7 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
     else if (a->must_wait)
         m->hand_over.told_to_wait_at = uv_hrtime();
     else
-        end(m, str_is_empty(a->refusal) ? 0 : ERR_IN_USE, a->refusal);
+        end(m, str_is_empty(a->refusal) ? LEAVE_CAREFULLY : ERR_IN_USE, a->refusal);
 }
 
 static void ask(struct member *m, enum peer_request kind)

@@ -140,6 +140,19 @@ void leave_on_close(struct member *m)
         m->forgets = false;
 }
 
+struct errmsg leave_warning(const struct member *m, const char *copies)
+{
+    const bool is_unchecked = m->leave.how == LEAVE_UNCHECKED;
+    struct errmsg text;
+
+    errmsg_set(&text, 0, "%s%s%s",
+               is_unchecked ? "no leader has answered, so it was not checked whether this node has "
+                              "the last copy of a volume or image; keep its disk until you know"
+                            : "",
+               is_unchecked && copies[0] != '\0' ? ". Also, " : "", copies);
+    return text;
+}
+
 void leave_on_removed(struct member *m)
 {
     m->leave.is_let_go = true;

@@ -678,7 +678,7 @@ static void reset_membership(struct member *m)
     m->contact_count = 0;
     report_answers(m);
     copier_describe_left(m->cfg.options->state_dir, &warning);
-    member_finish(m, err, err < 0 ? m->error : warning.text);
+    member_finish(m, err, err < 0 ? m->error : leave_warning(m, warning.text).text);
 }
 
 static void after_close(struct member *m)

@@ -41,3 +41,8 @@ expect_success '^200$' api 3 POST /swarm/leave
 expect_within 60 db_is_on 1
 expect_prints "$before" tree_describe "$(data_on 1)"
 for i in 2 3; do expect_within 60 shoal 1 node rm "h$i"; done
+
+say "-- a worker without a leader says that it could not check"
+expect_exit 0 shoal 2 join --token "$(shoal 1 token worker -q)" --advertise-addr "$(address 2)" "$(address 1):2377"
+daemon_stop 1
+expect_success 'not checked whether this node has the last copy' shoal 2 leave

@@ -242,6 +242,22 @@ static void fetch_next(struct member *m)
     }
 }
 
+bool own_images_take_tags(struct member *m)
+{
+    bool has_all = true;
+
+    for (size_t i = 0; i < m->record.kept_images.count; i++) {
+        struct kept_image *kept = &m->record.kept_images.items[i];
+
+        if (!lists(m, image_key(kept->reference)) || image_tag_key(kept->reference) == 0)
+            continue;
+        kept->takes_tag = true;
+        has_all = has_all && !is_lacking(m, kept);
+    }
+    own_images_turn(m);
+    return has_all && m->own_images.listing == NULL;
+}
+
 /* --- Life */
 
 void own_images_turn(struct member *m)

@@ -220,6 +220,15 @@ static void turn_as_manager(struct member *m)
     }
 }
 
+/* The services that know images by their digests end with the cluster. New ones will ask for the tags. */
+static void leave(struct member *m)
+{
+    if (!own_images_take_tags(m) && uv_hrtime() < m->takeover.patient_until)
+        return;
+    m->takeover.is_busy = true;
+    member_leave(m, LEAVE_TO_TAKE_OVER, on_step, m);
+}
+
 static bool is_outdated(const struct member *m)
 {
     const struct takeover_file *f = &m->takeover.file;
@@ -250,8 +259,7 @@ static void on_turn(uv_timer_t *timer)
         m->takeover.is_busy = true;
         member_init(m, &(struct init_params){ .spec = &(struct cluster_spec){ 0 } }, on_step, m);
     } else if (!f->choice.keeps_cluster && is_in_former_cluster(m)) {
-        m->takeover.is_busy = true;
-        member_leave(m, LEAVE_TO_TAKE_OVER, on_step, m);
+        leave(m);
     } else if (member_manager(m) != NULL) {
         turn_as_manager(m);
     }

@@ -101,7 +101,7 @@ static bool has_enough(const struct service *s)
            (previous == NULL || strncmp(previous->task.container->image, "bad", 3) != 0);
 }
 
-static bool is_served(const struct world *w, const struct computer *c, const struct id *service)
+bool request_is_served(const struct world *w, const struct computer *c, const struct id *service)
 {
     const struct omap_node *at = NULL;
     const struct id *task;
@@ -160,7 +160,7 @@ void check_requests(struct computer *c)
         if (s->endpoint.ports.count == 0 || strcmp(s->spec.name, MIX_SERVICE) == 0)
             continue;
         watch_service(w, manager_store(manager_of(leader)), s, &since);
-        if (w->clock.now > *since + SERVED_NS && !is_served(w, c, &s->id))
+        if (w->clock.now > *since + SERVED_NS && !request_is_served(w, c, &s->id))
             world_fail(w, "%u: a request to %s finds no backend", c->index, s->spec.name);
     }
 }

@@ -117,6 +117,10 @@ static void count(void)
 
 static void totals(void)
 {
+    if (options.story != 0) {
+        printf("no rule was broken\n");
+        return;
+    }
     printf("%" PRIu64 " events; %" PRIu64 " entries applied, %" PRIu64
            " requests acknowledged, %" PRIu64 " refused, %" PRIu64 " of unknown outcome, %" PRIu64
            " containers started, %" PRIu64 " rebalanced, %" PRIu64 " kills, %" PRIu64

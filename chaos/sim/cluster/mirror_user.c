@@ -165,15 +165,20 @@ static void on_thought(void *world, UNUSED uint64_t arg)
         move_or_restore(w, leading_daemon(w));
 }
 
-void mirrors_begin(struct world *w)
+void mirrors_create_database(struct world *w)
 {
-    if (w->options.mirrors == 0)
-        return;
     mirrors_open(w);
     on_step(w, 0);
     drill_request(w, create_secret, NULL);
     drill_request(w, create_service, w);
     world_await(w, mirror_unprotected, PROTECT_NS, "after the service was created");
+}
+
+void mirrors_begin(struct world *w)
+{
+    if (w->options.mirrors == 0)
+        return;
+    mirrors_create_database(w);
     sim_clock_after(&w->clock, NS_PER_S, on_thought, w, 0);
 }
 

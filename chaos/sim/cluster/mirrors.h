@@ -105,6 +105,7 @@ void image_stop(struct sim_image *m); /* ends the process, and loses what was no
 void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore);
 
 /* --- mirror_user.c */
+void mirrors_create_database(struct world *w);      /* and waits until its mirror is in sync */
 const struct volume *mirror_claim(struct world *w); /* NULL: there is no leader, or no claim yet */
 const char *
 mirror_unprotected(struct world *w); /* NULL: a task runs, and the mirror could take over */

@@ -311,6 +311,10 @@ void drill_switch_off(struct computer *c);
 void drill_cut_off(struct computer *c);
 void drill_heal(struct world *w); /* also waits until the cluster has settled */
 
+/* --- story.c: the demo */
+void story_narrow(struct cluster_options *o);
+void story_run(struct world *w);
+
 /* --- overload.c: all processors are slow for a while */
 void overload_narrow(struct cluster_options *o);
 void overload_drill(struct world *w);
@@ -390,6 +394,7 @@ const char *assignments_unsettled(struct world *w, const struct daemon *leader);
 
 /* --- goal.c: why the cluster is not as its users want it; NULL: it is */
 const char *check_unsettled(struct world *w);
+bool request_is_served(const struct world *w, const struct computer *c, const struct id *service);
 void check_requests(struct computer *c); /* its routes have changed: planned changes lose none */
 
 /* --- one_writer.c */

@@ -213,6 +213,7 @@ static struct world *world_new(const struct cluster_options *o)
     overload_narrow(&w->options);
     takeover_narrow(&w->options);
     year_narrow(&w->options);
+    story_narrow(&w->options);
     o = &w->options;
     prng_init(&root, o->seed);
     w->adversary = prng_fork(&root, "adversary");
@@ -432,7 +433,9 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     CHECK(sodium_init() >= 0);
     w = world_new(o);
     give_birth(w);
-    if (o->overload != 0)
+    if (o->story != 0)
+        story_run(w);
+    else if (o->overload != 0)
         overload_drill(w);
     else if (o->takeover != 0)
         takeover_run(w);

@@ -60,6 +60,7 @@
     X(receivers, "1: the managers send notifications to a receiver")               \
     X(takeover, "1: one of two computers is lost, and the other takes over")       \
     X(year, "so many acts of an owner, each followed by the loss of each machine") \
+    X(story, "1: tells the story of the demo, without random faults")              \
     X(overload, "processors are so many times slower for duration_ms")             \
     X(restarts, "then: 1 the workers restart, 2 all do, 3 all are killed")         \
     X(bad_images, "chance of 1000 that an update brings a bad image")

@@ -35,7 +35,7 @@ elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work
   string(JOIN "|" wanted
     "unit/(base_threads|node|node_manager|overlaynet|overlaynet_datapath)/.*"
     "unit/runtime/(attach|container|crash|event|exec|exiting|files|image|logs|mounts|opening|outlive|volume)"
-    "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime_image/intake"
+    "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime/image/intake"
     "e2e/(recover/backup_files|container/files|exec/streams|image/(build|build_version_2|peers|serve)|local/networks)"
     "e2e/(cluster/paths|daemon/log_drivers|overlay/(restart|two_hosts)|volume/failover)")
 elseif(SHOAL_SANITIZE)
@@ -276,7 +276,7 @@ endforeach()
 
 # The program with planted crashes, for e2e/daemon/quarantine. It is not installed.
 if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
-  add_executable(shoal_planted node/main.c tests/unit/node/planted_crash.c)
+  add_executable(shoal_planted node/main.c tests/unit/node/daemon/planted_crash.c)
   shoal_test_settings(shoal_planted node_main)
   add_dependencies(shoal_planted commit)
   target_link_options(shoal_planted PRIVATE
@@ -293,7 +293,7 @@ shoal_test_settings(steered_lab chaos_lab)
 
 # The program's option parser alone, for lint/examples.
 if("lint/examples" MATCHES "^(${wanted})$")
-  add_executable(shoal_parse_only tests/unit/node_main/parse_only.c)
+  add_executable(shoal_parse_only tests/unit/node/parse_only.c)
   shoal_test_settings(shoal_parse_only node_main)
   target_link_options(shoal_parse_only PRIVATE -Wl,--wrap=client_open)
 endif()

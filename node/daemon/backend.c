@@ -5,10 +5,10 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/daemon/member/leave/member_last_copies.h"
 #include "node/daemon/member/member_grants.h"
-#include "node/daemon/member/member_last_copies.h"
 #include "node/daemon/member/member_report.h"
-#include "node/manager/control/allocate/claims.h"
+#include "node/manager/allocator/claims.h"
 #include "node/manager/role/manager.h"
 #include "node/shared/object/fixed_texts.h"
 #include "node/worker/agent/agent_driver.h"
@@ -16,8 +16,8 @@
 #include "node/worker/peer/task_exec.h"
 #include "node/worker/peer/task_files.h"
 #include "node/worker/peer/task_logs.h"
+#include "node/worker/storage/copier.h"
 #include "node/worker/task_api/task_api.h"
-#include "node/worker/volumes/copier.h"
 
 static void status(void *ctx, struct api_status *out)
 {

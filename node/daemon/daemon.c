@@ -39,9 +39,9 @@
 #include "node/worker/host/watchdog.h"
 #include "node/worker/local/local.h"
 #include "node/worker/logs/forwarder.h"
+#include "node/worker/storage/freeze.h"
+#include "node/worker/storage/replication/mirror_support.h"
 #include "node/worker/task_api/task_api.h"
-#include "node/worker/volumes/freeze.h"
-#include "node/worker/volumes/mirror_support.h"
 #include "runtime/serve.h"
 
 #define ANNOUNCE_MS 500

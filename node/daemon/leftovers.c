@@ -17,7 +17,7 @@
 #include "base/sys/socket.h"
 #include "node/worker/host/api_socket.h"
 #include "node/worker/host/start_guard.h"
-#include "node/worker/volumes/mirror_support.h"
+#include "node/worker/storage/replication/mirror_support.h"
 #include "runtime/host/cgroup.h"
 #include "runtime/host/conmon_cgroup.h"
 #include "runtime/host/tree.h"

@@ -16,10 +16,10 @@
 #include "base/threads/background_job.h"
 #include "node/daemon/node_poll.h"
 #include "node/daemon/notify/delivery.h"
-#include "node/manager/control/operations/operations.h"
-#include "node/manager/control/plan/nodes.h"
 #include "node/manager/history/observer.h"
 #include "node/manager/history/outbox.h"
+#include "node/manager/operations/operations.h"
+#include "node/manager/plan/nodes.h"
 #include "node/manager/role/manager.h"
 #include "node/worker/peer/requests.h"
 

@@ -16,7 +16,7 @@
 #include "node/daemon/tag_watch.h"
 #include "node/daemon/timeline_keeper.h"
 #include "node/daemon/usage_meter.h"
-#include "node/manager/control/admit/https.h"
+#include "node/manager/admission/https.h"
 #include "node/manager/role/manager.h"
 #include "node/worker/agent/agent_driver.h"
 #include "node/worker/host/memory.h"
@@ -25,7 +25,7 @@
 #include "node/worker/space/built_gc.h"
 #include "node/worker/space/disk_probe.h"
 #include "node/worker/space/image_gc.h"
-#include "node/worker/volumes/mirror_support.h"
+#include "node/worker/storage/replication/mirror_support.h"
 #include "runtime/serve.h"
 
 #define TICK_MS    2000

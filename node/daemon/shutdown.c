@@ -16,7 +16,7 @@
 #include "node/daemon/daemon.h"
 #include "node/daemon/leftovers.h"
 #include "node/worker/host/state_lock.h"
-#include "node/worker/volumes/copier.h"
+#include "node/worker/storage/copier.h"
 #include "overlaynet/removal.h"
 
 /* shoal-containers.service allows five minutes. What follows the last flush needs a few seconds of them. */

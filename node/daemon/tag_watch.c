@@ -8,7 +8,7 @@
 
 #include "base/log.h"
 #include "base/sys/clock.h"
-#include "node/manager/control/follow/follow.h"
+#include "node/manager/images/follow/follow.h"
 #include "node/manager/role/manager.h"
 #include "node/worker/agent/login.h"
 

@@ -1,5 +1,5 @@
 /* node/daemon/tag_watch.h - On the leader: asks registries about the tags that services follow, and proposes their
- * updates. node/manager/control/follow decides. */
+ * updates. node/manager/images/follow decides. */
 #ifndef NODE_DAEMON_TAG_WATCH_H
 #define NODE_DAEMON_TAG_WATCH_H
 

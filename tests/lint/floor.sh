@@ -10,7 +10,7 @@ chaos/sim/program.c         strtod    beside them
 runtime/host/cdi_file.c     strtoll   numbers in YAML may be octal or hexadecimal
 node/transport/driver/raft_disk.c     renameat  the log decides itself what is synced, and when
 runtime/copy/tar_receive.c  renameat  in an open directory of a container, where paths are not safe
-node/worker/mirror/point_files.c    renameat  in an open directory, for a process without a root
+mirror/point_files.c    renameat  in an open directory, for a process without a root
 runtime/volume/sent_files.c renameat  in an open directory of a volume, where paths are not safe
 runtime/host/tree_remove.c  renameat  between open directories, deeper than any path
 node/worker/host/api_socket.c      fork      only a process with one thread can enter a mount namespace

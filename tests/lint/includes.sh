@@ -98,7 +98,7 @@ END {
             delete seen
             if (lib in uses) reach(lib)
             if (to ~ /^base(_sys)?$/ && part[2] == "support") continue
-            # The fixtures that the subfolders of node/manager/control share also serve the libraries above them.
+            # The fixtures that the subfolders of node/manager share also serve the libraries above them.
             if (header ~ /^tests\/unit\/node_control\/support_/ && "node_control_plan" in seen) continue
             if (!(to in seen)) print where "tests of " lib " may include only what it links"
         } else {

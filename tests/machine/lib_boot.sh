@@ -35,7 +35,7 @@ cp -a /dev/{null,zero,full,random,urandom,tty} dev/
 mount -t devpts -o newinstance,ptmxmode=666,mode=620,gid=5 none dev/pts
 ln -s pts/ptmx dev/ptmx
 [ ! -e /dev/net/tun ] || cp -a --parents /dev/net/tun .
-if [ -n "${DEBIAN_MIRRORS:-}" ]; then # no udev makes the loop devices, whose numbers node/worker/mirror/ext4.c chooses
+if [ -n "${DEBIAN_MIRRORS:-}" ]; then # no udev makes the loop devices, whose numbers mirror/ext4.c chooses
     cp -a /dev/{fuse,loop-control} dev/
     for i in {7000..7127}; do mknod -m 600 "dev/loop$i" b 7 "$i"; done
 fi

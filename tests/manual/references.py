@@ -185,7 +185,7 @@ def metrics(_):
 
 
 def reasons(page):
-    names = re.findall(r'E\(WHY_(?!FILTER_)\w+, \d+, "(\w+)"', source("node/manager/control/explain/explain.h"))
+    names = re.findall(r'E\(WHY_(?!FILTER_)\w+, \d+, "(\w+)"', source("node/manager/explain/explain.h"))
     return explained(page, ("reason", "meaning", "what to do"), sorted(names))
 
 

@@ -34,11 +34,11 @@ mutate raft-reads-before-it-has-applied raft/read.c \
     'read->index <= r->applied_index' 'read->index != 0' disk-slow
 mutate raft-never-flushes-its-log node/transport/driver/raft_disk.c \
     'return fdatasync(fd) < 0 ? -errno : 0;' 'return 0;' nodes-without-power
-mutate control-drains-without-waiting-for-nodes node/manager/control/plan/leave.c \
+mutate control-drains-without-waiting-for-nodes node/manager/plan/leave.c \
     '!has_clients(p, t) || is_routed(p, t)' 'true' service-updated
 mutate gossip-forgets-who-returned gossip/view.c \
     'else if (!r.left && before != GOSSIP_ALIVE)' 'else if (!r.left && before == GOSSIP_SUSPECT)' worker-cut-off
-mutate control-keeps-tasks-of-dead-nodes node/manager/control/plan/leave.c \
+mutate control-keeps-tasks-of-dead-nodes node/manager/plan/leave.c \
     'n == NULL || node_is_down(n)' 'n == NULL' worker-without-power
 mutate agent-misses-exits-while-away node/worker/agent/runner.c \
     'if (o->started && !o->running)' 'if (o->started && !o->running && o->exit_code == 0)' nodes-without-power
@@ -46,7 +46,7 @@ mutate overlay-sends-to-tasks-that-are-not-ready overlaynet/names/services_table
     'return b->ready && !b->gateway' 'return !b->gateway' service-updated
 mutate runtime-leaks-a-descriptor runtime/container/container_end.c \
     'close_fd(&c->conmon_fd);' 'c->conmon_fd = -1;' service-updated
-mutate mirror-never-flushes node/worker/mirror/protocol/mirror.c \
+mutate mirror-never-flushes mirror/protocol/mirror.c \
     'replica_begin_sync(r);' '(void)r;' mirror-returns-alone
 mutate history-sends-nothing node/manager/history/outbox.c \
     'now >= o->due_at ? count : 0' '0' owner-told

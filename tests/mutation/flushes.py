@@ -114,7 +114,7 @@ def plant(site, test, folder):
         commands = subprocess.check_output(["ninja", "-t", "commands", program], cwd=BUILD, text=True).splitlines()
         compiler = next((c for c in commands if c.endswith(f" -c {SOURCE / site.file}")), None)
         # The commands of `shoal` include those of shoal-mirror.
-        if compiler is None or (program == "shoal" and site.file.startswith("node/worker/mirror/program/")):
+        if compiler is None or (program == "shoal" and site.file.startswith("mirror/program/")):
             os.link(BUILD / program, folder / program)
             continue
         linker = next(c for c in commands if f" -o {program} " in c)

@@ -17,7 +17,7 @@ commands=$(ninja -C "$SHOAL_BUILD" -t commands shoal)
 # Compiles as the build does, but from the copy.
 make_shoal() { # FOLDER FILE
     local compile link program=shoal
-    [[ $2 != node/worker/mirror/*/* ]] || program=shoal-mirror
+    [[ $2 != mirror/*/* ]] || program=shoal-mirror
     cp "$SHOAL_BUILD"/{shoal,shoal-mirror} "$1"
     compile=$(grep -F -- " -c $SHOAL_SOURCE/$2" <<<"$commands")
     compile=${compile%% -MD *}

@@ -5,8 +5,8 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-protocol=node/worker/mirror/protocol
-points=node/worker/mirror/points
+protocol=mirror/protocol
+points=mirror/points
 sets=node/shared/object/volume_mirror.c
 failed=0
 

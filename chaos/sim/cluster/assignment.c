@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/manager/control/dispatch/dispatcher.h"
+#include "node/manager/dispatcher/dispatcher.h"
 #include "node/shared/object/assignment.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/assignment_rekey.h"

@@ -9,11 +9,11 @@
 #include "base/check.h"
 #include "base/sys/clock.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/manager/control/plan/nodes.h"
-#include "node/manager/control/schedule/successor.h"
-#include "node/manager/control/stacks/stacks.h"
-#include "node/manager/control/tasks/outcome.h"
-#include "node/manager/control/tasks/replace.h"
+#include "node/manager/orchestrator/outcome.h"
+#include "node/manager/orchestrator/replace.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/scheduler/successor.h"
+#include "node/manager/stacks/stacks.h"
 
 #define TALLY_NAME(constant, text) text,
 const char *const tally_names[TALLIES] = { TALLY_LIST(TALLY_NAME) };

@@ -1,10 +1,10 @@
-/* chaos/sim/cluster/copier.c - Carries out the commands for copies as node/worker/volumes does, without files.
+/* chaos/sim/cluster/copier.c - Carries out the commands for copies as node/worker/storage does, without files.
  *
  * A command has a beginning and, a random time later, an end. Faults come in between, and the adversary
  * also aims at that time. A pass carries what the volume had at its beginning. Commands are lost with the
  * daemon; struct sim_copy stays. Only a mirrored volume is backed up or restored:
  * mirror_commands.c has the work for that volume. */
-#include "node/worker/volumes/copier.h"
+#include "node/worker/storage/copier.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -61,7 +61,7 @@ static struct sim_copy *copy_on(struct computer *c, const struct id *id)
     return copy;
 }
 
-/* --- The work: send.c, receive.c and names.c of node/worker/volumes */
+/* --- The work: send.c, receive.c and names.c of node/worker/storage */
 
 static int send_pass(const struct copier *c, const struct job *j)
 {

@@ -4,7 +4,7 @@
 
 #include "base/collections/omap_records.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/manager/control/tasks/service.h"
+#include "node/manager/orchestrator/service.h"
 
 __typeof__(control_new) __real_control_new, __wrap_control_new;
 __typeof__(service_reconcile) __real_service_reconcile, __wrap_service_reconcile;

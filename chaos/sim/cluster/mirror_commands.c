@@ -1,5 +1,5 @@
 /* chaos/sim/cluster/mirror_commands.c - Carries out the managers' commands for a mirrored volume, in the
- * order of node/worker/volumes/mirror.c: passes each to the process, reports its status, and mounts the
+ * order of node/worker/storage/replication/mirror.c: passes each to the process, reports its status, and mounts the
  * volume while the process serves. It also installs restored files on that mount. */
 #include <errno.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
-#include "node/worker/mirror/protocol/mounting.h"
+#include "mirror/protocol/mounting.h"
 
 #define DISK_RETRY_NS (10 * NS_PER_S)
 #define KILLED        137

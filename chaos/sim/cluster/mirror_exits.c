@@ -12,9 +12,9 @@
 #include "base/text/parse.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
-#include "node/manager/control/explain/health.h"
-#include "node/manager/control/operations/cancel.h"
-#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/explain/health.h"
+#include "node/manager/operations/cancel.h"
+#include "node/manager/stacks/stacks.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define LOOKS_MAX 12

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
-#include "node/manager/control/explain/survival.h"
+#include "node/manager/storage/survival/survival.h"
 
 #define STEP_NS        (25 * NS_PER_MS)
 #define FAILOVER_NS    (10 * NS_PER_S)

@@ -1,7 +1,7 @@
 /* chaos/sim/cluster/mirrors.h - Simulates mirrored volumes, whose images have four small blocks.
  *
  *     mirror_process.c     the process `shoal-mirror`, around the real protocol
- *     mirror_commands.c    the daemon's part, as in node/worker/volumes/mirror.c
+ *     mirror_commands.c    the daemon's part, as in node/worker/storage/replication/mirror.c
  *     mirror_rules.c       what must hold for each volume
  *     mirror_user.c        a user of one volume, and the drills
  *     mirror_exits.c       steps that fail for good, and an owner who does what `doctor` says */
@@ -9,7 +9,7 @@
 #define SIM_CLUSTER_MIRRORS_H
 
 #include "chaos/sim/cluster/sim.h"
-#include "node/worker/mirror/protocol/replica.h"
+#include "mirror/protocol/replica.h"
 
 #define MIRRORED_VOLUME "v0"
 #define MIRRORED_STACK  "shop" /* of its service */

@@ -10,9 +10,9 @@
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/manager/control/stacks/stacks.h"
-#include "node/manager/control/tasks/canary.h"
-#include "node/manager/control/tasks/outcome.h"
+#include "node/manager/orchestrator/canary.h"
+#include "node/manager/orchestrator/outcome.h"
+#include "node/manager/stacks/stacks.h"
 
 #define JOB       "job"
 #define SECRET_OF "key"

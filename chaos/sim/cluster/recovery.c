@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "base/sys/file.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/manager/control/volumes/needs.h"
-#include "node/manager/control/volumes/recovery.h"
+#include "node/manager/storage/claims/needs.h"
+#include "node/manager/storage/claims/recovery.h"
 #include "node/shared/backup/backup.h"
 
 #define VOLUME  "v0"

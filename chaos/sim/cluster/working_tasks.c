@@ -1,9 +1,9 @@
 /* chaos/sim/cluster/working_tasks.c - No change and no repair leaves fewer working tasks for a reason that
  * the managers could have known. They know what fits on a node, and which spec has failed. */
 #include "chaos/sim/cluster/sim.h"
-#include "node/manager/control/schedule/reason.h"
-#include "node/manager/control/schedule/successor.h"
-#include "node/manager/control/tasks/replace.h"
+#include "node/manager/orchestrator/replace.h"
+#include "node/manager/scheduler/reason.h"
+#include "node/manager/scheduler/successor.h"
 
 static const struct service *
 service_before(const struct store *store, const struct store_changes *changes, const struct id *id)

@@ -14,9 +14,9 @@
 #include "base/check.h"
 #include "base/sys/clock.h"
 #include "chaos/sim/cluster/mirrors.h"
-#include "node/manager/control/explain/survival.h"
-#include "node/manager/control/operations/operations.h"
-#include "node/manager/control/plan/nodes.h"
+#include "node/manager/operations/operations.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/storage/survival/survival.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define REPORTS_NS   (12 * NS_PER_S) /* two ticks of each daemon */

@@ -11,8 +11,8 @@
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
 #include "chaos/sim/cluster/year.h"
-#include "node/manager/control/tasks/one_off.h"
-#include "node/manager/control/tasks/revisions.h"
+#include "node/manager/orchestrator/one_off.h"
+#include "node/manager/orchestrator/revisions.h"
 
 #define PATIENCE_NS (60 * NS_PER_S)
 

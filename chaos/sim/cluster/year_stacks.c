@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/year.h"
-#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/stacks/stacks.h"
 
 /* --- Drawing */
 

@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/mirror/world.h"
-#include "node/worker/mirror/protocol/impl.h"
+#include "mirror/protocol/impl.h"
 
 /* --- The connection. An end that closes tells the other nothing. */
 

@@ -3,7 +3,7 @@
  * A point is promised once two copies have had it. After the faults, each copy must go back as far as the oldest such point,
  * and must have those of the last five deploys, whichever machines were replaced meanwhile. */
 #include "chaos/sim/mirror/world.h"
-#include "node/worker/mirror/points/impl.h"
+#include "mirror/points/impl.h"
 
 #define LAST_DEPLOYS 5
 /* A copy whose disk runs low more often counts as one without room. */

@@ -18,7 +18,7 @@
 
 #include "chaos/sim/program.h"
 #include "chaos/sim/trace.h"
-#include "node/worker/mirror/protocol/replica.h"
+#include "mirror/protocol/replica.h"
 
 #define HOSTS            3
 #define EXTENTS          12

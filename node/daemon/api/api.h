@@ -1,7 +1,7 @@
 /* node/daemon/api/api.h - Serves the Docker Engine API over HTTP on a unix socket.
  *
  * Serves the stock docker client and our own commands. A request is parsed by the field tables of
- * node/shared/object, turned into a transaction by node/manager/control/admit/admit.h, and proposed. Every manager can
+ * node/shared/object, turned into a transaction by node/manager/admission/admit.h, and proposed. Every manager can
  * do that, so nothing is forwarded here. The cluster is known only through struct api_backend,
  * which the program fills; containers, images and volumes come from the runtime.
  *

@@ -7,7 +7,7 @@
 #define NODE_DAEMON_CATALOG_ENTRIES_H
 
 #include "node/shared/object/catalog.h"
-#include "node/worker/volumes/history.h"
+#include "node/worker/storage/backup/history.h"
 
 #define TAG_TAKEN "taken-" /* when the data was captured, in nanoseconds */
 /* The tag of a restic snapshot that stores container images. The tag's value is a hash of the

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/stacks/stacks.h"
 #include "runtime/host/tree.h"
 
 #define ATTEMPTS_MAX 20 /* of one proposal */

@@ -5,9 +5,9 @@
 
 #include "base/collections/list.h"
 #include "node/daemon/catalog/catalog.h"
-#include "node/manager/control/stacks/backups/backups.h"
 #include "node/manager/role/manager.h"
-#include "node/worker/volumes/restic.h"
+#include "node/manager/storage/stack_backup/stack_backup.h"
+#include "node/worker/storage/backup/restic.h"
 
 struct catalog {
     struct catalog_config cfg; /* `member` is NULL while the catalog closes */

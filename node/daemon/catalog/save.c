@@ -13,7 +13,7 @@
 #include "base/text/parse.h"
 #include "node/daemon/catalog/entries.h"
 #include "node/daemon/catalog/job.h"
-#include "node/worker/volumes/retention.h"
+#include "node/worker/storage/backup/retention.h"
 
 /* --- New keys */
 

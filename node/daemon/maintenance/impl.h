@@ -8,7 +8,7 @@
 #include "base/collections/list.h"
 #include "node/daemon/maintenance/machine.h"
 #include "node/daemon/maintenance/upgrade_agent.h"
-#include "node/manager/control/maintenance/coordinator.h"
+#include "node/manager/maintenance/coordinator.h"
 #include "node/worker/peer/requests.h"
 
 /* The file that this node fetches, piece by piece. */

@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "node/daemon/maintenance/impl.h"
-#include "node/manager/control/maintenance/request.h"
+#include "node/manager/maintenance/request.h"
 #include "node/manager/role/manager.h"
 
 #define PASS_MS      250

@@ -1,7 +1,7 @@
 /* node/daemon/maintenance/upgrade_agent.h - Does this node's part in upgrades and reboots of the cluster.
  *
  * Every node carries out the commands of managers. The leader also runs the coordinator of
- * node/manager/control/maintenance, and sends them. */
+ * node/manager/maintenance, and sends them. */
 #ifndef NODE_DAEMON_MAINTENANCE_UPGRADE_AGENT_H
 #define NODE_DAEMON_MAINTENANCE_UPGRADE_AGENT_H
 

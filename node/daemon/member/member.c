@@ -15,8 +15,8 @@
 #include "node/worker/host/memory.h"
 #include "node/worker/peer/images.h"
 #include "node/worker/peer/one_off_process.h"
+#include "node/worker/storage/copier.h"
 #include "node/worker/task_tokens/task_tokens.h"
-#include "node/worker/volumes/copier.h"
 
 void member_serve(struct member *m)
 {

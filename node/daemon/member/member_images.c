@@ -8,7 +8,7 @@
 #include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/manager/control/copies/image_keepers.h"
+#include "node/manager/images/image_keepers.h"
 #include "node/worker/peer/images.h"
 
 int member_list_service_images(void *member, struct service_images *out)

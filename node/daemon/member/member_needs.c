@@ -1,7 +1,7 @@
 /* Asks the leader what this node's volumes are to the cluster, and answers that question. */
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/manager/control/volumes/needs.h"
+#include "node/manager/storage/claims/needs.h"
 #include "node/worker/peer/deadline.h"
 
 #define WAIT_MS 10000

@@ -25,8 +25,8 @@
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/priority.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/storage/copier.h"
 #include "node/worker/task_tokens/task_tokens.h"
-#include "node/worker/volumes/copier.h"
 
 #define SETTLE_MS (30 * 1000) /* then the start counts as complete */
 

@@ -14,8 +14,8 @@
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/missing_modules.h"
 #include "node/worker/host/missing_programs.h"
+#include "node/worker/storage/replication/mirror_support.h"
 #include "node/worker/task_tokens/task_tokens.h"
-#include "node/worker/volumes/mirror_support.h"
 
 #define LAG_CHECK_NS   timer_scaled(10 * NS_PER_S)
 #define HOST_CHECK_NS  timer_scaled(30 * NS_PER_S)

@@ -1,5 +1,5 @@
 /* node/daemon/member/member_report.c - Collects the health reports of this node and of others. Only facts
- * are collected here; node/manager/control/explain/node_report.c decides what they mean. */
+ * are collected here; node/manager/explain/node_report.c decides what they mean. */
 #include "node/daemon/member/member_report.h"
 
 #include <ifaddrs.h>

@@ -3,7 +3,7 @@
 #ifndef NODE_DAEMON_MEMBER_MEMBER_REPORT_H
 #define NODE_DAEMON_MEMBER_MEMBER_REPORT_H
 
-#include "node/manager/control/explain/node_report.h"
+#include "node/manager/explain/node_report.h"
 #include "node/shared/object/backlog.h"
 
 /* `member` is a struct member, in any state. */

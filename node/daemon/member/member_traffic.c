@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/daemon/member/member_strain.h"
-#include "node/worker/volumes/copier.h"
+#include "node/worker/storage/copier.h"
 
 #define FRAME_LEN_MAX (4 * MIB)
 

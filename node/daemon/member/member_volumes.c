@@ -7,7 +7,7 @@
 #include "base/unconst.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/stack.h"
-#include "node/worker/volumes/copier.h"
+#include "node/worker/storage/copier.h"
 #include "runtime/volume/retired.h"
 
 #define MEASURE_NS_MIN (60 * NS_PER_S)

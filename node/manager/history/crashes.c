@@ -7,12 +7,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/manager/control/plan/nodes.h"
-#include "node/manager/control/tasks/outcome.h"
-#include "node/manager/control/tasks/revisions.h"
-#include "node/manager/control/tasks/service.h"
 #include "node/manager/history/span.h"
 #include "node/manager/history/step.h"
+#include "node/manager/orchestrator/outcome.h"
+#include "node/manager/orchestrator/revisions.h"
+#include "node/manager/orchestrator/service.h"
+#include "node/manager/plan/nodes.h"
 #include "node/shared/object/fixed_texts.h"
 
 /* After a single failure, a service must run this long before its problems count as solved. */

@@ -10,10 +10,10 @@
 #include <string.h>
 
 #include "base/collections/omap_records.h"
-#include "node/manager/control/explain/outage.h"
-#include "node/manager/control/plan/nodes.h"
-#include "node/manager/control/tasks/revisions.h"
+#include "node/manager/explain/outage.h"
 #include "node/manager/history/span.h"
+#include "node/manager/orchestrator/revisions.h"
+#include "node/manager/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define NAMED_MAX 3 /* stacks, and volumes; a notice has room for no more */

@@ -2,7 +2,7 @@
 #ifndef NODE_MANAGER_HISTORY_EFFECTS_H
 #define NODE_MANAGER_HISTORY_EFFECTS_H
 
-#include "node/manager/control/explain/health.h"
+#include "node/manager/explain/health.h"
 
 struct lost_node {
     const struct store *store;

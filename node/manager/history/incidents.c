@@ -11,11 +11,11 @@
  *   - A node that an admin has drained, upgrades or reboots is no incident for PLANNED_NS. */
 #include <string.h>
 
-#include "node/manager/control/maintenance/request.h"
-#include "node/manager/control/plan/nodes.h"
 #include "node/manager/history/effects.h"
 #include "node/manager/history/span.h"
 #include "node/manager/history/step.h"
+#include "node/manager/maintenance/request.h"
+#include "node/manager/plan/nodes.h"
 
 #define INCIDENT_CODE "node_lost"
 /* The mark of a `node` notice is the node's state, or this value if its daemon is stopped. */

@@ -13,7 +13,7 @@
 #include "base/hash.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
-#include "node/manager/control/explain/findings.h"
+#include "node/manager/findings/findings.h"
 #include "node/manager/history/history.h"
 #include "node/manager/history/span.h"
 

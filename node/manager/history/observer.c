@@ -24,10 +24,10 @@
 #include <string.h>
 
 #include "base/collections/omap_records.h"
-#include "node/manager/control/explain/node_report.h"
-#include "node/manager/control/operations/operations.h"
-#include "node/manager/control/plan/nodes.h"
+#include "node/manager/explain/node_report.h"
 #include "node/manager/history/step.h"
+#include "node/manager/operations/operations.h"
+#include "node/manager/plan/nodes.h"
 
 bool notice_is_sent_by(const struct notice *n, const struct id *self, bool leads)
 {

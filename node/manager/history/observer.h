@@ -7,7 +7,7 @@
 
 #include "base/collections/omap.h"
 #include "base/prng.h"
-#include "node/manager/control/explain/health.h"
+#include "node/manager/explain/health.h"
 #include "node/manager/history/history.h"
 #include "node/shared/report/report.h"
 

@@ -19,10 +19,10 @@
 
 #include "base/collections/omap_records.h"
 #include "base/time/timer_scale.h"
-#include "node/manager/control/explain/outage.h"
-#include "node/manager/control/maintenance/request.h"
-#include "node/manager/control/plan/nodes.h"
+#include "node/manager/explain/outage.h"
 #include "node/manager/history/step.h"
+#include "node/manager/maintenance/request.h"
+#include "node/manager/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define RECURS_NS MINUTES(15) /* a recurring problem ends only after it has been gone this long */

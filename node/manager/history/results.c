@@ -6,9 +6,9 @@
 
 #include "base/hash.h"
 #include "base/unconst.h"
-#include "node/manager/control/tasks/followed.h"
-#include "node/manager/control/tasks/revisions.h"
 #include "node/manager/history/step.h"
+#include "node/manager/orchestrator/followed.h"
+#include "node/manager/orchestrator/revisions.h"
 
 static bool is_failure(enum outcome_state state)
 {

@@ -1,9 +1,9 @@
 /* node/manager/role/leader.c - Runs the leader's reconcile pass, from uv_prepare: first the decisions of
- * node/manager/control, then the dispatcher, then changes of Raft's members. Plans go through the log like
+ * node/manager, then the dispatcher, then changes of Raft's members. Plans go through the log like
  * requests. On any other manager the pass only keeps the dispatcher ready to lead. */
 #include "base/err.h"
 #include "base/log.h"
-#include "node/manager/control/plan/successor.h"
+#include "node/manager/plan/successor.h"
 #include "node/manager/role/manager_impl.h"
 #include "node/manager/role/membership.h"
 #include "node/shared/object/backlog.h"

@@ -17,9 +17,9 @@
 
 #include <uv.h>
 
-#include "node/manager/control/admit/admit.h"
-#include "node/manager/control/control.h"
-#include "node/manager/control/dispatch/dispatcher.h"
+#include "node/manager/admission/admit.h"
+#include "node/manager/control.h"
+#include "node/manager/dispatcher/dispatcher.h"
 #include "node/shared/store/store.h"
 #include "node/transport/driver/raft_driver.h"
 #include "node/transport/link/link.h"

@@ -5,7 +5,7 @@
 
 #include "base/collections/list.h"
 #include "base/collections/map.h"
-#include "node/manager/control/dispatch/pace.h"
+#include "node/manager/dispatcher/pace.h"
 #include "node/manager/role/forward.h"
 #include "node/manager/role/manager.h"
 #include "node/shared/store/store_disk.h"

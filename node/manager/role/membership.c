@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/manager/control/plan/nodes.h"
+#include "node/manager/plan/nodes.h"
 
 static bool wants_to_manage(const struct node *n)
 {

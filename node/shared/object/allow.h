@@ -1,7 +1,7 @@
 /* node/shared/object/allow.h - Network rules say who may connect to a service: docs/guides/network-rules.md. Pure.
  *
  * Users put the rules into labels of the service, so that a change replaces no task. The leader writes
- * what follows from them into the labels of each task (node/manager/control/tasks/allow.h), and nodes read
+ * what follows from them into the labels of each task (node/manager/orchestrator/allow.h), and nodes read
  * only these. */
 #ifndef NODE_SHARED_OBJECT_ALLOW_H
 #define NODE_SHARED_OBJECT_ALLOW_H

@@ -67,7 +67,7 @@ FIELDS_STRUCT(cluster_spec, CLUSTER_SPEC_FIELDS);
 FIELDS_STRUCT(ca_root, CA_ROOT_FIELDS);
 
 /* Sent to every node. The first encrypts, the others only decrypt: the next key before it is used,
- * the previous one afterwards. node/manager/control/keys/gossip_key.h rotates them. */
+ * the previous one afterwards. node/manager/keys/gossip_key.h rotates them. */
 #define GOSSIP_SECRET_FIELDS(X, S)           \
     X(S, 1, U64, ANY, epoch, NULL, REQUIRED) \
     X(S, 2, BYTES, LEN(32), key, NULL, SECRET(REQUIRED))

@@ -5,7 +5,7 @@
  * their --help, the keys of `x-shoal` and docs/reference/labels.md all follow from the table.
  *
  * To add a label, give it a name and a row here, read it where it has its effect, and rewrite the page:
- * REWRITE=1 ./dev test -R unit/node_object/labels. */
+ * REWRITE=1 ./dev test -R unit/node/shared/object/labels. */
 #ifndef NODE_SHARED_OBJECT_LABELS_H
 #define NODE_SHARED_OBJECT_LABELS_H
 

@@ -1,7 +1,7 @@
 /* node/shared/object/maintenance.h - A maintenance run upgrades or reboots nodes, one after the other.
  *
  * A cluster has at most one such object, with the cluster's id: the run in progress, or the last one.
- * Rules: node/manager/control/maintenance/README.md. */
+ * Rules: node/manager/maintenance/README.md. */
 #ifndef NODE_SHARED_OBJECT_MAINTENANCE_H
 #define NODE_SHARED_OBJECT_MAINTENANCE_H
 

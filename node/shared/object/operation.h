@@ -107,7 +107,7 @@ NODISCARD int operation_say(struct operation *op, enum outcome_state state, cons
 /* --- The kinds that a client can also derive, from the routes of a manager without /operations.
  *
  * Each function completes a record that operation_init() has named. The objects may come from
- * fields_from_json(). The other kinds need the store: node/manager/control/operations/operations.h. */
+ * fields_from_json(). The other kinds need the store: node/manager/operations/operations.h. */
 
 /* A deploy, from GET /stacks/NAME, without its deadline. */
 NODISCARD int operation_of_deploy(struct operation *op, const struct stack *st);

@@ -40,7 +40,7 @@ FIELDS_STRUCT(schedule_status, SCHEDULE_STATUS_FIELDS);
     X(S, 4, BOOL, ANY, unmeasured, "Unmeasured", OPTIONAL) /* some tasks report no load */
 FIELDS_STRUCT(autoscale_status, AUTOSCALE_STATUS_FIELDS);
 
-/* Of a service that follows its tag: node/manager/control/follow/follow.h. */
+/* Of a service that follows its tag: node/manager/images/follow/follow.h. */
 #define FOLLOW_REJECTED_MAX    16
 #define FOLLOW_MESSAGE_LEN_MAX 512
 #define FOLLOW_STATUS_FIELDS(X, S)                                                                          \

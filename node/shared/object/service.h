@@ -121,7 +121,7 @@ static inline const struct network_target_list *service_networks(const struct se
     X(S, 2, TIME, ANY, last_execution, "LastExecution", OPTIONAL)
 FIELDS_STRUCT(job_status, JOB_STATUS_FIELDS);
 
-/* The canary phase of an update: node/manager/control/tasks/canary.h. The old tasks have the previous spec. */
+/* The canary phase of an update: node/manager/orchestrator/canary.h. The old tasks have the previous spec. */
 #define CANARY_STATUS_FIELDS(X, S)                                                           \
     X(S, 1, U64, ANY, base_version, NULL, OPTIONAL) /* tasks of later specs are canaries */  \
     X(S, 2, BOOL, ANY, is_proven, NULL, OPTIONAL)   /* they have run for the monitor time */ \

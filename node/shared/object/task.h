@@ -49,7 +49,7 @@ FIELDS_STRUCT(container_status, CONTAINER_STATUS_FIELDS);
 FIELDS_STRUCT(port_status, PORT_STATUS_FIELDS);
 
 /* The images of an update, which the node fetches while this task still runs:
- * node/manager/control/tasks/prepull.h. */
+ * node/manager/orchestrator/prepull.h. */
 #define FETCH_COMMAND_FIELDS(X, S)                                                        \
     X(S, 1, U64, ANY, spec_version, NULL, OPTIONAL)      /* of the service */             \
     X(S, 2, LIST_STR, COUNT(64), images, NULL, OPTIONAL) /* the main container's first */ \
@@ -98,7 +98,7 @@ enum task_sharing {
     TASK_SHARING_BESIDE = 2, /* in a start-first update */
 };
 
-/* What a task takes the place of: node/manager/control/tasks/replace.h. */
+/* What a task takes the place of: node/manager/orchestrator/replace.h. */
 #define SUCCESSION_FIELDS(X, S)                                        \
     X(S, 1, ID, ANY, old_id, NULL, OPTIONAL)                           \
     X(S, 2, U32, ANY, cause, NULL, OPTIONAL)  /* enum replace_cause */ \

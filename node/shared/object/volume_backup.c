@@ -43,7 +43,7 @@ static const char *after(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
-/* The first that fits. The marks are words of node/worker/volumes, also of its earlier versions. */
+/* The first that fits. The marks are words of node/worker/storage, also of its earlier versions. */
 static const struct {
     const char *mark, *outline;
 } causes[] = {

@@ -117,7 +117,7 @@ bool mirror_losses_are_none(const struct mirror_losses *l)
     return memcmp(l->slots, none.slots, sizeof(none.slots)) == 0;
 }
 
-/* --- Generations. node/worker/mirror/protocol/generation.c defines them. */
+/* --- Generations. mirror/protocol/generation.c defines them. */
 
 void mirror_view_follow_generation(struct mirror_view *view, const struct mirror_status *s)
 {

@@ -4,7 +4,7 @@
  * received in batches and sent at once; if the system has no room for one it is dropped and
  * counted, because gossip repeats itself. Streams carry what does not fit packets. They use a small
  * interface that the node's links implement (node/transport/link/gossip_streams.h), and plain TCP for programs
- * without links (tests/unit/node_driver/support_gossip_tcp.h).
+ * without links (tests/unit/node/transport/driver/support_gossip_tcp.h).
  *
  *     gossip_driver_open(&cfg, &d)   binds and starts
  *     gossip_driver_trust(d, ..)     this id is a member and has this key

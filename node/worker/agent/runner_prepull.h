@@ -1,5 +1,5 @@
 /* node/worker/agent/runner_prepull.h - Pre-pulls the images of an update while the old task still runs
- * (node/manager/control/tasks/prepull.h). Private to the agent.
+ * (node/manager/orchestrator/prepull.h). Private to the agent.
  *
  * Pre-pulling goes on beside the task runner's other operations, and never delays them or fails the task. One image
  * follows the other, with the retries that a task's own image gets. The answer is `status.prepull`. */

@@ -1,5 +1,5 @@
 /* Decides when this node takes a floating address, announces it, defends it and releases it. The
- * managers choose the holder (node/manager/control/policy/floating.c). This state machine follows
+ * managers choose the holder (node/manager/policy/floating.c). This state machine follows
  * their choice, also while the node cannot reach them, and floating.c carries out its output.
  *
  * Terms:

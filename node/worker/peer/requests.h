@@ -145,7 +145,7 @@ struct peer_server {
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);
     const struct node_usage *(*usage)(void *ctx);  /* borrowed; may be NULL */
     const struct readings *(*readings)(void *ctx); /* the same */
-    struct copier *copier;                         /* node/worker/volumes/copier.h */
+    struct copier *copier;                         /* node/worker/storage/copier.h */
     int (*serve_history)(const struct peer_call *call);
     int (*serve_tokens)(const struct peer_call *call);
     int (*serve_last_copies)(const struct peer_call *call); /* also PEER_HAND_OVER */

@@ -15,7 +15,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/transport/driver/gossip_driver.h"
-#include "tests/unit/node_driver/support_gossip_tcp.h"
+#include "tests/unit/node/transport/driver/support_gossip_tcp.h"
 
 struct bench_node {
     unsigned count;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What a worker's join costs, in counts that do not depend on the machine: log entries, and connections.
-# unit/node_control/scale counts the frames for other nodes.
+# unit/node/manager/reconcile/scale counts the frames for other nodes.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

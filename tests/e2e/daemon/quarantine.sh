@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A service that crashes the daemon twice is quarantined; other services continue, and it can be changed or
-# removed. The crashes are planted by tests/unit/node/planted_crash.c.
+# removed. The crashes are planted by tests/unit/node/daemon/planted_crash.c.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Replicas follow requests and CPU that a worker measures; `service why` has the reason.
-# unit/node_control/policy_rules has the rules, and the way down.
+# unit/node/manager/policy/policy_rules has the rules, and the way down.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

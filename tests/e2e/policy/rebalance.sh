@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A node that returns gets its share, without a lost request.
-# unit/node_control/rebalance_rules has the services that stay.
+# unit/node/manager/storage/replication/rebalance_rules has the services that stay.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

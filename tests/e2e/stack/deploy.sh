@@ -10,7 +10,7 @@ cluster_up 1
 make_small_image
 cluster_join 1
 docker import "$WORK/image.tar" localhost/web:latest >/dev/null
-cp "$SHOAL_SOURCE/tests/fuzz/node_cli/corpus/stack_file/docker.yaml" "$WORK"
+cp "$SHOAL_SOURCE/tests/fuzz/node/client/cli/corpus/stack_file/docker.yaml" "$WORK"
 cd "$WORK"
 # Debian 12's client reads the format up to 3.9, without jobs; `./dev clients` compares the whole file.
 [[ $(docker --version) != *"version 20."* ]] || sed -i 's/"3.13"/"3.9"/; s/, start_interval: 5s//; s/mode: replicated-job, //' docker.yaml

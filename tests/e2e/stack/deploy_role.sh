@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A pipeline builds, deploys, rolls back and reads its stack with both clients, and gets nothing else.
-# unit/node_control/scope has the members of specs.
+# unit/node/manager/scope/scope has the members of specs.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

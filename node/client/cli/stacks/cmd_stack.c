@@ -435,7 +435,7 @@ static bool check_points_stay(struct invocation *in, const struct stack_status *
 
 /* Rolls back the service specs and then rewinds the volumes, in separate requests. Used when the
  * managers are too old to combine the two steps. Newer managers combine them in
- * node/manager/control/stacks/data.c. */
+ * node/manager/storage/deploys/data.c. */
 static int roll_back_by_client(struct invocation *in, const struct stack_status *status,
                                struct rollback *specs, const struct rewind_plan *plan,
                                const char *undo)

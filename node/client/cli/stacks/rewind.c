@@ -433,7 +433,7 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
  *
  * Each point is stored as differences from a newer one. Such a rewind discards the points after the
  * target, and with them any older point that is based on one of those (see
- * node/worker/mirror/points/forgo.c). The volume's node can fetch the older points again, but only
+ * mirror/points/forgo.c). The volume's node can fetch the older points again, but only
  * from a mirror that is connected, in sync and has all its points. */
 static void warn_of_missing_mirror(struct invocation *in, const struct rewind_target *t)
 {

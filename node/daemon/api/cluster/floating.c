@@ -4,7 +4,7 @@
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/control/policy/floating.h"
+#include "node/manager/policy/floating.h"
 
 static json_t *describe(const struct store *s, const struct floating_address *a)
 {

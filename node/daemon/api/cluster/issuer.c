@@ -1,5 +1,5 @@
 /* The issuer of tasks' tokens: its settings, its keys, and the documents that users publish. */
-#include "node/manager/control/admit/issuer.h"
+#include "node/manager/admission/issuer.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #include "base/err.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/maintenance/package_cache/package_cache.h"
-#include "node/manager/control/maintenance/request.h"
+#include "node/manager/maintenance/request.h"
 
 /* --- POST /maintenance/files/NAME?digest= */
 

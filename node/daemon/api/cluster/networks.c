@@ -15,7 +15,7 @@
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/map.h"
-#include "node/manager/control/allocate/claims.h"
+#include "node/manager/allocator/claims.h"
 
 #define SERIAL_OPTION "com.docker.network.ipam.serial"
 #define VNI_OPTION    "com.docker.network.driver.overlay.vxlanid_list"

@@ -3,7 +3,7 @@
 
 #include "base/fields/json_builder.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/control/allocate/allocate.h"
+#include "node/manager/allocator/allocate.h"
 #include "node/shared/object/text/template.h"
 
 static const struct attachment *attachment_of(const struct task *t, const struct network *n)

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "base/sys/clock.h"
-#include "node/manager/control/explain/first_use.h"
-#include "node/manager/control/explain/node_report.h"
+#include "node/manager/explain/node_report.h"
+#include "node/manager/storage/volumes/first_use.h"
 
 struct inquiry {
     struct request *request;

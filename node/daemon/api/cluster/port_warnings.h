@@ -6,7 +6,7 @@
 #define NODE_DAEMON_API_CLUSTER_PORT_WARNINGS_H
 
 #include "node/daemon/api/http/server.h"
-#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/stacks/stacks.h"
 
 /* `now` is NULL for a new service. False: `spec` was freed, and the request's
  * handler is called again with the warnings. That counts as an attempt; only the first one asks. */

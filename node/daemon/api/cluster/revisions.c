@@ -1,5 +1,5 @@
 /* Serves what Docker lacks: the outcome of a service's change, its history, rollbacks to it, and promotion. */
-#include "node/manager/control/tasks/revisions.h"
+#include "node/manager/orchestrator/revisions.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"

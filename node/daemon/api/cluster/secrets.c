@@ -11,7 +11,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/control/policy/removed.h"
+#include "node/manager/policy/removed.h"
 #include "node/shared/object/text/template.h"
 
 static const struct str_map *labels_of(unsigned kind, const struct object *o)

@@ -1,5 +1,5 @@
 /* node/daemon/api/cluster/stacks.c - This file answers /stacks, which Docker does not have: docs/formats/stack.md. */
-#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/stacks/stacks.h"
 
 #include <errno.h>
 
@@ -15,15 +15,15 @@
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/pin.h"
 #include "node/daemon/api/images/platforms.h"
-#include "node/manager/control/explain/exposure.h"
-#include "node/manager/control/explain/first_use.h"
-#include "node/manager/control/explain/names.h"
-#include "node/manager/control/explain/volumes.h"
-#include "node/manager/control/plan/nodes.h"
-#include "node/manager/control/schedule/successor.h"
-#include "node/manager/control/stacks/backups/backups.h"
-#include "node/manager/control/stacks/backups/life.h"
-#include "node/manager/control/tasks/followed.h"
+#include "node/manager/explain/names.h"
+#include "node/manager/orchestrator/followed.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/scheduler/successor.h"
+#include "node/manager/storage/stack_backup/life.h"
+#include "node/manager/storage/stack_backup/stack_backup.h"
+#include "node/manager/storage/survival/exposure.h"
+#include "node/manager/storage/volumes/findings.h"
+#include "node/manager/storage/volumes/first_use.h"
 #include "node/shared/object/answers.h"
 #include "node/shared/object/capability.h"
 

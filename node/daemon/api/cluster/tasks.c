@@ -6,7 +6,7 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/control/tasks/update.h"
+#include "node/manager/orchestrator/update.h"
 
 /* "web.1.abc", "web.1" or "web": how people see tasks. */
 static bool has_name(const struct filters *f, const struct task *t, const struct service *s)

@@ -2,7 +2,7 @@
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
-#include "node/manager/control/explain/moments.h"
+#include "node/manager/storage/volumes/moments.h"
 #include "node/shared/object/answers.h"
 #include "node/shared/object/volume_mirror.h"
 

@@ -13,7 +13,7 @@
 #include "node/daemon/api/containers/standalone.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
-#include "node/manager/control/plan/names.h"
+#include "node/manager/plan/names.h"
 #include "node/shared/object/host_access.h"
 #include "node/worker/local/local.h"
 #include "node/worker/local/ports.h"

@@ -20,7 +20,7 @@
 #include "node/daemon/api/http/messages.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/control/tasks/one_off.h"
+#include "node/manager/orchestrator/one_off.h"
 #include "node/shared/object/capability.h"
 #include "runtime/change.h"
 

@@ -10,8 +10,8 @@
 #include "base/text/parse.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
-#include "node/manager/control/plan/nodes.h"
-#include "node/manager/control/tasks/one_off.h"
+#include "node/manager/orchestrator/one_off.h"
+#include "node/manager/plan/nodes.h"
 
 struct forward {
     struct upgraded upgraded; /* first, because it is also the owner of the callbacks */

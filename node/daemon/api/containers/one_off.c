@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/daemon/api/http/server.h"
-#include "node/manager/control/tasks/one_off.h"
-#include "node/manager/control/tasks/revisions.h"
+#include "node/manager/orchestrator/one_off.h"
+#include "node/manager/orchestrator/revisions.h"
 
 #define WATCH_MS         200
 #define UNPLACED_MAX_MS  10000 /* a task may have to wait a moment for a network or a volume */

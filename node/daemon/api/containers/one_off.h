@@ -3,7 +3,7 @@
  *     connecting --the node waits for the container--> running --the node reports its end--> removing --> on_end
  *
  * The job exists in the cluster only while it is running or removing. Its lease is renewed meanwhile:
- * node/manager/control/tasks/one_off.h. */
+ * node/manager/orchestrator/one_off.h. */
 #ifndef NODE_DAEMON_API_CONTAINERS_ONE_OFF_H
 #define NODE_DAEMON_API_CONTAINERS_ONE_OFF_H
 

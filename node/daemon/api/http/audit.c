@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "node/daemon/api/http/server.h"
-#include "node/manager/control/scope/scope.h"
+#include "node/manager/scope/scope.h"
 
 #define NO_LOGIN "4294967295"
 

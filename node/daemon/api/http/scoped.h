@@ -1,5 +1,5 @@
 /* node/daemon/api/http/scoped.h - Holds requests with the role `deploy` or `refresh` to the scope of their grant.
- * node/manager/control/scope decides. For other roles, every check here passes.
+ * node/manager/scope decides. For other roles, every check here passes.
  *
  * Such a role has only the routes that scoped.c lists. Before you add one, see that its handler finds
  * objects by request_object(), lists only what scoped_sees(), and changes things only by request_commit(). */
@@ -7,7 +7,7 @@
 #define NODE_DAEMON_API_HTTP_SCOPED_H
 
 #include "node/daemon/api/http/server.h"
-#include "node/manager/control/scope/scope.h"
+#include "node/manager/scope/scope.h"
 
 bool role_has_route(enum access_role role, const struct route *route);
 

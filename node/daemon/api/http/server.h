@@ -28,7 +28,7 @@
 #include "node/daemon/api/http/filters.h"
 #include "node/daemon/api/http/remote_clients.h"
 #include "node/daemon/api/http/route.h"
-#include "node/manager/control/admit/admit.h"
+#include "node/manager/admission/admit.h"
 #include "node/shared/store/store.h"
 
 #define REQUEST_RETRIES_MAX 5           /* of a change that lost a race */

@@ -13,9 +13,9 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/images/auth.h"
 #include "node/daemon/api/images/platforms.h"
-#include "node/manager/control/tasks/followed.h"
-#include "node/manager/control/tasks/kept_volumes.h"
-#include "node/manager/control/tasks/update.h"
+#include "node/manager/orchestrator/followed.h"
+#include "node/manager/orchestrator/kept_volumes.h"
+#include "node/manager/orchestrator/update.h"
 #include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
 

@@ -8,8 +8,8 @@
 #include "base/sys/clock.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/system/overview.h"
-#include "node/manager/control/operations/operations.h"
 #include "node/manager/history/observer.h"
+#include "node/manager/operations/operations.h"
 
 static enum reachability reachability_of(void *ctx, const struct id *manager)
 {

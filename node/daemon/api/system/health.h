@@ -2,7 +2,7 @@
 #ifndef NODE_DAEMON_API_SYSTEM_HEALTH_H
 #define NODE_DAEMON_API_SYSTEM_HEALTH_H
 
-#include "node/manager/control/explain/node_report.h"
+#include "node/manager/explain/node_report.h"
 
 struct request;
 

@@ -14,9 +14,9 @@
 #include "base/version.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/system/health.h"
-#include "node/manager/control/operations/operations.h"
-#include "node/manager/control/tasks/periodic.h"
 #include "node/manager/history/history.h"
+#include "node/manager/operations/operations.h"
+#include "node/manager/orchestrator/periodic.h"
 #include "node/shared/object/backlog.h"
 #include "node/shared/report/readings.h"
 

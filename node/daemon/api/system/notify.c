@@ -8,7 +8,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/notify/delivery.h"
-#include "node/manager/control/explain/findings.h"
+#include "node/manager/findings/findings.h"
 #include "node/manager/history/history.h"
 
 /* It needs no leader: that is when people ask. */

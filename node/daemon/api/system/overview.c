@@ -9,10 +9,10 @@
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/system/operations.h"
 #include "node/daemon/api/system/overview_stacks.h"
-#include "node/manager/control/explain/explain.h"
-#include "node/manager/control/explain/health.h"
-#include "node/manager/control/stacks/stacks.h"
-#include "node/manager/control/tasks/update.h"
+#include "node/manager/explain/explain.h"
+#include "node/manager/explain/health.h"
+#include "node/manager/orchestrator/update.h"
+#include "node/manager/stacks/stacks.h"
 #include "node/shared/https/hosts.h"
 
 #define OVERVIEW_VOLUMES_MAX 5000

@@ -6,7 +6,7 @@
 #include "base/fields/json_builder.h"
 #include "base/sys/clock.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/stacks/stacks.h"
 
 struct changes {
     json_t *rows;

@@ -1,5 +1,5 @@
 /* node/daemon/api/system/survival.c - This file answers /survival, which Docker does not have. */
-#include "node/manager/control/explain/survival.h"
+#include "node/manager/storage/survival/survival.h"
 
 #include "base/sys/clock.h"
 #include "node/daemon/api/http/server.h"

@@ -5,7 +5,7 @@
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/control/explain/node_report.h"
+#include "node/manager/explain/node_report.h"
 
 static json_t *usage_json(const struct survey *survey)
 {

@@ -1,0 +1,283 @@
+/* Exchanges points (saved past states of the volume) between the two copies, so that each copy gets
+ * the points that it has missed. During a full comparison of the copies, this module also makes
+ * each copy verify the files that store its points. points/transfer.h defines the requests.
+ *
+ * Once the mirror has caught up, either copy can ask the other for one point at a time. The point
+ * is sent in small portions, so that it does not hold up flushes on the same connection:
+ *   - The receiver requests the point with ASK.
+ *   - The sender replies with one portion: some RECORD messages, and then an ANSWER.
+ *   - If the ANSWER says "paused", the receiver requests the next portion with MORE. */
+#include "base/byte_order.h"
+#include "mirror/points/transfer.h"
+#include "mirror/protocol/impl.h"
+
+#define NAME_LEN    16
+#define REQUEST_LEN (3 * NAME_LEN)
+#define ANSWER_LEN  28
+#define COUNT_BITS  8
+/* A rewind point is sent to the peer in portions, each as large as this many writes of the maximum
+ * length. While the application uses the volume, a portion is only as large as one such write, so
+ * that it does not delay the application's flushes. */
+#define PORTION_WRITES 4
+
+bool past_is_exchanged(const struct replica *r)
+{
+    return r->cfg.points != NULL && r->session.protocol >= 4;
+}
+
+static bool are_both_whole(const struct replica *r)
+{
+    return replica_is_holder(r) ? holder_has_whole_mirror(r) : r->session.stage == STAGE_CAUGHT_UP;
+}
+
+/* Returns whether this copy of the volume may need to fetch rewind points from its peer. This
+ * includes a mirror that is still catching up, which cannot know yet what it has missed. */
+bool past_is_lacking(const struct replica *r)
+{
+    if (r->points.command.keep == 0 || (is_connected(r) && !past_is_exchanged(r)))
+        return false;
+    return point_log_lacks_past(r->cfg.points) ||
+           (point_log_was_absent(r->cfg.points) && !are_both_whole(r));
+}
+
+/* --- Asking */
+
+static uint8_t *put_name(uint8_t *out, struct point_name name)
+{
+    return be_put(be_put(out, (uint64_t)name.since, 8), name.epoch, 8);
+}
+
+static void ask(struct replica *r)
+{
+    struct past_exchange *x = &r->session.past;
+    struct point_request q;
+    uint8_t data[REQUEST_LEN];
+
+    if (x->is_paused && point_fetch_is_open(r->cfg.points) &&
+        point_fetch_wants_more(r->cfg.points)) {
+        x->is_paused = false;
+        replica_send(r, (struct message){ .kind = MESSAGE_MORE, .at = x->asked });
+    }
+    if (!point_fetch_begin(r->cfg.points, &q))
+        return;
+    (void)put_name(put_name(put_name(data, q.before), q.shared), q.after);
+    x->is_paused = false;
+    replica_send(r, (struct message){ MESSAGE_ASK, ++x->asked, 0, slice_of(data, sizeof(data)) });
+}
+
+static bool is_awaited(const struct replica *r, const struct message *m)
+{
+    return m->at == r->session.past.asked && point_fetch_is_open(r->cfg.points);
+}
+
+static bool receive_record(struct replica *r, const struct message *m)
+{
+    const struct point_record record = { .sector = m->value >> COUNT_BITS,
+                                         .count = m->value % (1u << COUNT_BITS),
+                                         .data = m->data.len == 0 ? NULL : m->data.ptr };
+
+    if (record.count == 0 ||
+        record.count > POINT_RECORD_SECTORS - record.sector % POINT_RECORD_SECTORS ||
+        (m->data.len != 0 && m->data.len != record.count * r->cfg.sector_len))
+        return false;
+    if (is_awaited(r, m))
+        point_fetch_add(r->cfg.points, &record);
+    return true;
+}
+
+static bool receive_answer(struct replica *r, const struct message *m)
+{
+    struct point sent = { 0 };
+
+    if (m->value > POINT_PAUSED || m->data.len != (m->value == POINT_SENT ? ANSWER_LEN : 0))
+        return false;
+    if (m->value == POINT_SENT) {
+        sent.since = (wall_ns)be_get(m->data.ptr, 8);
+        sent.until = (wall_ns)be_get(m->data.ptr + 8, 8);
+        sent.epoch = be_get(m->data.ptr + 16, 8);
+        point_set_flags(&sent, (uint32_t)be_get(m->data.ptr + 24, 4));
+        if (sent.since <= 0)
+            return false;
+    }
+    if (is_awaited(r, m) && m->value == POINT_PAUSED)
+        r->session.past.is_paused = true;
+    else if (is_awaited(r, m))
+        point_fetch_end(r->cfg.points, (enum point_answer)m->value, &sent);
+    return true;
+}
+
+/* --- Answering */
+
+static void answer(struct replica *r, enum point_answer how)
+{
+    struct past_exchange *x = &r->session.past;
+    uint8_t data[ANSWER_LEN];
+    uint8_t *at = be_put(be_put(data, (uint64_t)x->sent.since, 8), (uint64_t)x->sent.until, 8);
+
+    (void)be_put(be_put(at, x->sent.epoch, 8), point_flags(&x->sent), 4);
+    x->is_sending = how == POINT_PAUSED;
+    x->credit = 0;
+    replica_send(r, (struct message){ MESSAGE_ANSWER, x->answered, how,
+                                      slice_of(data, how == POINT_SENT ? sizeof(data) : 0) });
+}
+
+static void grant_portion(struct replica *r)
+{
+    r->session.past.credit = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
+}
+
+static struct point_name name_at(const uint8_t *data, size_t index)
+{
+    return (struct point_name){ (wall_ns)be_get(data + index * NAME_LEN, 8),
+                                be_get(data + index * NAME_LEN + 8, 8) };
+}
+
+static bool receive_request(struct replica *r, const struct message *m)
+{
+    const uint8_t *data = m->data.ptr;
+    enum point_answer how;
+
+    if (m->data.len != REQUEST_LEN)
+        return false;
+    r->session.past.answered = m->at;
+    how = point_send_begin(
+        r->cfg.points,
+        &(struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) },
+        &r->session.past.sent);
+    r->session.past.is_sending = true;
+    if (how == POINT_PAUSED)
+        grant_portion(r);
+    else
+        answer(r, how);
+    return true;
+}
+
+static void send_record(struct replica *r, const struct point_record *record)
+{
+    struct past_exchange *x = &r->session.past;
+    const size_t len = r->cfg.sector_len;
+    const size_t most = record->data == NULL
+                            ? record->count
+                            : MIN(r->cfg.write_len_max, REPLICA_DATA_LEN_MAX) / len;
+
+    for (size_t i = 0; i < record->count; i += most) {
+        const size_t count = MIN(record->count - i, most);
+
+        replica_send(r, (struct message){
+                            MESSAGE_RECORD, x->answered, (record->sector + i) << COUNT_BITS | count,
+                            record->data == NULL ? slice_of(NULL, 0)
+                                                 : slice_of(record->data + i * len, count * len) });
+    }
+    x->credit -= MIN(x->credit, (record->data == NULL ? 1 : record->count) * len);
+}
+
+static void send_portion(struct replica *r)
+{
+    struct past_exchange *x = &r->session.past;
+
+    while (x->is_sending && x->credit > 0 && r->cfg.io->can_send(r->cfg.ctx)) {
+        struct point_record record;
+        const enum point_answer how = point_send_next(r->cfg.points, &record);
+
+        if (how == POINT_PAUSED)
+            send_record(r, &record);
+        if (how != POINT_PAUSED || x->credit == 0)
+            answer(r, how);
+    }
+}
+
+/* --- Checks */
+
+/* Starts to check the local files of the rewind points for damage. The holder does two more things
+ * first:
+ *   - It makes sure that both nodes have a rewind point of the volume's present state. They then
+ *     have a point in common, even if an older one proves to be damaged.
+ *   - It tells the mirror to run the same check. */
+void past_begin_check(struct replica *r)
+{
+    if (r->cfg.points == NULL)
+        return;
+    if (replica_is_holder(r) && past_is_exchanged(r)) {
+        points_take_now(r);
+        replica_send(r, (struct message){ .kind = MESSAGE_CHECK });
+    }
+    point_log_begin_check(r->cfg.points);
+    r->session.past.check = past_is_exchanged(r) ? CHECK_RUNNING : CHECK_ANSWERED;
+}
+
+static bool has_checked_and_repaired(const struct replica *r)
+{
+    return !point_log_is_checking(r->cfg.points) && !past_is_lacking(r);
+}
+
+/* Returns whether both copies have verified the files that store their rewind points, and neither
+ * still needs to fetch a rewind point from the other. If so, also records how much damage was
+ * found, and ends the verification. */
+bool past_end_check(struct replica *r)
+{
+    struct past_exchange *x = &r->session.past;
+
+    if (r->cfg.points == NULL)
+        return true;
+    if (x->check != CHECK_ANSWERED || !has_checked_and_repaired(r))
+        return false;
+    r->points.damaged = point_log_take_damage_count(r->cfg.points) + x->damaged_at_mirror;
+    x->check = CHECK_NONE;
+    x->damaged_at_mirror = 0;
+    return true;
+}
+
+/* --- Events */
+
+/* Returns whether past_receive() should handle the message, bypassing the queue of incoming
+ * messages.
+ *
+ * On a mirror, MESSAGE_CHECK must go through that queue. The holder announces a rewind point just
+ * before it requests the check, and the request must not overtake the announcement. */
+bool past_is_message(const struct replica *r, const struct message *m)
+{
+    return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||
+           (m->kind == MESSAGE_CHECK && replica_is_holder(r));
+}
+
+/* Returns false if the message violates the protocol. */
+bool past_receive(struct replica *r, const struct message *m)
+{
+    struct past_exchange *x = &r->session.past;
+
+    if (!past_is_exchanged(r) || !is_connected(r))
+        return false;
+    if (r->session.stage == STAGE_LEFT)
+        return true;
+    switch (m->kind) {
+    case MESSAGE_ASK:
+        return receive_request(r, m);
+    case MESSAGE_RECORD:
+        return receive_record(r, m);
+    case MESSAGE_ANSWER:
+        return receive_answer(r, m);
+    case MESSAGE_MORE:
+        grant_portion(r);
+        return m->at == x->answered && x->is_sending;
+    default:
+        x->damaged_at_mirror = (uint32_t)MIN(m->value, UINT16_MAX);
+        return x->check++ == CHECK_RUNNING;
+    }
+}
+
+void past_step(struct replica *r)
+{
+    struct past_exchange *x = &r->session.past;
+
+    if (!past_is_exchanged(r) || r->disk_error < 0 || r->is_closing ||
+        r->session.stage != STAGE_CAUGHT_UP)
+        return;
+    send_portion(r);
+    if (are_both_whole(r))
+        ask(r);
+    if (!replica_is_holder(r) && x->check == CHECK_RUNNING && has_checked_and_repaired(r)) {
+        x->check = CHECK_NONE;
+        replica_send(r, (struct message){ .kind = MESSAGE_CHECK,
+                                          .value = point_log_take_damage_count(r->cfg.points) });
+    }
+}

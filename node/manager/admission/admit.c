@@ -1,0 +1,353 @@
+/* Admits requests about nodes, and has the checks that all requests share. */
+#include "node/manager/admission/admit.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/slice.h"
+#include "node/manager/admission/impl.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/policy/removed.h"
+#include "node/manager/storage/claims/two_machines.h"
+#include "node/manager/storage/volumes/last_copies.h"
+
+int refuse(struct admit *a, int code, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(a->err->text, sizeof(a->err->text), format, args);
+    va_end(args);
+    return code;
+}
+
+struct id admit_fresh_id(struct admit *a)
+{
+    uint8_t bits[ID_RANDOM_LEN];
+
+    prng_bytes(a->ids, bits, sizeof(bits));
+    return id_from_random(bits);
+}
+
+void admit_plan_begin(struct admit *a, struct plan *p)
+{
+    plan_init(p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+}
+
+int admit_plan_end(struct admit *a, struct plan *p, int rc)
+{
+    const int finished = rc < 0 ? 0 : plan_finish(p, a->out);
+
+    plan_deinit(p);
+    return finished < 0 ? finished : rc;
+}
+
+int check_version(struct admit *a, const struct version *stored, uint64_t version)
+{
+    if (stored->index == version)
+        return 0;
+    return refuse(a, ERR_STALE, "update out of sequence");
+}
+
+int check_spec_version(struct admit *a, const struct version *stored, uint64_t since,
+                       uint64_t version)
+{
+    if (since != 0 && version >= since && version <= stored->index)
+        return 0;
+    return check_version(a, stored, version);
+}
+
+int check_name(struct admit *a, const char *what, const char *name)
+{
+    return check_name_up_to(a, what, name, OBJECT_NAME_LEN_MAX);
+}
+
+int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max)
+{
+    size_t len = name == NULL ? 0 : strlen(name);
+    bool good = len > 0 && len <= len_max && isalnum((unsigned char)name[0]) &&
+                isalnum((unsigned char)name[len - 1]);
+
+    for (size_t i = 0; good && i < len; i++)
+        good = isalnum((unsigned char)name[i]) || strchr("-_.", name[i]) != NULL;
+    if (good)
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "invalid %s name '%.80s': use 1 to %zu letters, digits, '-', '_' and '.'", what,
+                  str_or_empty(name), len_max);
+}
+
+int check_free_name(struct admit *a, unsigned kind, const char *name)
+{
+    if (store_find_name(a->store, kind, name) == NULL)
+        return 0;
+    return refuse(a, ERR_EXISTS, "name conflicts with an existing object: %s %s already exists",
+                  object_kind_text(kind), name);
+}
+
+/* --- Resolving references */
+
+static const struct object *find_prefix(const struct store *s, unsigned kind, const char *prefix,
+                                        bool *ambiguous)
+{
+    const struct object *found = NULL;
+    size_t len = strlen(prefix);
+    struct store_iter it;
+
+    *ambiguous = false;
+    for (const struct object *o = store_first_stored(s, kind, &it); o != NULL;
+         o = store_next(&it)) {
+        if (len == 0 || strncmp(o->id.text, prefix, len) != 0)
+            continue;
+        *ambiguous = *ambiguous || found != NULL;
+        found = o;
+    }
+    return found;
+}
+
+static const struct object *find_hostname(const struct store *s, const char *name, bool *ambiguous)
+{
+    const struct node *found = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        if (str_is_empty(n->description.hostname) || strcmp(n->description.hostname, name) != 0)
+            continue;
+        *ambiguous = *ambiguous || found != NULL;
+        found = n;
+    }
+    return node_object(found);
+}
+
+static int list_candidates(const struct store *s, unsigned kind, const char *reference,
+                           struct errmsg *err)
+{
+    enum { LISTED_MAX = 5 };
+    struct store_iter it;
+    size_t count = 0;
+
+    (void)errmsg_set(err, 0, "%s %.64s is ambiguous; use one of these IDs:", object_kind_text(kind),
+                     reference);
+    for (const struct object *o = store_first_stored(s, kind, &it); o != NULL;
+         o = store_next(&it)) {
+        const struct node *n = kind == OBJECT_NODE ? store_node(s, &o->id) : NULL;
+        const struct errmsg so_far = *err;
+
+        if (strncmp(o->id.text, reference, strlen(reference)) != 0 &&
+            (n == NULL || strcmp(str_or_empty(n->description.hostname), reference) != 0))
+            continue;
+        if (count++ == LISTED_MAX)
+            return errmsg_set(err, ERR_CONFLICT, "%s and more", so_far.text);
+        (void)errmsg_set(err, 0, "%s%s %s%s%.64s", so_far.text, count > 1 ? "," : "", o->id.text,
+                         n == NULL ? "" : " at ",
+                         n == NULL ? "" : str_or(n->status.addr, "no address"));
+    }
+    return ERR_CONFLICT;
+}
+
+int admit_resolve(const struct store *s, unsigned kind, const char *reference,
+                  const struct object **out, struct errmsg *err)
+{
+    const struct object *o = NULL;
+    bool ambiguous = false;
+    struct id id;
+
+    if (id_parse(slice_of_str(reference), &id) == 0)
+        o = store_get(s, kind, &id);
+    if (o == NULL)
+        o = store_find_name(s, kind, reference);
+    if (o == NULL && kind == OBJECT_NODE)
+        o = find_hostname(s, reference, &ambiguous);
+    if (o == NULL && !ambiguous)
+        o = find_prefix(s, kind, reference, &ambiguous);
+    if (o != NULL && object_is_removed(kind, o))
+        o = NULL; /* for users it is gone */
+    if (ambiguous)
+        return list_candidates(s, kind, reference, err);
+    if (o == NULL) {
+        (void)snprintf(err->text, sizeof(err->text), "%s %.64s not found", object_kind_text(kind),
+                       reference);
+        return ERR_NOT_FOUND;
+    }
+    *out = o;
+    return 0;
+}
+
+/* --- Nodes */
+
+#define MANAGERS_MAX 32 /* Raft takes no more members */
+
+static int check_room_for_manager(struct admit *a)
+{
+    if (nodes_count_managers(a->store) < MANAGERS_MAX)
+        return 0;
+    return refuse(a, ERR_INVALID, "a cluster has at most %d managers; demote one first",
+                  MANAGERS_MAX);
+}
+
+static enum admit_voter voter_of(const struct admit *a, const struct node *n)
+{
+    enum admit_voter voter = a->voter == NULL ? VOTER_NONE : a->voter(a->voter_ctx, &n->id);
+
+    return voter == VOTER_REACHABLE && node_is_down(n) ? VOTER_UNREACHABLE : voter;
+}
+
+/* Voters that are demoted count for the present majority only. Where that is lost already, nothing is
+ * refused: a forced leave must work there. */
+static int check_keeps_majority(struct admit *a, const struct node *n, const char *action)
+{
+    size_t now[VOTER_REACHABLE + 1] = { 0 }, then[VOTER_REACHABLE + 1] = { 0 };
+    const struct node *absent = NULL;
+    struct store_iter it;
+
+    if (voter_of(a, n) != VOTER_REACHABLE)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, other) {
+        enum admit_voter voter = voter_of(a, other);
+
+        now[voter]++;
+        if (other == n || other->spec.role != ROLE_MANAGER)
+            continue;
+        then[voter]++;
+        if (voter == VOTER_UNREACHABLE)
+            absent = other;
+    }
+    if (absent == NULL || then[VOTER_REACHABLE] > then[VOTER_UNREACHABLE] ||
+        now[VOTER_REACHABLE] <= now[VOTER_UNREACHABLE])
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "%s cannot %s: only %zu of the remaining %zu managers would be reachable, which "
+                  "is not a majority; bring %s back, or run `shoal node demote %s` first",
+                  node_name(n), action, then[VOTER_REACHABLE],
+                  then[VOTER_REACHABLE] + then[VOTER_UNREACHABLE], node_name(absent),
+                  node_name(absent));
+}
+
+int admit_node_absence(struct admit *a, const struct id *id, const char *action)
+{
+    const struct node *n = store_node(a->store, id);
+
+    return n == NULL ? 0 : check_keeps_majority(a, n, action);
+}
+
+static int check_may_demote(struct admit *a, const struct node *n)
+{
+    struct store_iter it;
+
+    if (nodes_count_managers(a->store) == 1)
+        return refuse(a, ERR_INVALID, "attempting to demote the last manager of the swarm");
+    if (check_keeps_majority(a, n, "be demoted") < 0)
+        return ERR_INVALID;
+    if (n->status.state != NODE_READY)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, other)
+        if (other->spec.role == ROLE_MANAGER && other->status.state == NODE_READY &&
+            !id_equal(&other->id, &n->id))
+            return 0;
+    return refuse(a, ERR_INVALID,
+                  "cannot demote %s: no other manager is ready; start one, or promote another node",
+                  node_name(n));
+}
+
+int admit_node_join(struct admit *a, const struct node *node)
+{
+    struct node new = *node; /* borrowed */
+
+    if (store_removal(a->store, &node->id) != NULL)
+        return refuse(a, ERR_REMOVED, "node %s was removed from the cluster", node->id.text);
+    if (node->spec.role == ROLE_MANAGER && check_stores_volumes(a, node) < 0)
+        return ERR_CONFLICT;
+    if (node->spec.role == ROLE_MANAGER && check_room_for_manager(a) < 0)
+        return ERR_INVALID;
+    new.spec_since = 1;
+    return transaction_create(a->out, OBJECT_NODE, node_object(&new));
+}
+
+static int check_may_unpause(struct admit *a)
+{
+    const struct node *rival = two_machines_rival(a->store);
+
+    if (rival == NULL || !rival->status.has_taken_over)
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "this manager stays paused, because node %s has taken over from it and now runs "
+                  "a separate cluster; see `shoal doctor`",
+                  node_name(rival));
+}
+
+int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
+                      const struct node_spec *spec)
+{
+    const struct node *n = store_node(a->store, id);
+    struct node copy;
+    int rc;
+
+    if (n == NULL)
+        return refuse(a, ERR_NOT_FOUND, "node %s not found", id->text);
+    rc = check_spec_version(a, &n->version, n->spec_since, version);
+    if (rc < 0)
+        return rc;
+    if (n->spec.role == ROLE_MANAGER && spec->role == ROLE_WORKER)
+        rc = check_may_demote(a, n);
+    if (n->spec.role == ROLE_WORKER && spec->role == ROLE_MANAGER)
+        rc = check_room_for_manager(a) < 0 ? ERR_INVALID : check_may_promote(a, n);
+    if (rc == 0 && n->spec.role == ROLE_MANAGER && spec->availability != AVAILABILITY_PAUSE)
+        rc = check_may_unpause(a);
+    if (rc == 0)
+        rc = fields_copy(&node_type, n, &copy);
+    if (rc < 0)
+        return rc;
+    fields_deinit(&node_spec_type, &copy.spec);
+    copy.spec_since = n->version.index + 1;
+    rc = fields_copy(&node_spec_type, spec, &copy.spec);
+    if (rc == 0)
+        rc = transaction_update(a->out, OBJECT_NODE, node_object(&copy));
+    fields_deinit(&node_type, &copy);
+    return rc;
+}
+
+/* Its tasks are orphaned. The record of its removal outlasts its certificate. */
+int admit_node_remove(struct admit *a, const struct id *id, enum admit_force force)
+{
+    const struct node *n = store_node(a->store, id);
+    struct removal removal = { .id = *id,
+                               .expires_at = a->wall + INT64_C(90) * 24 * 3600 * 1000000000 };
+    struct store_iter it;
+    int rc;
+
+    if (n == NULL)
+        return refuse(a, ERR_NOT_FOUND, "node %s not found", id->text);
+    if (n->spec.role == ROLE_MANAGER)
+        return refuse(
+            a, ERR_INVALID,
+            "node %s is a cluster manager and is a member of the raft cluster. It must be "
+            "demoted to worker before removal",
+            id->text);
+    if (force == ADMIT_CAREFUL && n->status.state == NODE_READY)
+        return refuse(a, ERR_INVALID, "node %s is not down and can't be removed", id->text);
+    if (check_keeps_majority(a, n, "be removed") < 0)
+        return ERR_INVALID;
+    rc = force == ADMIT_CAREFUL ? last_copies_check(a->store, n, NULL, "remove it", a->err) : 0;
+    if (rc < 0)
+        return rc;
+    rc = transaction_remove(a->out, OBJECT_NODE, node_object(n));
+    STORE_EACH_OF_NODE (&it, a->store, id, t) {
+        struct task copy;
+
+        if (rc < 0 || task_state_is_terminal(t->status.state))
+            continue;
+        rc = fields_copy(&task_type, t, &copy);
+        if (rc < 0)
+            break;
+        copy.status.state = TASK_ORPHANED;
+        copy.status.timestamp = a->wall;
+        rc = transaction_update(a->out, OBJECT_TASK, task_object(&copy));
+        fields_deinit(&task_type, &copy);
+    }
+    if (rc == 0)
+        rc = transaction_create(a->out, OBJECT_REMOVAL, removal_object(&removal));
+    return rc;
+}

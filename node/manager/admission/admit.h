@@ -1,0 +1,165 @@
+/* node/manager/admission/admit.h - Admission turns users' requests into transactions, or refuses them.
+ *
+ * Each function validates one request against the store, fills in defaults, resolves names to ids
+ * and appends the changes to `out`. Reconcilers allocate and schedule later, but what can never
+ * work is refused here.
+ * Messages are those of the Docker Engine API where clients match on them.
+ *
+ * Common errors, with a sentence for people in `err`:
+ *   ERR_INVALID (400)  ERR_NOT_FOUND (404)  ERR_CONFLICT, ERR_EXISTS, ERR_IN_USE (409)
+ *   ERR_STALE (the given version is out of date)  ERR_FORBIDDEN (403)  -ENOMEM
+ *
+ * Pure. `ids` gives the random bits of new objects. */
+#ifndef NODE_MANAGER_ADMISSION_ADMIT_H
+#define NODE_MANAGER_ADMISSION_ADMIT_H
+
+#include "base/prng.h"
+#include "node/shared/store/store.h"
+
+/* A node's part in Raft, as the admitting manager sees it. Stored roles run ahead of that. */
+enum admit_voter { VOTER_NONE, VOTER_UNREACHABLE, VOTER_REACHABLE };
+
+struct admit {
+    const struct store *store;
+    struct prng *ids;
+    wall_ns wall;
+    struct transaction *out;
+    struct errmsg *err;
+    const char *author; /* for the history of services; NULL: the cluster itself */
+    enum admit_voter (*voter)(void *ctx, const struct id *node); /* NULL: no node votes */
+    void *voter_ctx;
+    bool sees_removed; /* specs may use what is kept for a rollback: policy/removed.h */
+    bool skips_run;    /* a service gets its spec, and starts no task until its next change */
+};
+
+/* By id, by name, or by an id's unambiguous prefix, as Docker accepts them.
+ *   ERR_NOT_FOUND, ERR_CONFLICT (ambiguous): `err` says so in Docker's words */
+NODISCARD int admit_resolve(const struct store *s, unsigned kind, const char *reference,
+                            const struct object **out, struct errmsg *err);
+
+/* --- Cluster. `init` makes the first objects: cluster, this node, the ingress network. */
+NODISCARD int admit_cluster_init(struct admit *a, const struct cluster *cluster,
+                                 const struct node *first);
+/* A change of the settings, of secrets, or both. */
+struct cluster_change {
+    const struct cluster_spec *spec; /* NULL: none; what it leaves out, or has as 0, is kept */
+    const struct ca_root *root; /* NULL: none; newly made, signed by the newest, when spec has a
+                                 * force_rotate that is neither 0 nor the stored one */
+    struct slice worker_token, manager_token, unlock_key, backup_key; /* newly made; empty: kept */
+    bool has_labels; /* those of `spec` replace the stored ones even if there are none */
+};
+/* ERR_UNAVAILABLE (a root, but too many rotations are in progress) */
+NODISCARD int admit_cluster_change(struct admit *a, uint64_t version,
+                                   const struct cluster_change *change);
+#define ADMIT_CERT_EXPIRY_MIN_NS (INT64_C(3600) * 1000000000)
+NODISCARD int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec); /* checks it */
+/* How often the gossip key is rotated; 0 = 12 h. Not part of the spec: Docker's clients would drop
+ * it with their next update. */
+NODISCARD int admit_gossip_key_period(struct admit *a, uint64_t version, int64_t period);
+enum admit_rotation {
+    ROTATE_WORKER_TOKEN = 1,
+    ROTATE_MANAGER_TOKEN = 2,
+    ROTATE_UNLOCK_KEY = 4,
+    ROTATE_BACKUP_KEY = 8,
+};
+NODISCARD int admit_rotate(struct admit *a, unsigned what, struct slice fresh_secret);
+
+/* --- Nodes. An update is out of sequence when the spec has changed since `version`; other changes of
+ * the node do not matter. */
+NODISCARD int admit_node_join(struct admit *a, const struct node *node);
+NODISCARD int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
+                                const struct node_spec *spec);
+enum admit_force { ADMIT_CAREFUL, ADMIT_FORCE };
+NODISCARD int admit_node_remove(struct admit *a, const struct id *id, enum admit_force force);
+/* Only checks that the managers keep their reachable majority without the node.
+ *   ERR_INVALID  "NODE cannot ACTION: .." */
+NODISCARD int admit_node_absence(struct admit *a, const struct id *id, const char *action);
+
+/* --- Services. A rollback exchanges the spec with the previous one. */
+NODISCARD int admit_service_create(struct admit *a, const struct service_spec *spec,
+                                   struct id *out_id);
+NODISCARD int admit_service_update(struct admit *a, const struct id *id, uint64_t version,
+                                   const struct service_spec *spec);
+NODISCARD int admit_service_rollback(struct admit *a, const struct id *id, uint64_t version);
+/* To a spec of its history. Secrets and configs that are gone are taken by their names. */
+NODISCARD int admit_service_restore(struct admit *a, const struct id *id, uint64_t version,
+                                    uint64_t revision);
+/* Lets an update continue after its canaries. */
+NODISCARD int admit_service_promote(struct admit *a, const struct id *id, uint64_t version);
+/* An update to a spec that it had in a revision of its stack. */
+NODISCARD int admit_service_return(struct admit *a, const struct id *id, uint64_t version,
+                                   const struct service_spec *spec);
+NODISCARD int admit_service_remove(struct admit *a, const struct id *id);
+
+/* --- Networks. One whose last tasks still stop is only marked (pending_delete): it counts as gone, its
+ * name is free, and control removes it after those tasks. So is one that a rollback may need. */
+NODISCARD int admit_network_create(struct admit *a, const struct network_spec *spec,
+                                   struct id *out_id);
+NODISCARD int admit_network_remove(struct admit *a, const struct id *id);
+
+/* --- Volumes. Ends the claim, unless a task uses it and has no reason to go elsewhere. No data is removed. */
+NODISCARD int admit_volume_unbind(struct admit *a, const char *name);
+
+/* --- Copies of a volume: node/manager/storage/volumes/copies.h. `node` may be empty for a failover, and to end a
+ * standby copy. *out_move is set if a move is in progress. */
+enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER, REQUEST_PROTECT };
+NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
+                                const char *node, int64_t interval, struct id *out_move);
+/* Evens out the nodes' load by swapping the holder and the mirror of some volumes. Each swap is a
+ * move, and is appended to `out`. If `out` stays empty, there is nothing to commit. `out` may have
+ * entries even after an error. */
+struct begun_move_list;
+NODISCARD int admit_volume_rebalance(struct admit *a, struct begun_move_list *out);
+struct mirror_request;
+NODISCARD int admit_volume_mirror(struct admit *a, const char *name,
+                                  const struct mirror_request *r);
+struct rewind_request;
+NODISCARD int admit_volume_rewind(struct admit *a, const struct rewind_request *r,
+                                  struct id *out_id);
+/* These two change nothing. The first finds a volume whose points can be read now, and the second
+ * fails unless a new volume can have the name. */
+NODISCARD int admit_volume_with_points(const struct store *s, const char *name,
+                                       const struct volume **out, struct errmsg *why);
+NODISCARD int admit_volume_name(struct admit *a, const char *name);
+/* The volume `source` becomes the data of `name`. `node` may be empty if only one has it. */
+NODISCARD int admit_volume_adopt(struct admit *a, const char *name, const char *source,
+                                 const char *node, struct id *out_move);
+/* `step` is the first of the job: saving, listing or fetching. *out_job is none if it begins none. */
+NODISCARD int admit_volume_backup(struct admit *a, enum backup_step step, const char *name,
+                                  const struct backup_request *r, struct id *out_job);
+
+/* --- Grants. Of `grant` the name, role, scope, credential and expiry count. */
+NODISCARD int admit_grant_create(struct admit *a, const struct grant *grant, struct id *out_id);
+NODISCARD int admit_grant_revoke(struct admit *a, const char *name);
+
+/* --- Secrets and configs: `kind` is OBJECT_SECRET or OBJECT_CONFIG, and `spec` is a
+ * struct secret_spec or config_spec accordingly. */
+NODISCARD int admit_data_create(struct admit *a, unsigned kind, const void *spec,
+                                struct id *out_id);
+NODISCARD int admit_data_update(struct admit *a, unsigned kind, const struct id *id,
+                                uint64_t version, const void *spec);
+NODISCARD int admit_data_remove(struct admit *a, unsigned kind, const struct id *id);
+
+#define ROTATED_FIELDS(X, S)                                                                     \
+    X(S, 1, ID, ANY, id, "ID", REQUIRED)                                /* of the new version */ \
+    X(S, 2, LIST_STR, COUNT(CHANGES_MAX), services, "Services", ALWAYS) /* now being updated */
+FIELDS_STRUCT(rotated, ROTATED_FIELDS);
+
+/* The next version, and an update of every service that uses it. The caller owns *out
+ * (rotated_type), also after an error. */
+NODISCARD int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id,
+                                struct slice data, struct rotated *out);
+
+/* --- Floating addresses */
+
+NODISCARD int admit_floating_create(struct admit *a, const struct floating_address *asked);
+NODISCARD int admit_floating_remove(struct admit *a, const char *name);
+
+/* --- Receivers of notifications */
+
+#define RECEIVER_NOT_FOUND "receiver %.100s not found; `shoal notify ls` lists all"
+const struct receiver *receiver_named(const struct store *s, const char *name); /* NULL: none */
+NODISCARD int admit_receiver_add(struct admit *a, const struct receiver *asked);
+NODISCARD int admit_receiver_remove(struct admit *a, const char *name);
+
+#endif /* NODE_MANAGER_ADMISSION_ADMIT_H */

@@ -1,0 +1,103 @@
+/* node/manager/admission/impl.h - Declares the checks shared by the files that validate and
+ * accept users' requests. The code for stacks, operations and maintenance uses these checks too. */
+#ifndef NODE_MANAGER_ADMISSION_IMPL_H
+#define NODE_MANAGER_ADMISSION_IMPL_H
+
+#include "node/manager/admission/admit.h"
+#include "node/shared/object/capability.h"
+
+/* Fills err and returns `code`. */
+int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4);
+
+struct id admit_fresh_id(struct admit *a);
+
+/* These two functions let a request handler call code that works on a plan (an editable view of the
+ * store). The leader's reconcilers use plans, whereas a handler writes its changes into a
+ * transaction.
+ *
+ * admit_plan_begin() starts an empty plan. admit_plan_end() appends the plan's changes to the
+ * request's transaction, unless `rc` is an error. It then frees the plan, and returns `rc` or
+ * -ENOMEM. */
+struct plan;
+void admit_plan_begin(struct admit *a, struct plan *p);
+NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);
+
+/* "update out of sequence": the version given is not the stored one. */
+NODISCARD int check_version(struct admit *a, const struct version *stored, uint64_t version);
+/* The same for an object whose spec is unchanged since a version: what the managers have changed besides
+ * does not count. `since` is 0 for objects that the first release stored: there any change counts. */
+NODISCARD int check_spec_version(struct admit *a, const struct version *stored, uint64_t since,
+                                 uint64_t version);
+
+/* Letters, digits, '-', '_', '.', beginning and ending with a letter or digit. */
+NODISCARD int check_name(struct admit *a, const char *what, const char *name);
+NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max);
+
+/* service.c */
+NODISCARD int check_container(struct admit *a, const struct task_container *c);
+NODISCARD int check_limits(struct admit *a, int64_t cpus, int64_t memory, const char *what);
+
+/* network.c: a service that begins to publish ports needs an ingress network. */
+NODISCARD int check_has_ingress(struct admit *a, const struct service_spec *spec,
+                                const struct id *service);
+
+/* task.c: sidecars, readiness and generic resources of a spec that has a container. */
+NODISCARD int check_task_features(struct admit *a, const struct service_spec *spec);
+
+/* runs.c: what every node would refuse. `s` has its new spec. */
+NODISCARD int check_runs(struct admit *a, const struct service *s);
+
+/* No other object of that kind has the name. */
+NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
+
+/* service.c: what any spec must meet; and giving it to `s`, which has none. */
+NODISCARD int check_service_spec(struct admit *a, const struct service_spec *spec,
+                                 const struct id *self);
+enum data_scope { DATA_VISIBLE, DATA_KEPT /* also what is removed, but kept for a rollback */ };
+NODISCARD int check_data_references(struct admit *a, const struct task_container *c,
+                                    enum data_scope scope);
+NODISCARD int service_take_spec(struct admit *a, const struct service_spec *spec,
+                                struct service *s);
+NODISCARD int service_begin_iteration(struct admit *a, struct service *s);
+
+/* canary.c. The second begins, continues or ends them for an update of `s`, whose previous spec is that
+ * of the old tasks. */
+NODISCARD int check_canary_labels(struct admit *a, const struct service_spec *spec);
+NODISCARD int admit_canaries(struct admit *a, struct service *s, uint64_t base_version);
+
+/* service_change.c: the service, if its spec is still that of `version`. */
+NODISCARD int service_find(struct admit *a, const struct id *id, uint64_t version,
+                           const struct service **out);
+
+/* service_change.c: changes that no user has made to the service. The first is not checked and does not
+ * run a job again; the second gives the proxy its routes. */
+NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
+                                   const struct service_spec *spec);
+NODISCARD int admit_service_refresh(struct admit *a, const struct service *s);
+
+/* policy.c: checks the policies of node/shared/object/policy.h and sets what follows from them. `s` has
+ * its new spec, which is `asked` with defaults. */
+NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
+
+/* Any manager may become the leader, so all must have `c`. The error names `feature`. */
+NODISCARD int check_managers_have(struct admit *a, enum capability c, const char *feature);
+NODISCARD int check_stores_volumes(struct admit *a, const struct node *n); /* volume.c */
+NODISCARD int check_backups_spare(struct admit *a, const struct id *secret,
+                                  const char *name); /* backups.c */
+NODISCARD int check_may_promote(struct admit *a, const struct node *n);
+
+/* host_access.c */
+NODISCARD int check_mirror_labels(struct admit *a, const struct service_spec *spec);
+/* Refuses a size written like "20 GB" if some node may be too old to parse that form. Checks the
+ * sizes for mirrors, rewind points and logs. */
+NODISCARD int check_size_spellings(struct admit *a, const struct service_spec *spec);
+/* Refuses a spec that begins to ask for a mirror which its nodes cannot mount. `self` is the service's ID. */
+NODISCARD int check_mirror_nodes(struct admit *a, const struct service_spec *spec,
+                                 const struct id *self);
+NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
+NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
+
+/* allow.c */
+NODISCARD int check_rules(struct admit *a, const struct service_spec *spec, const struct id *self);
+
+#endif /* NODE_MANAGER_ADMISSION_IMPL_H */

@@ -1,0 +1,14 @@
+/* node/manager/orchestrator/kept_volumes.h - Chooses names for the volumes that a service's images
+ * declare with VOLUME. Pure. */
+#ifndef NODE_MANAGER_ORCHESTRATOR_KEPT_VOLUMES_H
+#define NODE_MANAGER_ORCHESTRATOR_KEPT_VOLUMES_H
+
+#include "node/shared/object/image_volumes.h"
+#include "node/shared/store/store.h"
+
+/* Gives names to the anonymous volumes of `spec`; see image_volumes_name(). To avoid clashes,
+ * `in.taken` is replaced with the volume names of all existing services with Compose semantics. */
+NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes in,
+                                struct service_spec *spec, struct errmsg *why);
+
+#endif /* NODE_MANAGER_ORCHESTRATOR_KEPT_VOLUMES_H */

@@ -1,0 +1,912 @@
+/* Runs the rolling update of a service. Each pass computes the update's progress from the tasks in
+ * the store, so a new leader continues where its predecessor stopped.
+ *
+ *     none -> updating -> completed
+ *                |-> paused
+ *                `-> rollback started -> rollback completed, or rollback paused
+ *
+ * Terms:
+ *   - A slot is one replica of the service. It is dirty while its task has to be replaced, busy
+ *     while its new task starts or the update's delay runs, and then done. A dirty slot may first
+ *     wait for its node to pre-pull the new images (prepull.h).
+ *   - An update has `parallelism` permits to replace a slot. Each busy slot holds a permit.
+ *   - The monitor time is how long a new task must run before its failure no longer counts against
+ *     the update.
+ *   - The progress deadline is how long the update may make no progress before it fails.
+ *
+ * Invariants:
+ *   - No further slot is replaced while `parallelism` slots are busy.
+ *   - No task is stopped while its successor would fit on no node; the update is held.
+ *   - A slot whose new task has failed counts once against the failure ratio, and releases its
+ *     permit. A slot that had no node before the update and still finds none may also release its
+ *     permit, but does not count as failed.
+ *   - An update completes only when the new tasks have run for the monitor time, and the nodes
+ *     route connections to them.
+ *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the
+ *     service.
+ *   - The slots of a global service on nodes that take no tasks are left out, so that one such node
+ *     does not block the update. They are updated when the node returns. */
+#include "node/manager/orchestrator/update.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/invariant.h"
+#include "base/utf8.h"
+#include "node/manager/orchestrator/followed.h"
+#include "node/manager/orchestrator/prepull.h"
+#include "node/manager/orchestrator/replace.h"
+#include "node/manager/orchestrator/replica_count.h"
+#include "node/manager/orchestrator/revisions.h"
+#include "node/manager/orchestrator/slot_facts.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/scheduler/reason.h"
+#include "node/manager/scheduler/successor.h"
+
+#define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
+#define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
+
+/* Longer waits are cut to 100 years, so that adding one to a timestamp cannot overflow. */
+#define WAIT_MAX (INT64_C(100) * 365 * 24 * 3600 * 1000000000)
+
+static const struct update_config defaults = { .parallelism = 1 };
+static const struct update_config unattended = { .parallelism = 1,
+                                                 .failure_action = FAILURE_ROLLBACK };
+
+static enum update_state state_of(const struct service *s)
+{
+    return s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+}
+
+bool update_is_running(const struct service *s)
+{
+    return s != NULL && (state_of(s) == UPDATE_UPDATING || state_of(s) == UPDATE_ROLLBACK_STARTED);
+}
+
+static bool is_rolling_back(const struct service *s)
+{
+    return s->update_status != NULL && (s->update_status->state == UPDATE_ROLLBACK_STARTED ||
+                                        s->update_status->state == UPDATE_ROLLBACK_PAUSED);
+}
+
+/* Returns the settings of the update, or of the rollback during a rollback. A service that follows
+ * its tag is updated while no user watches, so its default is to roll back on failure. */
+static const struct update_config *config_of(const struct service *s)
+{
+    const struct update_config *c = is_rolling_back(s) ? s->spec.rollback : s->spec.update;
+
+    return c != NULL ? c : follow_is_wanted(&s->spec) ? &unattended : &defaults;
+}
+
+static int64_t monitor_of(const struct update_config *c)
+{
+    return c->monitor == NULL || *c->monitor == 0 ? MONITOR_DEFAULT : MIN(*c->monitor, WAIT_MAX);
+}
+
+int64_t update_monitor(const struct service *s)
+{
+    return monitor_of(config_of(s));
+}
+
+int64_t update_delay(const struct service *s)
+{
+    return MIN(config_of(s)->delay, WAIT_MAX);
+}
+
+int64_t update_deadline(const struct service *s)
+{
+    const int64_t *given = config_of(s)->progress_deadline;
+
+    return given == NULL ? DEADLINE_DEFAULT : *given;
+}
+
+int64_t update_pause(const struct service *s)
+{
+    return MAX(config_of(s)->delay, monitor_of(config_of(s)));
+}
+
+bool update_ignores_failures(const struct service *s)
+{
+    return config_of(s)->failure_action == FAILURE_CONTINUE;
+}
+
+bool update_tolerates_failures(const struct service *s)
+{
+    return update_ignores_failures(s) || config_of(s)->max_failure_ratio > 0;
+}
+
+/* A fixed host port forces stop-first, because two tasks on one node cannot both have it. */
+bool update_config_starts_first(const struct update_config *config, const struct port_list *ports)
+{
+    for (size_t i = 0; i < ports->count; i++)
+        if (ports->items[i].publish_mode == PUBLISH_HOST && ports->items[i].published_port != 0)
+            return false;
+    return config != NULL && config->order == ORDER_START_FIRST;
+}
+
+bool update_starts_first(const struct service *s)
+{
+    return update_config_starts_first(config_of(s), &s->endpoint.ports);
+}
+
+/* --- Slots */
+
+/* Returns whether the slot can be updated now. A global service's slot is tied to its node, and
+ * must wait until that node takes tasks. A replicated service's slot can move to another node. */
+static bool is_available(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct node *n = plan_get_node(p, &slot->node_id);
+
+    return !service_is_global(&s->spec) || (n != NULL && node_takes_tasks(n) && node_is_fit(n));
+}
+
+static bool is_dirty(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    return t != NULL && is_available(p, s, slot) &&
+           update_is_dirty(s, t, plan_get_node(p, &t->node_id));
+}
+
+/* --- Progress */
+
+/* The start of an update: the revision of the service that it introduced, and its time. */
+struct update_start {
+    uint64_t revision;
+    wall_ns at; /* 0: no update */
+};
+
+static struct update_start last_start(const struct service *s)
+{
+    return (struct update_start){ s->spec_version,
+                                  s->update_status == NULL ? 0 : s->update_status->started_at };
+}
+
+/* Returns the start of the earliest update in the current series of unfinished updates. That
+ * earliest update may already have stopped all working tasks, so only the state before it shows how
+ * the service used to run. */
+static struct update_start first_start(const struct service *s)
+{
+    struct update_start o = last_start(s);
+
+    for (size_t i = s->revisions.count; revision_present(s) != NULL && i-- > 1;) {
+        const struct revision *r = &s->revisions.items[i - 1];
+
+        if (r->outcome == OUTCOME_DONE || r->cause == REVISION_CREATE ||
+            r->cause == REVISION_REVERT)
+            break;
+        o = (struct update_start){ r->number, r->made_at };
+    }
+    return o;
+}
+
+/* Returns whether `t` is one of the old tasks that the update `o` started with. Such a task is from
+ * an earlier revision, has a node, and had not ended by the time o.at. */
+static bool was_there_at(struct plan *p, struct update_start o, const struct task *t)
+{
+    const struct task *stored;
+
+    if (o.at == 0 || t->spec_version >= o.revision || t->status.state < TASK_ASSIGNED)
+        return false;
+    if (!task_state_is_terminal(t->status.state))
+        return !task_is_dead(p, t);
+    /* Check whether the task ended after the update began. Use the managers' timestamp,
+     * `updated_at`. The timestamp in the task's status comes from the node's clock, which may be
+     * wrong. */
+    stored = plan_stored_task(p, t);
+    return stored != NULL &&
+           (!task_state_is_terminal(stored->status.state) || stored->updated_at >= o.at);
+}
+
+bool update_began_with(struct plan *p, const struct service *s, const struct task *t)
+{
+    return s->update_status != NULL &&
+           (was_there_at(p, last_start(s), t) || was_there_at(p, first_start(s), t));
+}
+
+/* Returns the outdated task that began to run first, or NULL. A task counts only if it had a node
+ * and had not ended when the update started. */
+static const struct task *longest_running(struct plan *p, const struct service *s,
+                                          struct update_start start, struct tasks_view tasks)
+{
+    const struct task *found = NULL;
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+
+        if ((t->status.state == TASK_RUNNING || t->status.state == TASK_SHUTDOWN ||
+             t->status.timestamp >= start.at) &&
+            t->running_since != 0 && (found == NULL || t->running_since < found->running_since) &&
+            was_there_at(p, start, t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
+            found = t;
+    }
+    return found;
+}
+
+/* Returns how long the old tasks are known to keep running, up to the monitor time; 0 if unknown.
+ * An early exit with status 0 is a failure for a server, but normal for a one-shot task. The spec
+ * does not say which kind a service is, and an old task that is running does not prove a server
+ * either. So a new task is expected to run only as long as an old task has run. */
+static int64_t run_shown(struct plan *p, const struct service *s, struct update_start start)
+{
+    struct tasks_view tasks;
+    const struct task *old;
+    int64_t shown;
+
+    if (start.at == 0)
+        return 0;
+    tasks = plan_tasks_of_service(p, &s->id);
+    old = longest_running(p, s, start, tasks);
+    if (old == NULL)
+        return 0;
+    shown = start.at - old->running_since;
+    if (shown >= update_monitor(s))
+        return update_monitor(s);
+    /* If a task of the same old spec has completed, then exiting is normal for this service. */
+    for (size_t i = 0; i < tasks.count; i++)
+        if (tasks.items[i]->spec_version == old->spec_version &&
+            tasks.items[i]->status.state == TASK_COMPLETE)
+            return 0;
+    return MAX(shown, 0);
+}
+
+/* Returns how long a new task must run before an exit with status 0 is not a failure. The time is 0
+ * for periodic tasks, which exit by design. It is also 0 in an automatic rollback, which leaves no
+ * previous spec: the tasks that such a rollback replaces are faulty, so their run time shows
+ * nothing. */
+int64_t update_run_expected(struct plan *p, const struct service *s)
+{
+    const struct update_start first = first_start(s), last = last_start(s);
+    int64_t shown;
+
+    if (s->previous_spec == NULL ||
+        (restart_is_interval(s) && s->spec.task.restart->condition == RESTART_ANY))
+        return 0;
+    shown = run_shown(p, s, first);
+    return shown > 0 || first.revision == last.revision ? shown : run_shown(p, s, last);
+}
+
+/* A new task counts against the update if it fails within the monitor time, or if it exits with
+ * status 0 sooner than expected. */
+static bool has_failed(const struct task *t, int64_t monitor, int64_t run_expected)
+{
+    if (task_has_failed(&t->status))
+        return task_run_time(t) <= monitor;
+    return task_completed_within(t, run_expected);
+}
+
+/* What all tasks of a slot, including those that have ended, show about the update. */
+struct record {
+    wall_ns failed_at; /* of the first new task that has failed */
+    bool has_failed;
+    bool has_succeeded; /* a new task has exited with 0, as it should */
+    bool had_node;      /* an old task occupied a node when the update began */
+    bool ever_had_node; /* an old task was assigned to a node at any time */
+};
+
+static int compare_with_slot(const void *task, const void *slot)
+{
+    const struct task *t = task;
+    const struct slot *at = slot;
+
+    if (t->slot != at->number)
+        return t->slot < at->number ? -1 : 1;
+    return t->slot != 0 ? 0 : id_cmp(&t->node_id, &at->node_id);
+}
+
+/* Returns one record for each slot, allocated in the plan's arena, or NULL if memory runs out. */
+static struct record *read_records(struct plan *p, const struct service *s,
+                                   const struct slots *slots)
+{
+    struct record *all = arena_alloc(&p->arena, slots->count + 1, sizeof(*all));
+    struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
+    wall_ns started = s->update_status == NULL ? 0 : s->update_status->started_at;
+    int64_t run_expected = tasks_have_completed(tasks) ? update_run_expected(p, s) : 0;
+
+    if (all == NULL) {
+        p->err = -ENOMEM;
+        return NULL;
+    }
+    for (size_t i = 0; i < tasks.count && slots->count > 0; i++) {
+        const struct task *t = tasks.items[i];
+        const struct slot *slot =
+            bsearch(t, slots->items, slots->count, sizeof(*slot), compare_with_slot);
+        struct record *r;
+
+        if (slot == NULL)
+            continue;
+        r = &all[slot - slots->items];
+        if (t->spec_version != s->spec_version) {
+            r->had_node = r->had_node || update_began_with(p, s, t);
+            r->ever_had_node = r->ever_had_node || !id_is_none(&t->node_id);
+        } else if (t->created_at >= started && has_failed(t, update_monitor(s), run_expected)) {
+            r->failed_at =
+                r->has_failed ? MIN(r->failed_at, t->status.timestamp) : t->status.timestamp;
+            r->has_failed = true;
+        } else if (t->status.state == TASK_COMPLETE) {
+            r->has_succeeded = true;
+        }
+    }
+    return all;
+}
+
+/* Returns whether a ready task proves that some node meets the new spec's placement, resources and
+ * capabilities. Without that proof, the new spec may fit no node, and a slot may be pending only
+ * because an earlier attempt at this update has stopped its task. If such slots released their
+ * permits, the update would stop the tasks of the other slots too. */
+static bool is_known_to_fit(struct plan *p, const struct service *s)
+{
+    const struct task probe = { .spec = s->spec.task,
+                                .labels = s->spec.labels,
+                                .ports = s->endpoint.ports };
+    const struct task_spec wanted = { .placement = s->spec.task.placement,
+                                      .resources = s->spec.task.resources };
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+        const struct task_spec has = { .placement = t->spec.placement,
+                                       .resources = t->spec.resources };
+        const struct node *n = plan_get_node(p, &t->node_id);
+
+        if (n != NULL && task_is_live(t) && task_is_ready(t) &&
+            fields_equal(&task_spec_type, &has, &wanted) &&
+            task_capability_missing(&probe, &n->description) == NULL)
+            return true;
+    }
+    return false;
+}
+
+static void note_stalled(struct plan *p, const struct service *s, const struct task *t,
+                         struct update_stalled *out)
+{
+    wall_ns since = t->succession.since != 0 ? t->succession.since : t->created_at;
+
+    if (t->status.state == TASK_PENDING)
+        out->unplaced += !str_is_empty(t->status.err) && !schedule_is_waiting(t);
+    else if (t->status.state >= TASK_ASSIGNED && task_is_unready(t) && update_deadline(s) != 0)
+        out->overdue += plan_is_due(p, update_later(since, update_deadline(s)));
+}
+
+/* Keeps a slot busy until the update's delay, counted from `from`, has passed. */
+static void note_delay(struct plan *p, const struct service *s, wall_ns from,
+                       struct update_progress *out)
+{
+    wall_ns until = update_later(from, update_delay(s));
+
+    if (config_of(s)->delay == 0)
+        return;
+    out->busy += !plan_is_due(p, until);
+    out->resumes_at = MAX(out->resumes_at, until);
+}
+
+/* Adds one slot to the counts in `out` and `stalled`. */
+static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
+                         const struct record *r, struct update_progress *out,
+                         struct update_stalled *stalled)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+    const struct update_config *c = config_of(s);
+
+    out->failed += r->has_failed;
+    if (t == NULL || !is_available(p, s, slot))
+        return;
+    out->total++;
+    if (is_dirty(p, s, slot)) {
+        out->dirty++;
+        return;
+    }
+    if (t->spec_version != s->spec_version) {
+        /* This update need not replace the task, but the previous update may have just started it.
+         * The slot then counts as busy until that earlier replacement is over, or too many tasks
+         * could be down at once. */
+        const struct task *old = plan_get_task(p, &slot->older);
+
+        out->busy += (task_is_unready(t) && t->status.state >= TASK_ASSIGNED) ||
+                     (old != NULL && update_is_dirty(s, old, plan_get_node(p, &old->node_id)));
+        return;
+    }
+    stalled->never_placed += !r->had_node && !r->ever_had_node;
+    stalled->displaced += !r->had_node && r->ever_had_node;
+    /* The failure has been counted. Release the permit after the delay, or a task that keeps crashing
+     * would block an update that tolerates failures. */
+    if (r->has_failed && (t->restart_count > 0 || slot->live_is_dead)) {
+        note_delay(p, s, r->failed_at, out);
+        return;
+    }
+    /* One successful run proves a periodic task. Its next run may be hours away. */
+    if (r->has_succeeded && restart_is_interval(s) && id_is_none(&slot->older))
+        return;
+    /* The new task is still starting, or the old task is still being replaced. */
+    if (task_is_unready(t) || !id_is_none(&slot->older)) {
+        out->busy++;
+        out->settles_at = MAX(out->settles_at, replace_state(p, s, slot).proven_at);
+        if (!r->has_failed)
+            note_stalled(p, s, t, stalled);
+        return;
+    }
+    if (t->status.state != TASK_RUNNING)
+        return;
+    out->unrouted += !task_serves(p, t);
+    /* With start-first, the old task is kept for the monitor time, and the delay begins
+     * afterwards. */
+    note_delay(p, s, t->running_since + (update_starts_first(s) ? monitor_of(c) : 0), out);
+    out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
+}
+
+static bool is_within_ratio(const struct service *s, size_t failed, size_t total)
+{
+    return failed == 0 ||
+           (double)failed <= config_of(s)->max_failure_ratio * (double)MAX(total, 1u);
+}
+
+struct update_counts update_count(struct plan *p, const struct service *s,
+                                  const struct slots *slots)
+{
+    const struct record *records = read_records(p, s, slots);
+    struct update_counts sum = other_slots_of(p)->update;
+
+    for (size_t i = 0; records != NULL && i < slots->count; i++)
+        measure_slot(p, s, &slots->items[i], &records[i], &sum.progress, &sum.stalled);
+    return sum;
+}
+
+void update_counts_add(struct update_counts *sum, const struct update_counts *more)
+{
+    sum->progress.dirty += more->progress.dirty;
+    sum->progress.busy += more->progress.busy;
+    sum->progress.unrouted += more->progress.unrouted;
+    sum->progress.failed += more->progress.failed;
+    sum->progress.total += more->progress.total;
+    sum->progress.settles_at = MAX(sum->progress.settles_at, more->progress.settles_at);
+    sum->progress.resumes_at = MAX(sum->progress.resumes_at, more->progress.resumes_at);
+    sum->stalled.unplaced += more->stalled.unplaced;
+    sum->stalled.never_placed += more->stalled.never_placed;
+    sum->stalled.displaced += more->stalled.displaced;
+    sum->stalled.overdue += more->stalled.overdue;
+}
+
+struct update_progress update_measure(struct plan *p, const struct service *s,
+                                      const struct slots *slots)
+{
+    const struct update_counts counts = update_count(p, s, slots);
+    const struct update_stalled stalled = counts.stalled;
+    struct update_progress out = counts.progress;
+
+    /* A service with more replicas than fit into the cluster always has slots without a node. Those
+     * slots release their permits, or the service could never be updated. But if no slot at all
+     * finds a node, the new spec may be the cause, so the slots stay busy until the progress
+     * deadline. */
+    if (stalled.unplaced > 0 && stalled.unplaced < out.total)
+        out.busy -=
+            MIN(stalled.unplaced,
+                stalled.never_placed +
+                    (stalled.displaced > 0 && is_known_to_fit(p, s) ? stalled.displaced : 0));
+    /* Overdue tasks count as failed, and release their permits, if the failure ratio tolerates them.
+     * Otherwise they stay busy, and the progress deadline fails the update. */
+    if (is_within_ratio(s, out.failed + stalled.overdue, out.total)) {
+        out.failed += stalled.overdue;
+        out.busy -= stalled.overdue;
+    }
+    return out;
+}
+
+/* --- Status */
+
+bool update_is_unfinished(const struct plan *p, const struct service *s)
+{
+    enum update_state state = state_of(s);
+    struct store_iter it;
+
+    if (state != UPDATE_NONE)
+        return state != UPDATE_COMPLETED && state != UPDATE_ROLLBACK_COMPLETED;
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+        if (task_is_live(t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
+            return !service_is_job(&s->spec);
+    return false;
+}
+
+void update_set_status(struct plan *p, const struct id *service_id, enum update_state state,
+                       const char *message)
+{
+    struct service *s = plan_edit_service(p, service_id);
+
+    if (s == NULL)
+        return;
+    if (s->update_status == NULL)
+        s->update_status = calloc(1, sizeof(*s->update_status));
+    if (s->update_status == NULL || str_set(&s->update_status->message, message) < 0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    if (state == UPDATE_UPDATING || state == UPDATE_ROLLBACK_STARTED) {
+        s->update_status->started_at = p->now.wall;
+        s->update_status->completed_at = 0;
+        s->update_status->progressed_at = p->now.wall;
+    } else {
+        s->update_status->completed_at = p->now.wall;
+    }
+    s->update_status->state = state;
+}
+
+/* Restores the previous spec, or pauses the update if there is none. The failed spec is discarded
+ * instead of becoming the previous spec, so that no later rollback returns to it. */
+static void roll_back(struct plan *p, const struct id *service_id, const char *why)
+{
+    struct service *s = plan_edit_service(p, service_id);
+    struct change_outcome failed = { .state = OUTCOME_ROLLED_BACK };
+    struct service_spec *previous;
+
+    if (s == NULL)
+        return;
+    if (s->previous_spec == NULL) {
+        update_set_status(p, service_id, UPDATE_PAUSED, why);
+        return;
+    }
+    outcome_blame(p, s, why, &failed);
+    if (revision_begin(s, &failed,
+                       (struct revision_start){ .cause = REVISION_REVERT, .at = p->now.wall }) <
+        0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    if (s->canary != NULL)
+        s->canary->is_over = true;
+    previous = s->previous_spec;
+    s->previous_spec = NULL;
+    autoscale_keep_replicas(&s->spec, previous);
+    fields_deinit(&service_spec_type, &s->spec);
+    s->spec = *previous;
+    free(previous);
+    update_set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
+}
+
+static bool is_gone(struct plan *p, unsigned kind, const char *text)
+{
+    struct id id;
+
+    return id_parse(slice_of_str(text), &id) == 0 && plan_get(p, kind, &id) == NULL;
+}
+
+/* Returns whether the spec, which may be NULL, refers to a secret or config that no longer exists.
+ * Managers of version 0.6 and earlier delete them even if a rollback would need them. */
+static bool uses_deleted_data(struct plan *p, const struct service_spec *spec)
+{
+    const struct task_container *c = spec == NULL ? NULL : spec->task.container;
+
+    for (size_t i = 0; c != NULL && i < c->secrets.count; i++)
+        if (is_gone(p, OBJECT_SECRET, c->secrets.items[i].secret_id))
+            return true;
+    for (size_t i = 0; c != NULL && i < c->configs.count; i++)
+        if (is_gone(p, OBJECT_CONFIG, c->configs.items[i].config_id))
+            return true;
+    return false;
+}
+
+void update_fail(struct plan *p, const struct service *s, enum failure_action action,
+                 const char *cause)
+{
+    struct id id = s->id;
+    const char *obstacle = "";
+    char why[PREPULL_TEXT_MAX];
+
+    /* A rollback to a spec whose secret or config is gone would replace running tasks with tasks
+     * that cannot start, so pause instead. */
+    if (action == FAILURE_ROLLBACK && !is_rolling_back(s) &&
+        uses_deleted_data(p, s->previous_spec)) {
+        action = FAILURE_PAUSE;
+        obstacle =
+            " (cannot roll back: the previous spec uses a secret or config that was removed)";
+    }
+    (void)snprintf(why, sizeof(why), "%s%s %s",
+                   is_rolling_back(s)           ? "rollback paused"
+                   : action == FAILURE_ROLLBACK ? "update rolled back"
+                                                : "update paused",
+                   obstacle, cause);
+    utf8_repair(why);
+    if (!is_rolling_back(s) && action != FAILURE_CONTINUE && follow_lacks_image(p, s)) {
+        struct service *edited = plan_edit_service(p, &id);
+
+        if (edited == NULL)
+            return;
+        follow_postpone(edited, p->now.wall);
+        s = edited;
+    }
+    if (is_rolling_back(s))
+        update_set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
+    else if (action == FAILURE_PAUSE)
+        update_set_status(p, &id, UPDATE_PAUSED, why);
+    else if (action == FAILURE_ROLLBACK)
+        roll_back(p, &id, why);
+}
+
+/* --- Replacing tasks */
+
+/* The slots are replaced in this order. */
+enum rank { RANK_UNREADY, RANK_READY, RANK_PRIMARY };
+
+static enum rank rank_of(struct plan *p, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    if (task_is_unready(t))
+        return RANK_UNREADY;
+    return task_is_primary(p, t) ? RANK_PRIMARY : RANK_READY;
+}
+
+/* Whether replacing the slot's task would give up one that can work for one that cannot. A task that
+ * has found no node is no loss, unless it only waits for its volume or its predecessor. */
+static bool must_hold(struct plan *p, const struct service *s, const struct slot *slot,
+                      struct errmsg *why)
+{
+    const struct task *old =
+        plan_get_task(p, id_is_none(&slot->older) ? &slot->live : &slot->older);
+
+    if (task_is_dead(p, old)) /* on a lost node */
+        old = plan_get_task(p, &slot->live);
+    if (schedule_found_no_node(old) || task_state_is_terminal(old->status.state) ||
+        (update_starts_first(s) && old->status.state == TASK_RUNNING && !task_is_dead(p, old)))
+        return false;
+    return !schedule_fits_successor(p, s, old, why);
+}
+
+/* Puts the obstacle at the end of the update's message, or removes it if it is "". */
+static void note_obstacle(struct plan *p, const struct service *s, const char *obstacle)
+{
+    const char *message = str_or_empty(s->update_status->message),
+               *held = strstr(message, UPDATE_HELD);
+    char text[2 * PREPULL_TEXT_MAX];
+    struct service *edited;
+
+    if (strcmp(str_or_empty(update_obstacle(s)), obstacle) == 0)
+        return;
+    (void)snprintf(text, sizeof(text), "%.*s%s%s",
+                   held == NULL ? (int)strlen(message) : (int)(held - message), message,
+                   *obstacle == '\0' ? "" : UPDATE_HELD, obstacle);
+    utf8_repair(text);
+    edited = plan_edit_service(p, &s->id);
+    if (edited != NULL && str_set(&edited->update_status->message, text) < 0)
+        p->err = -ENOMEM;
+}
+
+/* Starts to replace dirty slots until `limit` slots are busy. Returns whether it started any.
+ *
+ * Tasks that are not ready are replaced first, because they serve no requests. A primary is
+ * replaced last, when no other slot is busy, so that an updated replica can take over its role. */
+static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
+                        const struct prepull *prepull, size_t busy, size_t limit)
+{
+    struct errmsg obstacle = { "" };
+    bool has_begun = false;
+
+    for (int rank = RANK_UNREADY; rank <= RANK_PRIMARY; rank++)
+        for (size_t i = 0; i < slots->count && busy < limit && p->err == 0 && !p->is_unfinished;
+             i++) {
+            struct slot *slot = &slots->items[i];
+
+            if ((int)rank_of(p, slot) != rank || (rank == RANK_PRIMARY && busy > 0) ||
+                !is_dirty(p, s, slot))
+                continue;
+            /* A slot that waits for its images takes a permit too, so later slots do not overtake
+             * it. That slot may be outside the focus. */
+            if (p->focus != NULL && rank == RANK_READY &&
+                busy + p->focus->others->facts[slot->number].held_before >= limit)
+                break;
+            busy++;
+            if (prepull_holds(p, s, prepull, slot) || must_hold(p, s, slot, &obstacle) ||
+                !plan_step(p))
+                continue;
+            replace_begin(p, s, slot, REPLACE_UPDATE);
+            has_begun = true;
+        }
+    note_obstacle(p, s, obstacle.text);
+    return has_begun;
+}
+
+static void note_progress(struct plan *p, const struct id *id, wall_ns at)
+{
+    struct service *s = plan_edit_service(p, id);
+
+    if (s != NULL && s->update_status != NULL)
+        s->update_status->progressed_at = at;
+}
+
+bool update_awaits_nodes(struct plan *p, const struct service *s)
+{
+    const struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct node *n = plan_get_node(p, &tasks.items[i]->node_id);
+
+        if (task_state_is_terminal(tasks.items[i]->status.state) || !node_is_unconfirmed(n) ||
+            !node_is_fit(n))
+            continue;
+        if (p->now.wall - s->update_status->progressed_at > (int64_t)NS_PER_S)
+            note_progress(p, &s->id, p->now.wall);
+        return true;
+    }
+    return false;
+}
+
+/* Returns whether the progress deadline has passed. An update is never stuck while it waits for the
+ * monitor time or for its delay, even if those are longer than the deadline. */
+static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
+{
+    int64_t deadline = update_deadline(s);
+    wall_ns waits_until = MAX(now->settles_at, now->resumes_at);
+    wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), waits_until);
+
+    return deadline != 0 && plan_is_due(p, at);
+}
+
+static void complete(struct plan *p, const struct service *s, const struct update_progress *now)
+{
+    struct id id = s->id;
+
+    if (now->unrouted > 0)
+        return; /* another pass follows when the nodes route to the new tasks */
+    if (!plan_is_due(p, now->settles_at))
+        return;
+    if (is_rolling_back(s))
+        update_set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
+    else
+        update_set_status(p, &id, UPDATE_COMPLETED, "update completed");
+}
+
+size_t update_parallelism(const struct service *s)
+{
+    return config_of(s)->parallelism == 0 ? SIZE_MAX : (size_t)config_of(s)->parallelism;
+}
+
+/* Fails an update whose progress deadline has passed, unless the pre-pull that it waits for has
+ * advanced. A pre-pull's progress is recorded only here, at the deadline, because recording every
+ * report would add a change of the service to the Raft log each time. */
+static void handle_deadline(struct plan *p, const struct service *s, const struct prepull *prepull,
+                            const struct update_progress *now)
+{
+    char what[PREPULL_TEXT_MAX], cause[PREPULL_TEXT_MAX + 64];
+    bool awaits_images = now->busy == 0 && prepull->awaited != NULL;
+
+    if (awaits_images && prepull->changed_at > s->update_status->progressed_at) {
+        note_progress(p, &s->id, prepull->changed_at);
+        return;
+    }
+    if (awaits_images)
+        prepull_describe(p, s, prepull->awaited, what);
+    else if (update_obstacle(s) != NULL)
+        (void)snprintf(what, sizeof(what), "%s", update_obstacle(s));
+    else
+        (void)snprintf(what, sizeof(what), "%zu of %zu tasks do not run", now->busy, now->total);
+    (void)snprintf(cause, sizeof(cause), "due to no progress within the deadline: %s", what);
+    update_fail(p, s, config_of(s)->failure_action, cause);
+}
+
+static void advance(struct plan *p, const struct id *id, struct slots *slots,
+                    const struct prepull *prepull)
+{
+    const struct service *s = plan_get_service(p, id);
+    const struct update_config *c = config_of(s);
+    size_t without_images = prepull_reject(p, s, slots, prepull),
+           parallelism = update_parallelism(s);
+    struct update_progress now = update_measure(p, s, slots);
+    char cause[160];
+
+    /* After a restore or a start of the managers, the stored states of tasks may be stale. Acting
+     * on them could stop the last working task, or fail a healthy update. */
+    if (update_awaits_nodes(p, s))
+        return;
+    now.failed += without_images;
+    if (!is_within_ratio(s, now.failed, now.total) && c->failure_action != FAILURE_CONTINUE) {
+        (void)snprintf(cause, sizeof(cause),
+                       "due to failure or early termination of task (%zu of %zu)", now.failed,
+                       now.total);
+        update_fail(p, s, c->failure_action, cause);
+        return;
+    }
+    if (now.dirty == 0 && now.busy == 0)
+        complete(p, s, &now);
+    else if ((now.dirty > 0 && now.busy < parallelism &&
+              update_some(p, s, slots, prepull, now.busy, parallelism)) ||
+             (now.busy == 0 && prepull->has_new_commands))
+        note_progress(p, id, p->now.wall);
+    else if (!p->is_unfinished && is_stuck(p, s, &now))
+        handle_deadline(p, s, prepull, &now);
+}
+
+static bool has_dirty(struct plan *p, const struct service *s, const struct slots *slots)
+{
+    for (size_t i = 0; i < slots->count; i++)
+        if (is_dirty(p, s, &slots->items[i]))
+            return true;
+    return other_slots_of(p)->dirty > 0;
+}
+
+/* After an update has completed, replaces the old tasks on nodes that were unavailable during the
+ * update. If the new tasks fail there, the restart policy applies, and nothing is rolled back. */
+static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
+                     const struct prepull *prepull)
+{
+    struct update_progress now;
+
+    if (!has_dirty(p, s, slots)) {
+        note_obstacle(p, s, "");
+        return;
+    }
+    now = update_measure(p, s, slots);
+    if (now.busy < update_parallelism(s))
+        (void)update_some(p, s, slots, prepull, now.busy, update_parallelism(s));
+}
+
+static void step(struct plan *p, const struct id *service_id, struct slots *slots)
+{
+    const struct service *s = plan_get_service(p, service_id);
+    const struct prepull prepull = prepull_reconcile(p, s, slots);
+
+    switch (state_of(s)) {
+    case UPDATE_PAUSED:
+    case UPDATE_ROLLBACK_PAUSED:
+        return; /* until the user changes the service */
+    case UPDATE_COMPLETED:
+    case UPDATE_ROLLBACK_COMPLETED:
+        catch_up(p, s, slots, &prepull);
+        return;
+    case UPDATE_NONE:
+        if (!has_dirty(p, s, slots))
+            return;
+        update_set_status(p, service_id, UPDATE_UPDATING, "update in progress");
+        /* The slots outside the focus have not been measured for this update yet. */
+        if (p->focus != NULL) {
+            p->is_unfinished = true;
+            return;
+        }
+        break;
+    case UPDATE_UPDATING:
+    case UPDATE_ROLLBACK_STARTED:
+        break;
+    }
+    advance(p, service_id, slots, &prepull);
+}
+
+/* What check_invariants() compares. Each replacement adds one task to its slot. */
+struct summary {
+    enum update_state state;
+    uint64_t revision;
+    size_t tasks, parallelism;
+};
+
+static struct summary summarize(const struct service *s, const struct slots *slots)
+{
+    struct summary sum = { state_of(s), s->spec_version, 0, update_parallelism(s) };
+
+    for (size_t i = 0; DCHECK_IS_ON && i < slots->count; i++)
+        sum.tasks += slots->items[i].count;
+    return sum;
+}
+
+static void check_invariants(struct plan *p, const struct service *s, const struct slots *slots,
+                             const struct summary *before)
+{
+    bool was_paused = before->state == UPDATE_PAUSED || before->state == UPDATE_ROLLBACK_PAUSED;
+    struct summary after;
+
+    if (!DCHECK_IS_ON || p->err != 0)
+        return;
+    after = summarize(s, slots);
+    CHECK(after.tasks - before->tasks <= before->parallelism);
+    CHECK(IMPLIES(was_paused, after.state == before->state && after.tasks == before->tasks));
+    /* A rollback that fails is paused, never rolled back. */
+    CHECK(IMPLIES(before->state == UPDATE_ROLLBACK_STARTED, after.revision == before->revision));
+    if (after.state != before->state &&
+        (after.state == UPDATE_COMPLETED || after.state == UPDATE_ROLLBACK_COMPLETED))
+        CHECK(!has_dirty(p, s, slots));
+}
+
+void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
+{
+    const struct summary before = summarize(plan_get_service(p, service_id), slots);
+
+    step(p, service_id, slots);
+    check_invariants(p, plan_get_service(p, service_id), slots, &before);
+}

@@ -1,0 +1,102 @@
+/* node/manager/plan/nodes.h - The leader derives each node's state from what links and gossip report of it.
+ * Pure. */
+#ifndef NODE_MANAGER_PLAN_NODES_H
+#define NODE_MANAGER_PLAN_NODES_H
+
+#include "node/manager/plan/plan.h"
+#include "node/shared/object/capability.h"
+
+struct liveness;
+
+NODISCARD int liveness_new(const struct control_config *cfg, struct liveness **out); /* -ENOMEM */
+void liveness_free(struct liveness *l);
+
+/* A new leader knows the liveness of no node: READY nodes stay READY for the grace time. */
+void liveness_start(struct liveness *l, mono_ns now);
+void liveness_doubt_until(struct liveness *l,
+                          uint64_t index);              /* nodes that were last written by then */
+void liveness_starved(struct liveness *l, mono_ns now); /* see control_starved() */
+void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what,
+                  mono_ns now);
+void liveness_forget(struct liveness *l, const struct id *node); /* it was removed */
+
+bool liveness_is_alive(const struct liveness *l, const struct id *node);
+
+/* Writes the states that have changed. True: there are some, so any service may be affected. */
+bool nodes_reconcile(struct liveness *l, struct plan *p);
+
+/* Nodes whose desired role is manager. */
+size_t nodes_count_managers(const struct store *s);
+
+/* Whether the managers lack a quorum without this node, even while all others are up. */
+bool node_holds_quorum(const struct store *s, const struct node *n);
+
+enum disk_room { ROOM_CERTAIN, ROOM_DOUBTFUL, ROOM_LACKING };
+
+/* Whether the node's disk can take so many bytes, by its description. */
+enum disk_room node_room_for(const struct node *n, uint64_t bytes);
+
+/* Whether the node has reported `address`, given without a port, as one of its own addresses. */
+bool node_has_address(const struct node *n, const char *address);
+
+/* Its host name, or else its id. Borrowed. */
+const char *node_name(const struct node *n);
+
+/* The first one, also if it is demoted but still a member of Raft; NULL: all have it. */
+const struct node *manager_lacking(const struct store *s, enum capability c);
+
+/* What the cluster has and this node's version would lose as a manager; NULL: nothing. */
+const char *node_cannot_store(const struct store *s, const struct node *n);
+
+/* After a node comes back up, it waits this long before taking over work from nodes that are still
+ * down. Nodes that went down together usually return together, but not in the same instant. */
+#define NODES_RETURN_WAIT_NS (10 * (int64_t)NS_PER_S)
+
+/* A node that has announced that it stops counts as down too. */
+static inline bool node_is_down(const struct node *n)
+{
+    return n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;
+}
+
+static inline bool node_is_drained(const struct node *n)
+{
+    return n->spec.availability == AVAILABILITY_DRAIN || n->description.is_departing;
+}
+
+static inline bool node_has_effect(const struct node *n, enum condition_effect effect)
+{
+    const struct condition *worst = condition_worst(&n->status.conditions);
+
+    return worst != NULL && worst->effect >= effect;
+}
+
+/* Also while a failure that is over may return. */
+static inline bool node_disk_fails(const struct node *n)
+{
+    return condition_find(&n->status.conditions, CONDITION_DISK) != NULL;
+}
+
+/* Whether the machine can start tasks. */
+static inline bool node_is_fit(const struct node *n)
+{
+    return !n->description.problems.disk_full && !node_has_effect(n, EFFECT_REFUSE);
+}
+
+/* Whether new tasks may be assigned to the node, if it is fit. */
+static inline bool node_takes_tasks(const struct node *n)
+{
+    return n->status.state == NODE_READY && !n->description.stopped &&
+           !n->description.is_departing && n->spec.availability == AVAILABILITY_ACTIVE;
+}
+
+/* Its state and that of its tasks are from a backup, or from before the managers started. Nothing else
+ * gives a ready node a message. */
+static inline bool node_is_unconfirmed(const struct node *n)
+{
+    return n != NULL && n->status.state == NODE_READY && !str_is_empty(n->status.message);
+}
+
+/* A node that is not down, and whose version is known to lack the capability; NULL: none. */
+const struct node *live_node_lacking(const struct store *s, enum capability c);
+
+#endif /* NODE_MANAGER_PLAN_NODES_H */

@@ -1,0 +1,48 @@
+/* node/manager/storage/backup/stack_parts.h - Runs the jobs that back up or restore the volumes of
+ * a whole stack. Pure.
+ *
+ * A "part" is the job for one volume. It cannot outlast the stack's backup or restore.
+ *
+ * The functions with "await" in their names do not block. They return 1 when the work is done, 0
+ * while it is in progress, and ERR_UNAVAILABLE if it is held up by a problem that may be
+ * temporary. */
+#ifndef NODE_MANAGER_STORAGE_BACKUP_STACK_PARTS_H
+#define NODE_MANAGER_STORAGE_BACKUP_STACK_PARTS_H
+
+#include "node/manager/plan/plan.h"
+
+/* --- Saving: stack_parts.c */
+
+/* Whether a backup of the stack that began now would save the volume. */
+bool parts_include(struct plan *p, const char *stack, const struct volume *v);
+
+/* Records the stack's volumes in `saving`, and starts a backup job for each. After an error the
+ * caller must discard the plan `p`. */
+NODISCARD int parts_begin(struct plan *p, const struct stack *st, struct stack_saving *saving,
+                          struct errmsg *why);
+NODISCARD int parts_await_barrier(const struct plan *p, const struct stack_saving *saving,
+                                  enum barrier barrier, struct errmsg *why);
+void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum barrier barrier);
+NODISCARD int parts_await_end(const struct plan *p, const struct stack_saving *saving,
+                              struct errmsg *why);
+
+/* Checks that a volume's job may continue on node `n`. Fails if:
+ * - the backup or restore of the whole stack has ended; or
+ * - `n` was downgraded to a version without stack backups. */
+NODISCARD int part_check(const struct plan *p, const struct backup_job *job, const struct node *n,
+                         struct errmsg *why);
+
+/* --- Fetching: stack_fetch.c */
+
+/* Checks that a restore of `stack` may create a volume named `volume`. Returns ERR_CONFLICT if the
+ * name is taken. A volume left by an earlier restore or clone into the same stack is not a
+ * conflict. */
+NODISCARD int part_check_target(struct plan *p, const char *volume, const char *stack,
+                                struct errmsg *why);
+/* Starts to fetch the volume `part` from the backup, or checks the progress of that fetch. `part`
+ * is an entry of st->deploy.data.fetch. `wanted` holds the services that the restore will
+ * create. */
+NODISCARD int part_await_fetch(struct plan *p, struct stack *st, const struct stack_content *wanted,
+                               struct saved_volume *part, struct errmsg *why);
+
+#endif /* NODE_MANAGER_STORAGE_BACKUP_STACK_PARTS_H */

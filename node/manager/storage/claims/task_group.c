@@ -1,0 +1,86 @@
+/* Finds the volumes that tasks mount together. */
+#include "node/manager/storage/claims/task_group.h"
+
+#include <errno.h>
+
+#include "node/manager/storage/claims/claim.h"
+
+struct group group_new(struct plan *p)
+{
+    size_t volumes = store_count(p->store, OBJECT_VOLUME);
+    size_t services = store_count(p->store, OBJECT_SERVICE);
+    struct id *ids = arena_alloc(&p->arena, volumes + services + 1, sizeof(*ids));
+
+    if (ids == NULL)
+        p->err = -ENOMEM;
+    return (struct group){ .volumes = ids, .services = ids == NULL ? NULL : ids + volumes };
+}
+
+static bool has_id(const struct id *ids, size_t count, const struct id *id)
+{
+    for (size_t i = 0; i < count; i++)
+        if (id_equal(&ids[i], id))
+            return true;
+    return false;
+}
+
+bool group_has(const struct group *g, const struct volume *v)
+{
+    return has_id(g->volumes, g->count, &v->id);
+}
+
+/* If the slot mounts `v`, adds the slot's service and its other volumes to the group. Caches are
+ * left out, because their data is not worth copying. */
+static void add_slot(struct plan *p, struct group *g, const struct volume *v,
+                     const struct service *s, uint64_t slot, bool is_anywhere)
+{
+    struct wanted_volumes all = volumes_of_slot(p, s, slot);
+
+    if (wanted_find(&all, v->name) == NULL)
+        return;
+    if (!has_id(g->services, g->service_count, &s->id))
+        g->services[g->service_count++] = s->id;
+    for (size_t i = 0; i < all.count; i++) {
+        const struct volume *other = volume_named(p, all.items[i].name);
+
+        if (other != NULL && !all.items[i].is_cache &&
+            (is_anywhere || id_equal(&other->node_id, &v->node_id)) &&
+            store_volume(p->store, &other->id) != NULL && !has_id(g->volumes, g->count, &other->id))
+            g->volumes[g->count++] = other->id;
+    }
+}
+
+static struct group follow_tasks(struct plan *p, const struct volume *first, bool is_anywhere)
+{
+    struct group g = group_new(p);
+    struct store_iter it;
+
+    if (g.volumes != NULL)
+        g.volumes[g.count++] = first->id;
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *v = plan_get_volume(p, &g.volumes[i]);
+
+        /* The first slot counts even if the service is scaled to 0. */
+        STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+            add_slot(p, &g, v, s, 1, is_anywhere);
+        STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
+            const struct service *s = t->slot > 1 && task_volume_find(&t->volumes, v->name) != NULL
+                                          ? store_service(p->store, &t->service_id)
+                                          : NULL;
+
+            if (s != NULL)
+                add_slot(p, &g, v, s, t->slot, is_anywhere);
+        }
+    }
+    return g;
+}
+
+struct group group_by_tasks(struct plan *p, const struct volume *v)
+{
+    return follow_tasks(p, v, /*is_anywhere=*/false);
+}
+
+struct group group_by_tasks_anywhere(struct plan *p, const struct volume *v)
+{
+    return follow_tasks(p, v, /*is_anywhere=*/true);
+}

@@ -1,0 +1,292 @@
+/* Reports problems with mirrored volumes. For example, a volume would not survive the loss of its
+ * holder (the node that serves it), a volume accepts no writes, or the holders are spread unevenly
+ * over the nodes. */
+#include <string.h>
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/time/time_text.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/scheduler/pair.h"
+#include "node/manager/storage/claims/activity.h"
+#include "node/manager/storage/claims/mirror_size.h"
+#include "node/manager/storage/claims/recovery.h"
+#include "node/manager/storage/claims/two_machines.h"
+#include "node/manager/storage/protection/protection.h"
+#include "node/manager/storage/replication/rebalance.h"
+#include "node/manager/storage/volumes/findings.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/points_wish.h"
+#include "node/shared/object/volume_mirror.h"
+
+#define FULL_PERCENT 75
+
+static void describe_lag(const struct volume_mirror *m, const struct node *n, struct errmsg *out)
+{
+    if (n == NULL || !str_is_empty(m->of_mirror.error))
+        errmsg_set(out, 0, "%.600s", str_or(m->of_mirror.error, "no node has its mirror"));
+    else if (m->of_holder.is_connected)
+        errmsg_set(out, 0, "its mirror on %s is catching up", node_name(n));
+    else
+        errmsg_set(out, 0, "its holder has no connection to %s at %s%s%s", node_name(n),
+                   m->addresses.count == 0 ? "any address" : m->addresses.items[0],
+                   m->dial_error < 0 ? ": " : "", m->dial_error < 0 ? err_text(m->dial_error) : "");
+}
+
+static const char *name_of(const struct store *s, const struct id *node)
+{
+    const struct node *n = store_node(s, node);
+
+    return n == NULL ? node->text : node_name(n);
+}
+
+static void check_damage(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (!str_is_empty(m->lost_files))
+        finding_add_with(out, FINDING_MIRROR_DAMAGED, &v->id, PARTICULARS(v->name),
+                         "volume %s has blocks that cannot be read, in %s", v->name, m->lost_files);
+    if (mirror_unrepaired_copy(m) != NULL)
+        finding_add_with(out, FINDING_MIRROR_UNREPAIRED, &v->id, PARTICULARS(v->name),
+                         MIRROR_UNREPAIRED, v->name, mirror_unrepaired_copy(m));
+    if (m->undecided > 0)
+        finding_add_with(out, FINDING_MIRROR_UNDECIDED, &v->id, PARTICULARS(v->name),
+                         MIRROR_UNDECIDED, v->name, (double)m->undecided / 1e3);
+    else if (m->mended > 0 || m->repaired > 0)
+        finding_add_with(
+            out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
+            "the copies of volume %s differed; %.0f kB were repaired on its holder, and "
+            "%.0f kB on its mirror",
+            v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3);
+    else if (m->points.damaged > 0)
+        finding_add_with(out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
+                         "some saved points of volume %s were damaged in one of its two copies. "
+                         "Shoal has replaced them from the other copy",
+                         v->name);
+    /* While a holder that has gone back waits for a decision, its error says so. */
+    if (!id_is_none(&m->went_back_on) && !m->of_holder.went_back)
+        finding_add_with(out, FINDING_MIRROR_WENT_BACK, &v->id, PARTICULARS(v->name),
+                         "the copy of volume %s on %s had gone back to an earlier state", v->name,
+                         name_of(s, &m->went_back_on));
+    if (m->was_fs_repaired)
+        finding_add_with(out, FINDING_MIRROR_FS_REPAIRED, &v->id, PARTICULARS(v->name),
+                         "the file system of volume %s had errors, which e2fsck has repaired",
+                         v->name);
+    if (!id_is_none(&m->not_flushed_on))
+        finding_add_with(out, FINDING_MIRROR_NOT_FLUSHED, &v->id, PARTICULARS(v->name),
+                         "%s shut down before volume %s was flushed, so files that were not synced "
+                         "may be missing or incomplete",
+                         name_of(s, &m->not_flushed_on), v->name);
+}
+
+/* Returns the node whose disk is too full for the volume to grow automatically. Returns NULL if
+ * there is none, or if the volume is already being moved. */
+static const struct node *cramped_node(const struct store *s, const struct volume *v,
+                                       struct cluster_health *out)
+{
+    const struct node *n;
+    struct plan p;
+
+    plan_init(&p, s, (struct control_time){ 0 }, NULL);
+    n = volume_is_mirrored(v) && v->move == NULL ? mirror_size_blocker(&p, v) : NULL;
+    if (n != NULL && !(mirror_size_is_blocked_by(v, n) && protection_chooses_size(&p, v)))
+        n = NULL;
+    if (p.err < 0)
+        out->err = p.err;
+    plan_deinit(&p);
+    return n;
+}
+
+/* A holder of 0.13.1 reports no percentage, only the size of the files. */
+static void check_space(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+    const struct node *cramped = cramped_node(s, v, out);
+
+    if (cramped != NULL)
+        finding_add_with(out, FINDING_MIRROR_CRAMPED, &v->id, PARTICULARS(node_name(cramped)),
+                         "volume %s has used %u%% of its %.0f MiB and cannot grow, because node %s "
+                         "has too little free disk space",
+                         v->name, m->used_percent, (double)m->set.size / MIB, node_name(cramped));
+    else if (m->used_percent > FULL_PERCENT)
+        finding_add_with(
+            out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
+            "volume %s has used %u%% of its %.0f MiB, or of its limit on the number of files",
+            v->name, m->used_percent, (double)m->set.size / MIB);
+    else if (m->used_percent == 0 && m->set.size > 0 && v->size > m->set.size / 100 * FULL_PERCENT)
+        finding_add_with(out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
+                         "the files of volume %s take %.0f of its %.0f MiB", v->name,
+                         (double)v->size / MIB, (double)m->set.size / MIB);
+}
+
+/* If the quorum needs the holder too, the obstacle says that, and has the same remedy. */
+static void check_quorum(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct node *n = store_node(s, &v->mirror->set.mirror.node_id);
+
+    if (n != NULL && volume_mirror_works(v) && node_holds_quorum(s, n))
+        finding_add_with(out, FINDING_MIRROR_ON_QUORUM, &v->id, PARTICULARS(v->name),
+                         "volume %s takes no writes while %s is down: that node has its mirror, "
+                         "and the managers have no quorum without it",
+                         v->name, node_name(n));
+}
+
+/* A new mount helps only once both nodes are upgraded. CAPABILITY_WRITE_DELAY came with the same
+ * release as the processes that end such a deadlock. */
+static void check_mount(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct node *holder = store_node(s, &v->node_id),
+                      *other = store_node(s, &v->mirror->set.mirror.node_id);
+
+    if (v->mirror->of_holder.has_old_mount && holder != NULL && other != NULL &&
+        node_has(&holder->description, CAPABILITY_WRITE_DELAY) &&
+        node_has(&other->description, CAPABILITY_WRITE_DELAY))
+        finding_add_with(out, FINDING_MIRROR_OLD_MOUNT, &v->id,
+                         PARTICULARS(v->name, node_name(other)),
+                         "volume %s has not been remounted since Shoal was upgraded on %s, so a "
+                         "hypervisor's snapshot of that machine can deadlock it",
+                         v->name, v->node_name);
+}
+
+static void check_points_aside(const struct volume *v, struct cluster_health *out)
+{
+    const struct points_aside *aside = &v->mirror->points.aside;
+    char until[TIME_TEXT_MAX];
+
+    time_format(aside->until - aside->until % (wall_ns)NS_PER_S, until);
+    if (aside->keep != 0)
+        finding_add_with(
+            out, FINDING_POINTS_ASIDE, &v->id, PARTICULARS(v->name),
+            "volume %s has points that will be deleted at %s, or sooner if the disk fills up. The "
+            "services that use the volume are now configured to keep fewer points, or none",
+            v->name, until);
+}
+
+static void warn_of_reach(const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_points *points = &v->mirror->points;
+    char asked[DURATION_TEXT_MAX], reach[DURATION_TEXT_MAX], size[32];
+
+    duration_format(points->keep, asked);
+    duration_format(points_rounded_reach(points->reach), reach);
+    (void)snprintf(size, sizeof(size), "%" PRIu64 "m", points->needed / MIB + 1);
+    finding_add_with(out,
+                     points->budget == 0 ? FINDING_POINTS_LACK_DISK : FINDING_POINTS_LACK_SPACE,
+                     &v->id, PARTICULARS(size, v->node_name),
+                     "volume %s is set to keep points for %s, but its data changes so fast that "
+                     "there is only enough space to go back about %s",
+                     v->name, asked, reach);
+}
+
+static void check_points(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct node *holder = store_node(s, &v->node_id),
+                      *other = store_node(s, &v->mirror->set.mirror.node_id);
+    const struct volume_points *points = &v->mirror->points;
+    char oldest[TIME_TEXT_MAX], asked[DURATION_TEXT_MAX];
+
+    time_format(points->oldest, oldest);
+    duration_format(points->keep, asked);
+    if (points->keep != 0 && holder != NULL && !node_has(&holder->description, CAPABILITY_POINTS))
+        finding_add_with(out, FINDING_POINTS_NEED_UPGRADE, &v->id, PARTICULARS(v->node_name),
+                         "volume %s has no points and cannot go back in time, because node %s runs "
+                         "a version of Shoal older than 0.14.0",
+                         v->name, v->node_name);
+    else if (points->keep != 0 && mirror_has_old_process(v->mirror))
+        finding_add_with(out, FINDING_POINTS_NEED_MOUNT, &v->id,
+                         PARTICULARS(v->name, other == NULL ? "NODE" : node_name(other)),
+                         "volume %s has no points and cannot go back in time, because the volume "
+                         "has not been remounted since Shoal was upgraded on %s",
+                         v->name, v->node_name);
+    else if (points_will_fall_short(points))
+        warn_of_reach(v, out);
+    else if (points->is_short && !(points->holder_lacks_past && v->mirror->of_holder.is_connected))
+        finding_add_with(out, FINDING_POINTS_SHORT, &v->id, PARTICULARS(v->name),
+                         "volume %s is set to keep points for %s, but %s%s", v->name, asked,
+                         points->oldest == 0 ? "has no points" : "can go back only to ",
+                         points->oldest == 0 ? "" : oldest);
+}
+
+void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+    const struct node *worker = two_machines_worker(s, v);
+    struct errmsg lag;
+
+    if (!str_is_empty(m->failure) &&
+        (m->phase == MIRROR_OFF || strcmp(m->failure, WAS_CANCELLED) != 0))
+        finding_add_with(
+            out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
+            v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
+    check_space(s, v, out);
+    check_points(s, v, out);
+    check_points_aside(v, out);
+    check_quorum(s, v, out);
+    check_mount(s, v, out);
+    check_damage(s, v, out);
+    if (!m->is_mounted && !str_is_empty(m->of_holder.error))
+        finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
+                         "volume %s is not mounted: %.600s", v->name, m->of_holder.error);
+    if (m->phase == MIRROR_OFF || m->size == 0 || volume_mirror_works(v))
+        return;
+    describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
+    if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))
+        finding_add(out, FINDING_MAYBE_TAKEN_OVER, &v->id,
+                    "volume %s waits for node %s, which may have newer data. That node has not "
+                    "been in contact since this manager started",
+                    v->name, node_name(worker));
+    else if (mirror_is_in_doubt(m))
+        finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
+                         "volume %s: " MIRROR_IN_DOUBT, v->name);
+    else if (m->set.is_in_sync)
+        finding_add_with(out, FINDING_MIRROR_BEHIND, &v->id, PARTICULARS(v->name),
+                         "volume %s cannot fail over: %.600s", v->name,
+                         str_or(m->obstacle, str_or(m->of_mirror.error,
+                                                    "the node of its mirror takes no tasks")));
+    else if (!volume_is_lost(s, v) && m->set.epoch > 0)
+        finding_add_with(out, m->set.needs_both ? FINDING_MIRROR_STOPPED : FINDING_MIRROR_BEHIND,
+                         &v->id, PARTICULARS(v->name), "volume %s has only one copy%s: %s", v->name,
+                         m->set.needs_both
+                             ? ", so writes wait until it has a mirror or you set --min-copies 1"
+                             : "",
+                         lag.text);
+}
+
+static void advise_swaps(struct plan *p, struct cluster_health *out)
+{
+    const struct swaps swaps = rebalance_choose(p, REBALANCE_ADVICE);
+    const struct pairs *all = swaps.count == 0 ? NULL : pairs_survey(p, (struct pair_needs){ 0 });
+
+    for (size_t i = 0; i < swaps.count && all != NULL; i++) {
+        const struct swap *s = &swaps.items[i];
+        size_t first = 0;
+
+        while (swaps.items[first].from != s->from)
+            first++;
+        if (first == i)
+            finding_add(out, FINDING_MIRROR_UNBALANCED, &s->from->id,
+                        "node %s holds %zu of the mirrored volumes and node %s holds %zu. The "
+                        "volumes would be better placed if node %s held volume %s",
+                        node_name(s->from), pairs_held_by(all, s->from), node_name(s->to),
+                        pairs_held_by(all, s->to), node_name(s->to),
+                        plan_get_volume(p, &s->volumes.volumes[0])->name);
+    }
+}
+
+void health_check_balance(const struct store *s, wall_ns now, struct cluster_health *out)
+{
+    const struct cluster *c = store_the_cluster(s);
+    struct plan p;
+
+    if (c == NULL || store_count(s, OBJECT_VOLUME) == 0 ||
+        !label_is_true(&c->spec.labels, LABEL_REBALANCE))
+        return;
+    plan_init(&p, s, (struct control_time){ .wall = now }, NULL);
+    advise_swaps(&p, out);
+    if (p.err < 0)
+        out->err = p.err;
+    plan_deinit(&p);
+}

@@ -1,0 +1,206 @@
+/* Adapts a backup's manifest (its description of the stack) for a restore under another stack name,
+ * or on different nodes. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/unconst.h"
+#include "base/utf8.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/policy/data_versions.h"
+#include "node/manager/scheduler/fit.h"
+#include "node/manager/storage/stack_backup/impl.h"
+#include "node/shared/object/stack_clone.h"
+
+/* --- A copy under another name */
+
+/* Replaces the service's health check with the user's command for verifying a trial restore
+ * (LABEL_BACKUP_TRIAL_CMD). As a health check, the command is repeated until it passes or the
+ * deploy times out. */
+static int check_by_trial_command(struct service_spec *spec, int64_t timeout)
+{
+    const char *command = str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_CMD);
+    char *test[] = { unconst("CMD-SHELL"), unconst(command) };
+    struct task_container *c = spec->task.container;
+
+    if (str_is_empty(command))
+        return 0;
+    if (c->health == NULL && (c->health = calloc(1, sizeof(*c->health))) == NULL)
+        return -ENOMEM;
+    fields_deinit(&health_config_type, c->health);
+    return fields_copy(&health_config_type,
+                       &(struct health_config){ .test = { test, ARRAY_LEN(test) },
+                                                .timeout = timeout,
+                                                .start_period = timeout,
+                                                .start_interval = NS_PER_S },
+                       c->health);
+}
+
+static int give_name(const struct stack_clone *names, char **name)
+{
+    return str_set(name, stack_clone_name(names, *name).text);
+}
+
+static bool is_used(const struct stack_service_list *services, const struct manifest_part *part)
+{
+    struct data_reference ref;
+
+    for (size_t i = 0; i < services->count; i++)
+        for (size_t k = 0; data_reference_at(&services->items[i].spec->task, part->kind, k, &ref);
+             k++)
+            if (strcmp(*ref.name, *part->name) == 0)
+                return true;
+    return false;
+}
+
+/* Gives a stack restored under another name its own secrets and configs, taken from the backup.
+ * Sharing them with the original stack would be unsafe: the originals may have been changed or
+ * removed since the backup. */
+static int copy_data(const struct stack_clone *names, const struct stack_manifest *from,
+                     struct stack_manifest *to)
+{
+    struct manifest_part part;
+    struct data_reference ref;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && manifest_part_at(from, i, &part); i++)
+        if (part.kind != OBJECT_NETWORK && is_used(&to->services, &part))
+            rc = manifest_add_part(to, part.kind, part.spec);
+    for (size_t i = 0; rc == 0 && manifest_part_at(to, i, &part); i++) {
+        str_map_clear(part.labels);
+        rc = str_map_set(part.labels, STACK_LABEL, names->to) < 0 ? -ENOMEM
+                                                                  : give_name(names, part.name);
+    }
+    for (size_t i = 0; i < to->services.count; i++)
+        for (unsigned kind = OBJECT_SECRET; kind <= OBJECT_CONFIG; kind++)
+            for (size_t k = 0;
+                 rc == 0 && data_reference_at(&to->services.items[i].spec->task, kind, k, &ref);
+                 k++)
+                rc = give_name(names, ref.name);
+    return rc;
+}
+
+static int add_networks(const struct stack_clone *names, const struct stack_part_list *needed,
+                        struct stack_manifest *to)
+{
+    struct str_map_item label = { unconst(STACK_LABEL), unconst(names->to) };
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < needed->count; i++)
+        rc = manifest_add_part(to, OBJECT_NETWORK,
+                               &(struct network_spec){ .name = needed->items[i].name,
+                                                       .labels = { &label, 1 },
+                                                       .driver = unconst("overlay"),
+                                                       .internal = !names->keeps_egress });
+    return rc;
+}
+
+static int rename_volumes(const struct stack_clone *names, const struct saved_volume_list *all)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+        all->items[i].size = 0; /* size 0: restore the volume without a mirror */
+        rc = give_name(names, &all->items[i].name);
+        for (size_t k = 0; rc == 0 && k < all->items[i].services.count; k++)
+            rc = give_name(names, &all->items[i].services.items[k]);
+    }
+    return rc;
+}
+
+int adapt_to_copy(struct restore *r, struct errmsg *why)
+{
+    struct stack_manifest *m = r->manifest, copy = { 0 };
+    const struct stack_clone names = { m->stack, r->request->as, r->request->keeps_egress,
+                                       r->request->keeps_schedules };
+    struct stack_content clone = { 0 };
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && !str_is_empty(r->request->trial_of) && i < m->services.count; i++)
+        rc = check_by_trial_command(m->services.items[i].spec, r->request->timeout);
+    if (rc == 0)
+        rc = stack_clone_content(&names, &(struct stack_content){ .services = m->services }, &clone,
+                                 &r->answer->warnings, why);
+    if (rc == 0)
+        rc = fields_copy(&stack_manifest_type,
+                         &(struct stack_manifest){ .stack = m->stack,
+                                                   .taken_at = m->taken_at,
+                                                   .services = clone.services,
+                                                   .volumes = m->volumes,
+                                                   .images = m->images,
+                                                   .images_snapshot = m->images_snapshot },
+                         &copy);
+    if (rc == 0)
+        rc = copy_data(&names, m, &copy);
+    if (rc == 0)
+        rc = add_networks(&names, &clone.parts, &copy);
+    if (rc == 0)
+        rc = rename_volumes(&names, &copy.volumes);
+    fields_deinit(&stack_content_type, &clone);
+    fields_deinit(&stack_manifest_type, m);
+    *m = copy;
+    return rc;
+}
+
+/* --- Dropping placement rules that no node meets. A service that waited for a lost machine
+ * would keep the ports of the whole stack closed. */
+
+static uint64_t count_nodes(const struct store *s, const struct str_list *constraints)
+{
+    struct store_iter it;
+    uint64_t count = 0;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        count += node_takes_tasks(n) &&
+                 schedule_allows(&(struct placement){ .constraints = *constraints }, n);
+    return count;
+}
+
+static int warn_of_loss(const struct service_spec *spec, const char *rule,
+                        struct str_list *warnings)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0,
+               "service %s is restored without its placement rule `%.200s`, because the nodes of "
+               "this cluster cannot meet that rule",
+               spec->name, rule);
+    utf8_repair(text.text);
+    return str_list_append(warnings, text.text);
+}
+
+static int relax_placement(const struct store *s, const struct service_spec *spec,
+                           struct str_list *warnings)
+{
+    struct placement *p = spec->task.placement;
+    struct str_list kept = { 0 };
+    int rc = 0;
+
+    if (p == NULL || count_nodes(s, &kept) == 0)
+        return 0;
+    for (size_t i = 0; rc == 0 && i < p->constraints.count; i++) {
+        if ((rc = str_list_append(&kept, p->constraints.items[i])) < 0 || count_nodes(s, &kept) > 0)
+            continue;
+        str_clear(&kept.items[--kept.count]);
+        rc = warn_of_loss(spec, p->constraints.items[i], warnings);
+    }
+    str_list_clear(&p->constraints);
+    p->constraints = kept;
+    if (rc < 0 || p->max_replicas == 0 ||
+        p->max_replicas * count_nodes(s, &kept) >= service_replicas(spec))
+        return rc;
+    p->max_replicas = 0;
+    return warn_of_loss(spec, "max_replicas_per_node", warnings);
+}
+
+int adapt_to_nodes(const struct store *s, struct restore *r)
+{
+    const struct stack_manifest *m = r->manifest;
+    int rc = m->proxy == NULL || service_named(s, HTTPS_PROXY) != NULL
+                 ? 0
+                 : relax_placement(s, m->proxy, &r->answer->warnings);
+
+    for (size_t i = 0; rc == 0 && i < m->services.count; i++)
+        rc = relax_placement(s, m->services.items[i].spec, &r->answer->warnings);
+    return rc;
+}

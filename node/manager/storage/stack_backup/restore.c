@@ -1,0 +1,316 @@
+/* Validates and starts the restore of a stack from a backup's manifest. Each step creates one
+ * object that the cluster lacks, so repeating an interrupted request continues where it stopped.
+ * The last step begins a deploy, which fetches the volumes (see data.c).
+ *
+ * Invariant: a restore changes no existing network, secret, config or volume, except those left by
+ * a failed restore. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "base/utf8.h"
+#include "node/manager/admission/impl.h"
+#include "node/manager/storage/backup/stack_parts.h"
+#include "node/manager/storage/protection/protection.h"
+#include "node/manager/storage/stack_backup/impl.h"
+
+/* For this long after a restore has succeeded, a request for the same restore counts as a retry by
+ * a client that was interrupted. A later request counts as a new restore. */
+#define REPEATED_WITHIN_NS (3600 * (int64_t)NS_PER_S)
+
+/* --- Preparing */
+
+static int warn(struct restore *r, const struct errmsg *text)
+{
+    return str_list_append(&r->answer->warnings, text->text);
+}
+
+/* Detects whether this request is a retry of a restore that has already begun. Returns the stack
+ * revision of that restore, or NULL.
+ *
+ * A retry normally selects the same backup as the first request. The exception is a request for the
+ * newest backup (`time` is 0). Suppose that it restored backup A, and the restored stack has since
+ * made backup B. The same request now selects B, but still counts as a retry. */
+static const struct stack_revision *find_begun(const struct admit *a, const struct restore *r)
+{
+    const struct stack *st = stack_named(a->store, r->answer->stack);
+    const struct stack_revision *last = st == NULL ? NULL : stack_last(st);
+
+    if (last == NULL || strcmp(last->backup_of, r->manifest->stack) != 0 ||
+        (last->data_at != r->manifest->taken_at &&
+         (r->request->time != 0 || st->backups.good_at != r->manifest->taken_at)))
+        return NULL;
+    return stack_is_deploying(st) ||
+                   (last->state == OUTCOME_DONE && a->wall - last->ended_at < REPEATED_WITHIN_NS &&
+                    stack_has_services(a->store, st->name))
+               ? last
+               : NULL;
+}
+
+static int check_volumes(struct admit *a, const struct restore *r)
+{
+    const struct saved_volume_list *all = &r->manifest->volumes;
+    struct str_map names = { 0 };
+    struct plan p;
+    int rc = 0;
+
+    admit_plan_begin(a, &p);
+    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+        const struct saved_volume *v = &all->items[i];
+
+        rc = check_name_up_to(a, "volume", v->name, VOLUME_NAME_LEN_MAX);
+        if (rc == 0 && str_map_get(&names, v->name) != NULL)
+            rc = refuse(a, ERR_INVALID,
+                        "--as renames the stack's volumes, and volumes %s and %s would both get "
+                        "the same new name. Restore the stack without --as",
+                        v->source, str_map_get(&names, v->name));
+        if (rc == 0)
+            rc = part_check_target(&p, v->name, r->answer->stack, a->err);
+        if (rc == 0)
+            rc = str_map_set(&names, v->name, v->source);
+    }
+    plan_deinit(&p);
+    str_map_clear(&names);
+    return rc;
+}
+
+static bool is_same(const struct manifest_part *part, const struct object *o)
+{
+    if (part->kind == OBJECT_NETWORK)
+        return ((const struct network_spec *)part->spec)->internal ==
+               object_network(o)->spec.internal;
+    return slice_equal(bytes_slice(part->data),
+                       bytes_slice(part->kind == OBJECT_SECRET ? &object_secret(o)->spec.data
+                                                               : &object_config(o)->spec.data));
+}
+
+/* Checks a network, secret or config from the backup against an existing one of the same name. Of a
+ * network, only the `internal` setting is compared.
+ *   - If the object belongs to the stack, the existing one must be equal and belong to the stack
+ *     too. Otherwise the restore fails.
+ *   - If the object is external, other stacks may share it. The existing one is then used, with a
+ *     warning if it differs. */
+static int check_part(struct admit *a, struct restore *r, const struct manifest_part *part)
+{
+    const struct object *o = store_find_name(a->store, part->kind, *part->name);
+    const char *stack = r->answer->stack;
+    const bool is_own = is_of_stack(part->labels, stack);
+    struct errmsg text;
+
+    if (o == NULL ||
+        (is_same(part, o) && (!is_own || is_of_stack(part_labels(part->kind, o), stack))))
+        return 0;
+    errmsg_set(&text, 0,
+               "%s %s already exists in the cluster and differs from the one in the backup; %s",
+               object_kind_text(part->kind), *part->name,
+               is_own ? "remove it, or choose another name for the stack with --as"
+                      : "the restored stack will use the one in the cluster");
+    return is_own ? refuse(a, ERR_CONFLICT, "%s", text.text) : warn(r, &text);
+}
+
+/* Adds a temporary secret to the manifest, and writes its name to `name`. The secret holds the
+ * repository's password or credentials, so that the nodes can fetch the volumes.
+ *
+ * A successful deploy deletes the stack's secrets that its request does not list. begin_deploy()
+ * does not list this secret, so it needs no other cleanup. The secret stays only if the restored
+ * stack uses it for its own backups; see prefer_given_keys(). */
+static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
+                   char name[sizeof(r->password)])
+{
+    struct str_map_item label = { unconst(STACK_LABEL), r->answer->stack };
+
+    if (data->len == 0)
+        return 0;
+    (void)snprintf(name, sizeof(r->password), "restore-key-%s", admit_fresh_id(a).text);
+    return manifest_add_part(
+        r->manifest, OBJECT_SECRET,
+        &(struct secret_spec){ .name = name, .labels = { &label, 1 }, .data = *data });
+}
+
+static size_t skip_space(const struct bytes *b, size_t at)
+{
+    while (at < b->len && b->ptr[at] <= ' ')
+        at++;
+    return at;
+}
+
+/* Compares two passwords or two sets of credentials. White space is ignored, because a password
+ * manager may have changed the line endings. */
+static bool is_same_key(const struct bytes *a, const struct bytes *b)
+{
+    size_t i = skip_space(a, 0), k = skip_space(b, 0);
+
+    while (i < a->len && k < b->len && a->ptr[i] == b->ptr[k]) {
+        i = skip_space(a, i + 1);
+        k = skip_space(b, k + 1);
+    }
+    return i == a->len && k == b->len;
+}
+
+static int prefer_key(const struct stack_manifest *m, struct str_map *labels, const char *label,
+                      const struct bytes *given, const char *secret)
+{
+    for (size_t i = 0; i < m->secrets.count; i++)
+        if (strcmp(m->secrets.items[i].name, str_or_empty(str_map_get(labels, label))) == 0 &&
+            !is_same_key(&m->secrets.items[i].data, given))
+            return str_map_set(labels, label, secret);
+    return 0;
+}
+
+/* Makes the restored service use the password and credentials that the user gave for the restore.
+ * They are known to work, whereas those saved in the backup may have been revoked. Does nothing if
+ * the service backs up to a different repository. */
+static int prefer_given_keys(const struct restore *r, struct service_spec *spec)
+{
+    const struct catalog_request *given = r->request;
+    struct str_map *labels = &spec->labels;
+
+    if (!protection_is_of_stack(spec) ||
+        strcmp(str_or_empty(str_map_get(labels, LABEL_BACKUP_REPOSITORY)), given->repository) != 0)
+        return 0;
+    if (prefer_key(r->manifest, labels, LABEL_BACKUP_PASSWORD_SECRET, &given->password,
+                   r->password) < 0 ||
+        prefer_key(r->manifest, labels, LABEL_BACKUP_CREDENTIALS_SECRET, &given->credentials,
+                   r->credentials) < 0)
+        return -ENOMEM;
+    return str_is_empty(given->host_key)
+               ? 0
+               : str_map_set(labels, LABEL_BACKUP_HOST_KEY, given->host_key);
+}
+
+static int warn_of_other_repository(struct restore *r)
+{
+    const struct stack_service_list *all = &r->manifest->services;
+    const char *place = NULL;
+    struct errmsg text;
+
+    for (size_t i = 0; place == NULL && i < all->count; i++)
+        place = str_map_get(&all->items[i].spec->labels, LABEL_BACKUP_REPOSITORY);
+    if (place == NULL || strcmp(place, r->request->repository) == 0)
+        return 0;
+    errmsg_set(
+        &text, 0,
+        "the restored stack is configured to back up to %.400s, not to the repository that "
+        "you restored from. To back up elsewhere, change `repository` under `x-shoal` in the "
+        "Compose file and deploy the stack",
+        place);
+    utf8_repair(text.text);
+    return warn(r, &text);
+}
+
+static int adapt(struct admit *a, struct restore *r)
+{
+    struct stack_manifest *m = r->manifest;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < m->omissions.count; i++)
+        rc = str_list_append(&r->answer->warnings, m->omissions.items[i]);
+    for (size_t i = 0; rc == 0 && i < m->volumes.count; i++) {
+        m->volumes.items[i].job = m->volumes.items[i].node_id = (struct id){ "" };
+        rc = str_set(&m->volumes.items[i].source, m->volumes.items[i].name);
+    }
+    if (rc == 0 && strcmp(r->answer->stack, m->stack) != 0)
+        rc = adapt_to_copy(r, a->err);
+    if (rc == 0)
+        rc = warn_of_other_repository(r);
+    if (rc == 0)
+        rc = add_key(a, r, &r->request->password, r->password);
+    if (rc == 0)
+        rc = add_key(a, r, &r->request->credentials, r->credentials);
+    for (size_t i = 0; rc == 0 && i < m->services.count; i++)
+        rc = prefer_given_keys(r, m->services.items[i].spec);
+    return rc < 0 ? rc : adapt_to_nodes(a->store, r);
+}
+
+int admit_restore_begin(struct admit *a, struct restore *r)
+{
+    const struct stack_revision *begun;
+    struct manifest_part part;
+    int rc = str_set(&r->answer->stack, str_or(r->request->as, r->manifest->stack));
+
+    if (rc < 0 || (rc = check_stack_name(a, r->answer->stack)) < 0)
+        return rc;
+    if ((begun = find_begun(a, r)) != NULL) {
+        r->answer->revision = begun->number;
+        r->answer->time = begun->data_at;
+        return begun->state == OUTCOME_DONE
+                   ? warn(r,
+                          &(struct errmsg){
+                              "this stack was already restored within the last hour, so the "
+                              "restore was not repeated and no data was changed" })
+                   : 0;
+    }
+    r->answer->time = r->manifest->taken_at;
+    rc = check_managers_have(a, CAPABILITY_STACK_BACKUPS, "restores of stacks");
+    if (rc == 0)
+        rc = check_stack_is_new(a, r->answer->stack);
+    if (rc == 0)
+        rc = adapt(a, r);
+    for (size_t i = 0; rc == 0 && manifest_part_at(r->manifest, i, &part); i++)
+        rc = check_part(a, r, &part);
+    return rc < 0 ? rc : check_volumes(a, r);
+}
+
+/* --- The steps */
+
+/* Begins the deploy of the restored stack. Automatic rollback is turned off, because the stack has
+ * no earlier services to return to. If one service failed, a rollback would remove all restored
+ * services, including those that work. */
+static int begin_deploy(struct admit *a, struct restore *r)
+{
+    const char *name = r->answer->stack;
+    const struct stack *st = stack_named(a->store, name);
+    struct backup_settings keys = { .repository = r->request->repository,
+                                    .password = r->password,
+                                    .credentials = r->credentials,
+                                    .host_key = r->request->host_key };
+    const struct clone_source source = {
+        .stack = r->manifest->stack,
+        .fetch = &(struct stack_fetch){ .settings = &keys, .volumes = r->manifest->volumes },
+        .taken_at = r->manifest->taken_at,
+        .is_trial = !str_is_empty(r->request->trial_of)
+    };
+    struct stack_request request = {
+        .services = r->manifest->services,
+        .settings = { .prunes = true, .keeps_failure = true, .timeout = r->request->timeout },
+        .sequence = st == NULL ? 0 : st->sequence
+    };
+    struct manifest_part part;
+    int rc = check_stack_is_new(a, name);
+
+    for (size_t i = 0; rc == 0 && manifest_part_at(r->manifest, i, &part); i++)
+        if (is_of_stack(part.labels, name) && strcmp(*part.name, r->password) != 0 &&
+            strcmp(*part.name, r->credentials) != 0)
+            rc = parts_add(&request.parts, part.kind, *part.name);
+    if (rc == 0)
+        rc = rehearse(a, name, &request);
+    if (rc == 0)
+        rc = request_begin(a, name, &request, &source, &r->answer->revision);
+    parts_clear(&request.parts);
+    free(request.parts.items);
+    return rc;
+}
+
+int admit_restore_step(struct admit *a, struct restore *r)
+{
+    const struct stack_revision *begun = find_begun(a, r);
+    struct manifest_part part;
+    struct id id;
+    int rc;
+
+    r->answer->revision = begun == NULL ? 0 : begun->number;
+    if (begun != NULL) /* an earlier, identical request has begun the deploy */
+        return 0;
+    for (size_t i = 0; manifest_part_at(r->manifest, i, &part); i++) {
+        if (store_find_name(a->store, part.kind, *part.name) != NULL)
+            continue;
+        rc = part.kind == OBJECT_NETWORK ? admit_network_create(a, part.spec, &id)
+                                         : admit_data_create(a, part.kind, part.spec, &id);
+        return rc < 0 ? errmsg_prefix(a->err, rc, "%s %s", object_kind_text(part.kind), *part.name)
+                      : 0;
+    }
+    rc = r->manifest->proxy == NULL ? 0 : proxy_restore(a, r);
+    return rc < 0 || a->out->changes.count > 0 ? rc : begin_deploy(a, r);
+}

@@ -1,0 +1,200 @@
+/* Makes one backup of a stack, in the phases below. A holder is the node that has a volume's data,
+ * and a point is a saved state of a mirrored volume.
+ *
+ *   waiting    until no deploy keeps the stack busy, and every volume can be backed up
+ *   preparing  the holders run the backup hooks, and copy the volumes that have no points
+ *   freezing   the holders freeze the stack's tasks; when all have done so, each holder
+ *              records a point and resumes its tasks
+ *   uploading  the holders write snapshots of their volumes to the repository
+ *   recording  the leader finds those snapshots, and adds the backup to the catalog,
+ *              which is the repository's list of stack backups
+ *
+ * Invariants:
+ *   - A backup captures the volumes and the specs at one instant. If a deploy changes the stack
+ *     while the backup is preparing or freezing, the backup starts again.
+ *   - Only one stack at a time is in the freezing phase. A node handles one freeze at a time, so
+ *     two stacks could otherwise each wait for a node that the other occupies.
+ *   - A backup is complete only once it is in the catalog.
+ *   - Scheduled backups begin only after the stack's first successful deploy. Otherwise the newest
+ *     backup could hold a broken stack, and a restore uses the newest backup by default. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "node/manager/admission/impl.h"
+#include "node/manager/storage/backup/backup_jobs.h"
+#include "node/manager/storage/backup/stack_parts.h"
+#include "node/manager/storage/stack_backup/impl.h"
+
+/* A backup fails if it cannot start within this time, for example because of a long deploy. */
+#define OBSTACLE_NS_MAX (300 * (int64_t)NS_PER_S)
+
+static void enter(struct backup_pass *b, enum saving_phase phase)
+{
+    b->st.backups.saving.phase = phase;
+    b->st.backups.saving.since = b->a->wall;
+    str_clear(&b->st.backups.saving.obstacle);
+}
+
+/* Begins a backup attempt with a new ID. The change of ID cancels any jobs that an earlier attempt
+ * has started on the volumes. */
+static void begin(struct backup_pass *b, bool is_asked)
+{
+    struct stack_saving *s = &b->st.backups.saving;
+
+    fields_deinit(&stack_saving_type, s);
+    s->id = admit_fresh_id(b->a);
+    s->is_asked = is_asked;
+    enter(b, SAVING_WAITING);
+}
+
+int saving_drop_content(struct admit *a, const struct stack_saving *saving)
+{
+    const struct object *content = store_get(a->store, OBJECT_STACK_CONTENT, &saving->content);
+
+    return content == NULL ? 0 : transaction_remove(a->out, OBJECT_STACK_CONTENT, content);
+}
+
+int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
+{
+    struct stack_backups *all = &b->st.backups;
+    char outline[BACKUP_ERROR_MAX + 1];
+    int rc = saving_drop_content(b->a, &all->saving);
+
+    if (error[0] != '\0')
+        log_warn_limited(b->st.id.text, "stacks", "the backup of stack %s failed: %s", b->st.name,
+                         backup_error_outline(error, outline));
+    all->ended_at = b->a->wall;
+    all->next_at = backup_next_time(all->settings->schedule, b->a->wall);
+    if (snapshot[0] == '\0') {
+        all->next_at = MIN(all->next_at, b->a->wall + BACKUP_RETRY_NS);
+    } else if (rc == 0) {
+        all->good_at = all->saving.taken_at;
+        rc = str_set(&all->snapshot, snapshot);
+        /* Backups are tested by trial restores. If the last test failed, test the new backup at
+         * once. */
+        if (!str_is_empty(all->trial.error))
+            all->trial.next_at = 0;
+    }
+    fields_deinit(&stack_saving_type, &all->saving);
+    return rc < 0 ? rc : copy_error_set(&all->error, error);
+}
+
+/* --- The phases. Each returns 1 when it is complete, 0 until then, or an error that `why` explains. */
+
+static int await_volumes(struct backup_pass *b, struct plan *p, struct errmsg *why)
+{
+    struct stack_saving *s = &b->st.backups.saving;
+    const int rc = stack_is_busy(&b->st)
+                       ? errmsg_set(why, ERR_UNAVAILABLE, "the stack is being deployed")
+                       : parts_begin(p, &b->st, s, why);
+
+    s->sequence = b->st.sequence;
+    if (rc == ERR_UNAVAILABLE && b->a->wall - s->since <= OBSTACLE_NS_MAX)
+        return copy_error_set(&s->obstacle, why->text);
+    return rc < 0 ? rc : 1;
+}
+
+static bool is_any_freezing(const struct store *store)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_STACK, struct stack, st)
+        if (st->backups.saving.phase == SAVING_FREEZING)
+            return true;
+    return false;
+}
+
+static int keep_specs(struct backup_pass *b, struct errmsg *why)
+{
+    const struct store *store = b->a->store;
+    struct stack_saving *s = &b->st.backups.saving;
+    struct stack_content live;
+    int rc = content_capture(store, &b->st, &stack_content_of(store, &b->st, b->st.good)->services,
+                             &live);
+
+    s->taken_at = b->a->wall;
+    if (rc == 0 && (rc = content_store(b->a, &live, &s->content)) < 0)
+        *why = *b->a->err;
+    fields_deinit(&stack_content_type, &live);
+    return rc;
+}
+
+static int await_barrier(struct backup_pass *b, struct plan *p, enum barrier barrier,
+                         struct errmsg *why)
+{
+    const struct stack_saving *s = &b->st.backups.saving;
+    int rc;
+
+    /* Start again if a deploy has begun: it may have added volumes, or be only half done. */
+    if (s->sequence != b->st.sequence) {
+        begin(b, s->is_asked);
+        return 0;
+    }
+    if ((rc = parts_await_barrier(p, s, barrier, why)) != 1)
+        return rc;
+    if (barrier == BARRIER_READY && is_any_freezing(p->store))
+        return 0;
+    if (barrier == BARRIER_FROZEN && (rc = keep_specs(b, why)) < 0)
+        return rc;
+    parts_pass_barrier(p, s, barrier);
+    return 1;
+}
+
+static int await_phase(struct backup_pass *b, struct plan *p, struct errmsg *why)
+{
+    switch (b->st.backups.saving.phase) {
+    case SAVING_WAITING:
+        return await_volumes(b, p, why);
+    case SAVING_PREPARING:
+        return await_barrier(b, p, BARRIER_READY, why);
+    case SAVING_FREEZING:
+        return await_barrier(b, p, BARRIER_FROZEN, why);
+    case SAVING_UPLOADING:
+        return parts_await_end(p, &b->st.backups.saving, why);
+    case SAVING_NONE:
+    case SAVING_RECORDING:
+        break;
+    }
+    return 0;
+}
+
+/* --- The schedule */
+
+static void follow_schedule(struct backup_pass *b)
+{
+    struct stack_backups *all = &b->st.backups;
+    const wall_ns next = backup_next_time(all->settings->schedule, b->a->wall);
+    const bool is_settled = b->st.good != 0 && !stack_is_busy(&b->st) &&
+                            stack_last(&b->st)->protection != STACK_PROTECTING;
+
+    /* If the clock was wrong when `next_at` was stored, `next_at` may lie far in the future. Bring
+     * it forward to the time that the schedule gives now. */
+    if (next != 0 && next < all->next_at)
+        all->next_at = next;
+    if (!all->is_asked && !(is_settled && all->next_at != 0 && backups_are_due(b, all->next_at)))
+        return;
+    begin(b, all->is_asked);
+    all->is_asked = false;
+    all->number++;
+}
+
+int saving_advance(struct backup_pass *b)
+{
+    const enum saving_phase phase = b->st.backups.saving.phase;
+    struct errmsg why = { "" };
+    struct plan p;
+    int rc;
+
+    if (phase == SAVING_NONE) {
+        follow_schedule(b);
+        return 0;
+    }
+    b->due = MIN(b->due, b->a->wall + BACKUP_WATCH_NS);
+    admit_plan_begin(b->a, &p);
+    rc = await_phase(b, &p, &why);
+    rc = admit_plan_end(b->a, &p, p.err < 0 ? p.err : rc);
+    if (rc == 1)
+        enter(b, phase + 1);
+    return rc < 0 && rc != -ENOMEM ? saving_end(b, str_or(why.text, err_text(rc)), "") : MIN(rc, 0);
+}

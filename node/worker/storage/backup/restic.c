@@ -1,0 +1,527 @@
+/* Runs restic on the backup repository of one volume. */
+#include "node/worker/storage/backup/restic.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/sys/process.h"
+#include "base/text/parse.h"
+#include "node/shared/object/text/s3_credentials.h"
+#include "node/shared/object/volume_copy.h"
+#include "node/worker/storage/backup/restic_output.h"
+#include "node/worker/storage/data_dir.h"
+#include "node/worker/storage/reserve.h"
+#include "node/worker/storage/transfer/holes.h"
+
+#define ARGS_MAX        (RESTIC_ARGS_MAX + COPY_COMMANDS_MAX) /* each volume of a set adds a tag */
+#define CANCEL_CHECK_MS 100
+#define EXIT_WAIT_MS    10000
+#define EXIT_INCOMPLETE 3
+#define EXIT_NOT_FOUND  127
+#define LISTING_LEN_MAX (64 * MIB)
+#define RESUME_ROOM     (8 * MIB)
+#define TELL_NS         (5 * NS_PER_S) /* each complaint costs the managers a log entry */
+
+/* ssh refuses a key that others may read, or whose last line is not ended. */
+static int memory_file(const char *prefix, struct slice bytes)
+{
+    int fd = memfd_create("restic", MFD_CLOEXEC), rc;
+
+    if (fd < 0)
+        return err_errno();
+    rc = fchmod(fd, 0600) < 0 ? err_errno() : file_write_all(fd, slice_of_str(prefix));
+    if (rc == 0)
+        rc = file_write_all(fd, bytes);
+    if (rc == 0 && bytes.len > 0)
+        rc = file_write_all(fd, slice_of_str("\n"));
+    if (rc < 0)
+        close(fd);
+    return rc < 0 ? rc : fd;
+}
+
+static struct path path_of_fd(int fd)
+{
+    return path_of("/proc/%d/fd/%d", (int)getpid(), fd);
+}
+
+/* Returns the descriptor of a credentials file for restic. Only the access keys are copied from
+ * the secret, because such a file can also name a program to run. */
+static int s3_file(const char *name, struct slice secret, struct errmsg *why)
+{
+    struct s3_credentials keys;
+    struct buf text;
+    int rc = s3_credentials_parse(name, secret, &keys, why);
+
+    if (rc < 0)
+        return errmsg_prefix(why, rc, "its S3 credentials are invalid");
+    buf_init(&text, secret.len + KIB);
+    rc = s3_credentials_write(&keys, &text);
+    if (rc == 0)
+        rc = memory_file("", buf_slice(&text));
+    buf_wipe(&text);
+    return rc;
+}
+
+/* Writes the SSH key to an in-memory file. Carriage returns are stripped, because ssh rejects a
+ * key with CRLF line endings. */
+static int ssh_key_file(struct slice key)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, key.len + 1);
+    for (size_t i = 0; i < key.len; i++)
+        if (key.ptr[i] != '\r')
+            buf_put_byte(&text, key.ptr[i]);
+    rc = buf_error(&text) < 0 ? buf_error(&text) : memory_file("", buf_slice(&text));
+    buf_wipe(&text);
+    return rc;
+}
+
+/* Returns the address of a volume's repository. In an S3 address, repeated slashes after the first
+ * "//" are collapsed, because restic can create a repository at such a path but cannot open it. */
+static struct path repository_of(const char *place, const char *volume)
+{
+    struct path joined = path_of("%s/%s", place, volume);
+    char *to = strncmp(place, "s3:", strlen("s3:")) == 0 ? strstr(joined.text, "//") : NULL;
+
+    if (to == NULL)
+        return joined;
+    for (const char *from = ++to + 1; *to != '\0'; from++)
+        if (*from != '/' || *to != '/')
+            *++to = *from;
+    return joined;
+}
+
+int restic_open(struct restic *r, struct background_job *bg, const struct backup_settings *s,
+                const char *volume, const char *dir, struct slice password,
+                struct slice credentials)
+{
+    int rc;
+
+    *r = (struct restic){ .job = bg,
+                          .dir = dir,
+                          .repository = repository_of(s->repository, volume),
+                          .password_fd = memory_file("", password),
+                          .credentials_fd = -1,
+                          .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
+    rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
+    if (rc < 0)
+        return rc;
+    r->credentials_fd = r->kind == REPOSITORY_S3
+                            ? s3_file(str_or_empty(s->credentials), credentials, &bg->errmsg)
+                            : ssh_key_file(credentials);
+    rc = MIN(r->password_fd, MIN(r->credentials_fd, r->host_key_fd));
+    if (rc < 0)
+        return rc == ERR_INVALID
+                   ? rc
+                   : errmsg_system(&bg->errmsg, rc, "cannot pass the secrets to restic");
+    /* restic would create a missing directory, which would hide that a disk is not mounted. */
+    if (r->kind == REPOSITORY_DIRECTORY && access(s->repository, F_OK) < 0)
+        return errmsg_set(&bg->errmsg, -ENOENT, "directory %.400s: %s; create or mount it",
+                          s->repository, err_text(err_errno()));
+    return 0;
+}
+
+void restic_close(struct restic *r)
+{
+    const int fds[] = { r->password_fd, r->credentials_fd, r->host_key_fd };
+
+    for (size_t i = 0; i < ARRAY_LEN(fds); i++)
+        fd_close(fds[i]);
+}
+
+/* ssh writes its errors to the file itself, because restic may end before it has passed them on. */
+static struct path ssh_option(const struct restic *r, int errors_fd)
+{
+    return path_of("sftp.command=ssh -F /dev/null -o BatchMode=yes -o IdentitiesOnly=yes "
+                   "-o StrictHostKeyChecking=yes -o GlobalKnownHostsFile=/dev/null "
+                   "-o UpdateHostKeys=no -o ConnectTimeout=30 -o ServerAliveInterval=30 "
+                   "-o UserKnownHostsFile=%s -i %s -E %s -s ssh://%.*s sftp",
+                   path_of_fd(r->host_key_fd).text, path_of_fd(r->credentials_fd).text,
+                   path_of_fd(errors_fd).text, (int)r->server.len, (const char *)r->server.ptr);
+}
+
+/* Appends those of the daemon's variables that choose a proxy for HTTP. */
+static void add_proxies(const char *variables[PROCESS_VARIABLES_MAX + 1], size_t count)
+{
+    static const char *const names[] = { "http_proxy=", "https_proxy=", "no_proxy=",
+                                         "HTTP_PROXY=", "HTTPS_PROXY=", "NO_PROXY=" };
+
+    for (char **each = environ; *each != NULL; each++)
+        for (size_t i = 0; i < ARRAY_LEN(names) && count < PROCESS_VARIABLES_MAX; i++)
+            if (strncmp(*each, names[i], strlen(names[i])) == 0)
+                variables[count++] = *each;
+}
+
+/* Returns a hint for error messages if restic uses a proxy. A proxy that cannot reach the server
+ * answers by itself, and that answer looks like a refusal by the server. The hint omits the
+ * proxy's address, which may contain a password. */
+static const char *proxy_advice(const struct restic *r)
+{
+    bool is_tls = strncmp(r->repository.text, "s3:https:", strlen("s3:https:")) == 0;
+
+    if (r->kind != REPOSITORY_S3 || (str_is_empty(getenv(is_tls ? "https_proxy" : "http_proxy")) &&
+                                     str_is_empty(getenv(is_tls ? "HTTPS_PROXY" : "HTTP_PROXY"))))
+        return "";
+    return " (through the daemon's proxy, unless no_proxy names its server)";
+}
+
+/* Appends `args` to `out`, with a --tag for each tag of a backup: before 0.12, restic takes "a,b" for one. */
+static int split_tags(const char *const *args, struct str_list *out)
+{
+    const bool saves = strcmp(args[0], "backup") == 0;
+    int rc = 0;
+
+    for (; rc == 0 && *args != NULL; args++) {
+        if (!saves || strcmp(*args, "--tag") != 0) {
+            rc = str_list_append(out, *args);
+            continue;
+        }
+        for (const char *tag = *++args; rc == 0 && *tag != '\0'; tag += *tag == ',') {
+            const size_t len = strcspn(tag, ",");
+
+            rc = str_list_append(out, path_of("--tag=%.*s", (int)len, tag).text);
+            tag += len;
+        }
+    }
+    return rc;
+}
+
+/* Starts restic through setpriv, which signals restic when the daemon dies. The signal is
+ * normally SIGINT, at which restic removes its lock. A restore gets SIGKILL: it has no lock, and
+ * may be suspended by make_room(). */
+static int spawn(const struct restic *r, const char *const *args, bool restores, int output_fd,
+                 int errors_fd, pid_t *out)
+{
+    struct path password = path_of_fd(r->password_fd), ssh = ssh_option(r, errors_fd);
+    struct path temporary = path_of("TMPDIR=%s", r->dir);
+    struct path s3 = path_of("AWS_SHARED_CREDENTIALS_FILE=%s", path_of_fd(r->credentials_fd).text);
+    const char *variables[PROCESS_VARIABLES_MAX + 1] = { temporary.text };
+    const char *argv[ARGS_MAX] = { "setpriv",    "--pdeathsig",      restores ? "KILL" : "INT",
+                                   "restic",     "--no-cache",       "--quiet",
+                                   "--repo",     r->repository.text, "--password-file",
+                                   password.text };
+    struct process_fds fds[] = { { 2, errors_fd }, { 1, output_fd } };
+    struct str_list words = { 0 };
+    int rc = split_tags(args, &words);
+    size_t n = 10;
+
+    if (r->kind == REPOSITORY_S3) {
+        variables[1] = s3.text;
+        add_proxies(variables, 2);
+    }
+    if (r->kind == REPOSITORY_SFTP) {
+        argv[n++] = "--option";
+        argv[n++] = ssh.text;
+    }
+    if (rc == 0 && n + words.count >= ARGS_MAX)
+        rc = -E2BIG;
+    for (size_t i = 0; rc == 0 && i < words.count; i++)
+        argv[n++] = words.items[i];
+    if (rc == 0)
+        rc = process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
+    str_list_clear(&words);
+    return rc;
+}
+
+/* Suspends a restore that is running out of space, and turns the zeros that it has written into
+ * holes. Returns whether that has freed enough, in which case the restore continues. */
+static bool make_room(const struct restic *r, pid_t pid, const struct disk_limit *min_free)
+{
+    siginfo_t info;
+
+    return kill(pid, SIGSTOP) == 0 &&
+           waitid(P_PID, (id_t)pid, &info, WSTOPPED | WEXITED | WNOWAIT) == 0 &&
+           holes_dig(r->dir, &r->job->is_cancelled) == 0 && file_system_sync(r->dir) == 0 &&
+           reserve_has_room(r->dir, RESUME_ROOM, min_free) && kill(pid, SIGCONT) == 0;
+}
+
+/* One run of restic. */
+struct run {
+    const struct restic *restic;
+    const char *const *args;
+    const struct disk_limit *min_free; /* only of a restore */
+    bool is_look;                      /* the first at the repository, which has a time limit */
+    bool was_stopped;                  /* for that limit */
+    int errors_fd;
+    off_t errors_len; /* that `errors` has read */
+    struct restic_output errors;
+    char told[RESTIC_WORDS_LEN + 1];
+    mono_ns tell_at;
+};
+
+static void read_errors(struct run *run)
+{
+    char bytes[4096];
+    ssize_t len;
+
+    while ((len = pread(run->errors_fd, bytes, sizeof(bytes), run->errors_len)) > 0) {
+        run->errors_len += len;
+        restic_output_add(&run->errors, slice_of(bytes, (size_t)len));
+    }
+}
+
+static void tell(struct run *run, const char *words)
+{
+    const struct restic *r = run->restic;
+
+    if (r->on_complaint == NULL || strcmp(run->told, words) == 0)
+        return;
+    (void)snprintf(run->told, sizeof(run->told), "%s", words);
+    run->tell_at = uv_hrtime() + TELL_NS;
+    (void)background_job_call(r->job, r->on_complaint, run->told);
+}
+
+static int await(struct run *run, pid_t pid, int *status)
+{
+    const struct restic *r = run->restic;
+    const mono_ns began = uv_hrtime();
+    int pidfd = process_open_child(pid), rc;
+    bool has_room = true;
+
+    while (pidfd >= 0 && !r->job->is_cancelled && has_room && !run->was_stopped) {
+        int wait_ms =
+            run->min_free == NULL ? CANCEL_CHECK_MS : reserve_wait_ms(r->dir, run->min_free);
+
+        if (wait_ms == 0)
+            has_room = make_room(r, pid, run->min_free);
+        else if (process_wait_fd(pidfd, (uint64_t)wait_ms) != -ETIMEDOUT)
+            break;
+        read_errors(run);
+        run->was_stopped =
+            run->is_look && restic_output_is_hopeless(&run->errors, uv_hrtime() - began);
+        if (!run->was_stopped && uv_hrtime() >= run->tell_at)
+            tell(run, restic_output_complaint(&run->errors, uv_hrtime()));
+    }
+    fd_close(pidfd);
+    (void)kill(pid, has_room ? SIGINT : SIGKILL); /* not yet reaped */
+    rc = process_wait(pid, EXIT_WAIT_MS, status);
+    tell(run, "");
+    if (run->was_stopped && (rc == -ETIMEDOUT || *status != 0)) {
+        *status = -1;
+        return 0;
+    }
+    return has_room ? rc : -ENOSPC;
+}
+
+/* Turns restic's failure into a message. backup_error_outline() matches some of these texts, so
+ * change both together. */
+static int explain(struct run *run, int status)
+{
+    const char *repository = run->restic->repository.text, *words;
+    const char *proxy = run->is_look ? proxy_advice(run->restic) : "";
+    int code = !run->was_stopped && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    struct errmsg *f = &run->restic->job->errmsg;
+    enum restic_cause cause;
+
+    if (!run->was_stopped)
+        read_errors(run);
+    cause = restic_output_end(&run->errors, code, &words);
+    if (code == EXIT_NOT_FOUND)
+        return errmsg_set(f, -ENOENT, "restic is not installed; install the package restic");
+    /* From restic 0.19 on, `forget` fails with this code too. */
+    if (code == EXIT_INCOMPLETE && strcmp(run->args[0], "backup") == 0)
+        return errmsg_set(f, -ENODATA, "restic could not read all files: %s", words);
+    switch (cause) {
+    case RESTIC_WRONG_PASSWORD:
+        return errmsg_set(f, ERR_FORBIDDEN,
+                          "wrong password for repository %.400s; name the secret that it was made "
+                          "with",
+                          repository);
+    case RESTIC_WRONG_HOST_KEY:
+        return errmsg_set(
+            f, ERR_UNAUTHENTICATED,
+            "the server of repository %.400s has a key that does not match --host-key", repository);
+    case RESTIC_REFUSED:
+        return errmsg_set(
+            f, ERR_FORBIDDEN,
+            "repository %.150s%s has refused the request; check its address and credentials: %s",
+            repository, proxy, words);
+    case RESTIC_NO_SPACE:
+        return errmsg_set(f, -ENOSPC, "no space left; make room for repository %.150s: %s",
+                          repository, words);
+    case RESTIC_LOCKED:
+        return errmsg_set(f, -EBUSY,
+                          "repository %.150s is locked by another restic; try again later: %s",
+                          repository, words);
+    case RESTIC_TOO_OLD:
+        return errmsg_set(f, ERR_UNSUPPORTED,
+                          "restic is too old for repository %.400s; install restic 0.14 or later",
+                          repository);
+    case RESTIC_NO_REPOSITORY:
+        return errmsg_set(f, ERR_NOT_FOUND, "repository %.150s%s: %s", repository, proxy, words);
+    case RESTIC_OTHER:
+        break;
+    }
+    if (run->was_stopped)
+        return errmsg_set(f, -ETIMEDOUT, "repository %.150s%s cannot be reached: %s", repository,
+                          proxy, str_or(words, "its server does not answer"));
+    return errmsg_set(f, -EIO, "repository %.150s%s: %s", repository, proxy,
+                      str_or(words, "restic was killed"));
+}
+
+static int perform(struct run *run, struct buf *output)
+{
+    const struct restic *r = run->restic;
+    int output_fd = output == NULL ? -1 : memory_file("", slice_of("", 0)), status = 0, rc;
+    pid_t pid = 0;
+
+    run->errors_fd = memory_file("", slice_of("", 0));
+    rc = MIN(run->errors_fd, output == NULL ? 0 : output_fd);
+    if (rc >= 0 && fcntl(run->errors_fd, F_SETFL, O_APPEND) < 0) /* ssh opens it too */
+        rc = err_errno();
+    if (rc >= 0)
+        rc = r->job->is_cancelled
+                 ? -ECANCELED
+                 : spawn(r, run->args, run->min_free != NULL, output_fd, run->errors_fd, &pid);
+    if (rc == 0)
+        rc = await(run, pid, &status);
+    if (rc == 0 && status == 0 && output != NULL)
+        rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
+    if (rc < 0)
+        errmsg_system(&r->job->errmsg, rc, "cannot run restic through setpriv");
+    else if (status != 0)
+        rc = explain(run, status);
+    fd_close(run->errors_fd);
+    fd_close(output_fd);
+    return rc;
+}
+
+int restic_run(const struct restic *r, const char *const *args)
+{
+    return perform(&(struct run){ .restic = r, .args = args }, NULL);
+}
+
+/* A disk that spins up, or a busy machine, is no reason to fail a backup to a directory. */
+int restic_probe(const struct restic *r, const char *const *args)
+{
+    return perform(
+        &(struct run){ .restic = r, .args = args, .is_look = r->kind != REPOSITORY_DIRECTORY },
+        NULL);
+}
+
+int restic_reach(const struct restic *r)
+{
+    return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_PROBE(r, "cat", "config", "--no-lock");
+}
+
+/* Creates a repository in format version 1. Releases of restic before 0.14 always use that format,
+ * and reject the option that selects it. For them, the command is repeated without the option. */
+int restic_init(const struct restic *r)
+{
+    const int rc = RESTIC_PROBE(r, "init", "--repository-version", "1");
+
+    return rc < 0 && strstr(r->job->errmsg.text, "unknown flag") != NULL ? RESTIC_PROBE(r, "init")
+                                                                         : rc;
+}
+
+int restic_capture(const struct restic *r, const char *const *args, struct buf *out)
+{
+    return perform(&(struct run){ .restic = r, .args = args }, out);
+}
+
+int restic_json(const struct restic *r, const char *const *args, json_t **out)
+{
+    struct buf text;
+    int rc;
+
+    *out = NULL;
+    buf_init(&text, LISTING_LEN_MAX);
+    rc = restic_capture(r, args, &text);
+    if (rc == 0 && text.len > 0 &&
+        (*out = json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL)) == NULL)
+        rc = errmsg_set(&r->job->errmsg, ERR_MALFORMED, "`restic %s` has printed no JSON", args[0]);
+    buf_deinit(&text);
+    return rc;
+}
+
+static int compare_times(const void *a, const void *b)
+{
+    wall_ns x = ((const struct snapshot_record *)a)->time;
+    wall_ns y = ((const struct snapshot_record *)b)->time;
+
+    return (x > y) - (x < y);
+}
+
+int restic_list(const struct restic *r, struct backup_history *out)
+{
+    json_auto_t *all = NULL;
+    int rc = RESTIC_JSON(r, &all, "snapshots", "--no-lock", "--host", "shoal");
+
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        struct snapshot_record *s = LIST_ADD(&out->list);
+
+        rc = s == NULL ? -ENOMEM
+                       : fields_from_json(&snapshot_record_type, json_array_get(all, i),
+                                          FIELDS_JSON_PLAIN, s, NULL);
+        if (rc < 0)
+            return errmsg_system(&r->job->errmsg, rc, "cannot read restic's list of snapshots");
+    }
+    out->listed_at = clock_wall_exact();
+    if (out->list.count > 1)
+        qsort(out->list.items, out->list.count, sizeof(*out->list.items), compare_times);
+    return rc;
+}
+
+/* A link in the place of an entry would lead rsync and containers to any directory of the node. */
+static int check_entry(const struct restic *r, const char *id, const char *name, mode_t type)
+{
+    struct stat entry;
+
+    if (lstat(path_of("%s/%s", r->dir, name).text, &entry) == 0 && (entry.st_mode & S_IFMT) == type)
+        return 0;
+    return errmsg_set(&r->job->errmsg, ERR_MALFORMED,
+                      "backup %.8s was not made by Shoal: /%s must be a %s; restore another one",
+                      id, name, type == S_IFDIR ? "directory" : "file");
+}
+
+/* Returns whether this restic's exit status reflects all restore errors. Older versions can exit
+ * with 0 after a failed hash check, so the files that they restore must be read again. */
+static bool reports_all_errors(const struct restic *r)
+{
+    static const char start[] = "restic 0.";
+    struct buf text;
+    bool does;
+
+    buf_init(&text, 4 * KIB);
+    does = restic_capture(r, (const char *const[]){ "version", NULL }, &text) == 0 &&
+           buf_append(&text, "", 1) == 0 &&
+           strncmp((const char *)text.ptr, start, strlen(start)) == 0 &&
+           leading_uint((const char *)text.ptr + strlen(start)) >= 14;
+    buf_deinit(&text);
+    return does;
+}
+
+/* The restore takes no lock, so that it also works with a full or read-only repository. Only
+ * `data` and `labels` are restored. Any other entry of a snapshot could pass for one of the
+ * node's own files in that directory, such as the note that names a volume to empty. */
+int restic_restore(const struct restic *r, const char *id, const struct disk_limit *min_free)
+{
+    const char *verify = reports_all_errors(r) ? NULL : "--verify";
+    const char *const args[] = { "restore",   "--no-lock", "--include", "/data",
+                                 "--include", "/labels",   "--target",  r->dir,
+                                 id,          verify,      NULL };
+    int rc;
+
+    IGNORE(holes_forbid_preallocation()); /* without that, a sparse file needs its full size */
+    rc = perform(&(struct run){ .restic = r, .args = args, .min_free = min_free }, NULL);
+    if (rc == 0)
+        rc = check_entry(r, id, "data", S_IFDIR);
+    if (rc == 0)
+        rc = check_entry(r, id, "labels", S_IFREG);
+    if (rc == 0 && (rc = holes_dig(r->dir, &r->job->is_cancelled)) < 0)
+        errmsg_system(&r->job->errmsg, rc, "cannot make the restored files sparse");
+    return rc;
+}

@@ -1,0 +1,118 @@
+/* Reads what restic prints about its errors, while it runs. */
+#include "node/worker/storage/backup/restic_output.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/attr.h"
+#include "base/outside.h"
+
+#define EXIT_NO_REPOSITORY 10
+
+/* The first that fits a line. restic asks "Is there a repository" after any error, so that says nothing. */
+static const struct {
+    const char *mark, *second_mark;
+    enum restic_cause cause;
+} marks[] = {
+    { "wrong password", "", RESTIC_WRONG_PASSWORD },
+    { "Host key verification failed", "", RESTIC_WRONG_HOST_KEY },
+    { "no space left", "", RESTIC_NO_SPACE },
+    { "repository is already locked", "", RESTIC_LOCKED },
+    { "unsupported repository version", "", RESTIC_TOO_OLD },
+    { "Access Key Id", "", RESTIC_REFUSED },
+    { "signature we calculated", "", RESTIC_REFUSED },
+    { "Access Denied", "", RESTIC_REFUSED },
+    { "Permission denied (publickey", "", RESTIC_REFUSED },
+    { "Bucket name c", "", RESTIC_REFUSED },
+    { "x509: ", "", RESTIC_REFUSED },
+    { "bucket does not exist", "", RESTIC_NO_REPOSITORY },
+    { "unable to open config file", "does not exist", RESTIC_NO_REPOSITORY },
+    { "unable to open config file", "no such file", RESTIC_NO_REPOSITORY },
+};
+
+static enum restic_cause cause_of(const char *line)
+{
+    for (size_t i = 0; i < ARRAY_LEN(marks); i++)
+        if (strstr(line, marks[i].mark) != NULL && strstr(line, marks[i].second_mark) != NULL)
+            return marks[i].cause;
+    return RESTIC_OTHER;
+}
+
+static void append(char text[RESTIC_WORDS_LEN + 1], const char *more)
+{
+    size_t len = strlen(text);
+
+    if (len > 0 && len < RESTIC_WORDS_LEN && more[0] != '\0')
+        text[len++] = ' ';
+    for (; *more != '\0' && len < RESTIC_WORDS_LEN; more++)
+        text[len++] = *more >= ' ' && *more <= '~' ? *more : ' ';
+    text[len] = '\0';
+}
+
+/* "Stat(<config/>) returned error, retrying after 1.3s: WHY". With --json, the last error is an object. */
+static void end_line(struct restic_output *o)
+{
+    json_auto_t *object = NULL;
+    const char *line = o->line, *retry;
+
+    o->line[o->line_len] = '\0';
+    o->line_len = 0;
+    if (line[0] == '{' && (object = json_loads(line, 0, NULL)) != NULL)
+        line = str_or(json_string_value(json_object_get(object, "message")), line);
+    retry = strstr(line, " returned error, retrying after ");
+    if (retry != NULL && (retry = strstr(retry, ": ")) != NULL) {
+        o->retry[0] = '\0';
+        append(o->retry, retry + 2);
+        o->retry_cause = cause_of(retry);
+        o->is_retry_new = true;
+    } else if (strstr(line, " operation successful after ") != NULL) {
+        o->retry[0] = '\0';
+        o->retry_cause = RESTIC_OTHER;
+    } else if (strstr(line, "signal interrupt received") == NULL &&
+               strstr(line, "context canceled") == NULL) {
+        append(o->words, line);
+        o->cause = o->cause == RESTIC_OTHER ? cause_of(line) : o->cause;
+    }
+}
+
+void restic_output_add(struct restic_output *o, struct slice bytes)
+{
+    for (size_t i = 0; i < bytes.len; i++)
+        if (bytes.ptr[i] == '\n')
+            end_line(o);
+        else if (o->line_len + 1 < sizeof(o->line) && bytes.ptr[i] != '\0')
+            o->line[o->line_len++] = (char)bytes.ptr[i];
+}
+
+const char *restic_output_complaint(struct restic_output *o, mono_ns now)
+{
+    if (o->is_retry_new)
+        o->retried_at = now;
+    o->is_retry_new = false;
+    return now - o->retried_at < RESTIC_COMPLAINT_NS ? o->retry : "";
+}
+
+bool restic_output_is_hopeless(const struct restic_output *o, mono_ns elapsed)
+{
+    return o->retry_cause != RESTIC_OTHER ||
+           elapsed >= (o->retry[0] != '\0' ? RESTIC_PROBE_FAILING_NS : RESTIC_PROBE_NS);
+}
+
+enum restic_cause restic_output_end(struct restic_output *o, int exit_code, const char **out_words)
+{
+    enum outside_kind kind = outside_sort(OUTSIDE_RESTIC, exit_code, 0).kind;
+
+    end_line(o);
+    if (o->retry[0] != '\0' && (exit_code < 0 || o->words[0] == '\0')) {
+        *out_words = o->retry;
+        return o->retry_cause;
+    }
+    *out_words = o->words;
+    if (kind == OUTSIDE_REFUSED)
+        return exit_code == EXIT_NO_REPOSITORY ? RESTIC_NO_REPOSITORY : RESTIC_WRONG_PASSWORD;
+    if (kind == OUTSIDE_WORKING)
+        return RESTIC_LOCKED;
+    return o->cause == RESTIC_OTHER && o->retry_cause == RESTIC_NO_SPACE ? RESTIC_NO_SPACE
+                                                                         : o->cause;
+}

@@ -1,0 +1,59 @@
+/* node/worker/storage/backup/restic_output.h - Reads what restic prints about its errors, while it runs. Pure.
+ *
+ * restic 0.14 ends at the first error of a repository. From 0.17 on, it has exit codes for some causes, and tries
+ * again for 15 minutes whatever the server has answered. */
+#ifndef NODE_WORKER_STORAGE_BACKUP_RESTIC_OUTPUT_H
+#define NODE_WORKER_STORAGE_BACKUP_RESTIC_OUTPUT_H
+
+#include <stdbool.h>
+
+#include "base/slice.h"
+#include "base/units.h"
+
+#define RESTIC_WORDS_LEN 400
+/* The time limit for the first restic command, which tests whether a repository is reachable. */
+#define RESTIC_PROBE_NS (90 * NS_PER_S)
+/* Replaces RESTIC_PROBE_NS as the time limit once restic reports that it is retrying a failed
+ * request. */
+#define RESTIC_PROBE_FAILING_NS (20 * NS_PER_S)
+/* When restic retries a failed request, the status shows the error for this long. The time is twice
+ * restic's longest pause between attempts, so the error stays visible while the retries
+ * continue. */
+#define RESTIC_COMPLAINT_NS (180 * NS_PER_S)
+
+enum restic_cause {
+    RESTIC_OTHER,
+    RESTIC_NO_REPOSITORY, /* or no bucket */
+    RESTIC_WRONG_PASSWORD,
+    RESTIC_WRONG_HOST_KEY,
+    RESTIC_REFUSED, /* the keys, the name of the bucket, or the server's certificate */
+    RESTIC_NO_SPACE,
+    RESTIC_LOCKED,
+    RESTIC_TOO_OLD, /* restic is too old for the repository's format */
+};
+
+/* Starts zeroed. The texts are printable ASCII. */
+struct restic_output {
+    char words[RESTIC_WORDS_LEN + 1]; /* the first of its lines that are about no retry */
+    char retry[RESTIC_WORDS_LEN + 1]; /* why it tries again, or "" */
+    bool is_retry_new;                /* since restic_output_complaint() */
+    mono_ns retried_at;
+    enum restic_cause cause, retry_cause;
+    char line[2048]; /* that has not ended yet */
+    size_t line_len;
+};
+
+void restic_output_add(struct restic_output *o, struct slice bytes);
+
+/* Why restic tries again, or "". Call it after adding bytes. restic 0.14 does not say that a retry has succeeded, so
+ * a reason also ends when it is not repeated. Borrows from `o`. */
+const char *restic_output_complaint(struct restic_output *o, mono_ns now);
+
+/* Whether to end a first look that has taken `elapsed`. */
+bool restic_output_is_hopeless(const struct restic_output *o, mono_ns elapsed);
+
+/* After the last bytes: why it has failed. `exit_code` is -1 if it was stopped or killed. *out_words borrows from
+ * `o`, and may be "". */
+enum restic_cause restic_output_end(struct restic_output *o, int exit_code, const char **out_words);
+
+#endif /* NODE_WORKER_STORAGE_BACKUP_RESTIC_OUTPUT_H */

@@ -1,0 +1,213 @@
+/* A restore fills the volumes first and opens the ports last. It can be repeated, and replaces nothing. */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/stacks/stacks.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node/manager/support_dispatch.h"
+#include "tests/unit/node/manager/support_stack_backups.h"
+
+static int restore(const char *as)
+{
+    return site_restore((struct catalog_request){ .as = unconst(as) });
+}
+
+static void assert_ends(const char *stack, enum outcome_state state)
+{
+    const struct stack_revision *last;
+
+    site_run(30);
+    last = stack_last(stack_named(site.w.store, stack));
+    if (last->state != state)
+        fail_msg("state %d: %s", last->state, last->reason);
+}
+
+static const struct service_spec *spec_of(const char *name)
+{
+    return &object_service(store_find_name(site.w.store, OBJECT_SERVICE, name))->spec;
+}
+
+static size_t open_ports(struct holder *h)
+{
+    size_t count = 0;
+
+    holders_serve(h, 1, site.w.dispatcher, site.w.store);
+    for (const struct omap_node *n = omap_first(&h->rows.by_key); n != NULL; n = omap_next(n)) {
+        const struct assigned *row = omap_value(n);
+
+        count += row->service == NULL ? 0 : row->service->ports.count;
+    }
+    return count;
+}
+
+TEST(test_volumes_come_first_and_ports_last)
+{
+    struct holder h;
+
+    site_replace_cluster(2);
+    assert_int_equal(dispatcher_new(&site.w.dispatcher), 0);
+    holder_init(&h, &site.w.nodes[0]);
+    holder_hello(&h, site.w.dispatcher);
+    site.stops_before[1] = BARRIER_READY;
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_IN_PROGRESS);
+    assert_int_equal(store_count(site.w.store, OBJECT_SERVICE), 0);
+    change_leader(&site.w);
+    site.stops_before[1] = BARRIER_NONE;
+    for (int i = 0; i < 60 && stack_is_deploying(site_stack()); i++) {
+        assert_int_equal(open_ports(&h), 0);
+        site_run(1);
+    }
+    assert_int_equal(open_ports(&h), 1);
+    assert_ends("s", OUTCOME_DONE);
+    assert_true(id_equal(&claim_of(&site.w, "s_b")->node_id, &site.w.nodes[1]));
+    assert_int_equal(store_count(site.w.store, OBJECT_SECRET), 1);
+    holder_deinit(&h);
+    dispatcher_free(site.w.dispatcher);
+}
+
+TEST(test_only_a_constraint_that_no_node_meets_is_dropped)
+{
+    site_replace_cluster(1);
+    assert_int_equal(restore(NULL), 0);
+    assert_int_equal(site.answer.warnings.count, 1);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(spec_of("s_a")->task.placement->constraints.count, 1);
+    assert_int_equal(spec_of("s_b")->task.placement->constraints.count, 0);
+}
+
+TEST(test_a_repeated_request_follows_the_first_for_an_hour)
+{
+    site_replace_cluster(2);
+    assert_int_equal(restore(NULL), 0);
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(restore(NULL), 0);
+    assert_int_equal(site.answer.revision, 1);
+    assert_int_equal(site.fetched, 2);
+    world_advance(&site.w, 3600 * SECOND);
+    assert_int_equal(restore(NULL), ERR_CONFLICT);
+}
+
+TEST(test_after_a_failure_only_the_missing_volume_is_fetched)
+{
+    site_replace_cluster(2);
+    site.stops_before[1] = BARRIER_READY;
+    assert_int_equal(restore(NULL), 0);
+    site_run(10);
+    site.stops_before[1] = BARRIER_NONE;
+    site.node_error[1] = "no space left";
+    assert_ends("s", OUTCOME_FAILED);
+    site.node_error[1] = NULL;
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(site.fetched, 2);
+}
+
+TEST(test_a_stack_or_volume_that_exists_is_not_replaced)
+{
+    assert_int_equal(restore(NULL), ERR_CONFLICT);
+    site_replace_cluster(2);
+    list_volume(&site.w, &site.w.nodes[1], &(struct node_volume){ .name = unconst("s_a") });
+    assert_int_equal(restore(NULL), ERR_CONFLICT);
+    assert_int_equal(store_count(site.w.store, OBJECT_SECRET), 0);
+}
+
+TEST(test_an_external_secret_that_differs_stays_with_a_warning)
+{
+    site_replace_cluster(2);
+    site_add_secret("word", "newer", NULL);
+    assert_int_equal(restore(NULL), 0);
+    assert_int_equal(site.answer.warnings.count, 1);
+    assert_int_equal(
+        object_secret(store_find_name(site.w.store, OBJECT_SECRET, "word"))->spec.data.len, 5);
+}
+
+TEST(test_a_copy_has_its_own_volumes_and_neither_ports_nor_backups)
+{
+    const struct service_spec *copy;
+
+    assert_int_equal(restore("copy"), 0);
+    assert_ends("copy", OUTCOME_DONE);
+    copy = spec_of("copy_a");
+    assert_string_equal(copy->task.container->mounts.items[0].source, "copy_a");
+    assert_true(copy->endpoint == NULL || copy->endpoint->ports.count == 0);
+    assert_null(labels_first_of(&copy->labels, LABEL_BACKUP_PREFIX));
+    assert_int_equal(store_count(site.w.store, OBJECT_SECRET), 2);
+}
+
+static int read_changed(const char *volume, const char *snapshot, uint32_t format)
+{
+    struct stack_manifest m;
+    int rc;
+
+    assert_int_equal(fields_decode(&stack_manifest_type, buf_slice(&site.manifest), &m, NULL), 0);
+    assert_int_equal(str_set(&m.volumes.items[0].name, volume), 0);
+    assert_int_equal(str_set(&m.volumes.items[0].snapshot, snapshot), 0);
+    m.format = format;
+    buf_clear(&site.manifest);
+    assert_int_equal(fields_encode(&stack_manifest_type, &m, &site.manifest, NULL), 0);
+    fields_deinit(&stack_manifest_type, &m);
+    rc = stack_manifest_read(buf_slice(&site.manifest), &m, &world_error);
+    fields_deinit(&stack_manifest_type, &m);
+    return rc;
+}
+
+TEST(test_a_manifest_cannot_name_another_path_or_an_option)
+{
+    assert_int_equal(read_changed("v", A_SNAPSHOT, MANIFEST_FORMAT), 0);
+    assert_int_equal(read_changed("v", A_SNAPSHOT, MANIFEST_FORMAT + 1), ERR_UNSUPPORTED);
+    assert_int_equal(read_changed("..", A_SNAPSHOT, MANIFEST_FORMAT), ERR_MALFORMED);
+    assert_int_equal(read_changed("v/w", A_SNAPSHOT, MANIFEST_FORMAT), ERR_MALFORMED);
+    assert_int_equal(read_changed("v", "--help", MANIFEST_FORMAT), ERR_MALFORMED);
+}
+
+TEST(test_a_restored_stack_waits_for_its_schedule)
+{
+    const wall_ns taken_at = site_backups()->good_at;
+
+    site_replace_cluster(2);
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(site_backups()->good_at, taken_at);
+    assert_int_equal(site.recorded, 1);
+    assert_int_equal(site_ask(STACK_WORK_TRIAL), ERR_CONFLICT);
+    world_advance(&site.w, 24 * 3600 * SECOND);
+    site_run(20);
+    assert_int_equal(site.recorded, 2);
+}
+
+TEST(test_backups_continue_with_a_newer_key_of_the_request)
+{
+    struct catalog_request in_use = { .stack = NULL };
+
+    site_replace_cluster(2);
+    assert_int_equal(site_restore((struct catalog_request){ .password = { unconst("xy"), 2 } }), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(
+        catalog_request_take_keys(site.w.store, site_backups()->settings, &in_use, &world_error),
+        0);
+    assert_int_equal(in_use.password.len, 2);
+    fields_deinit(&catalog_request_type, &in_use);
+}
+
+#define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(test_volumes_come_first_and_ports_last),
+        CASE(test_only_a_constraint_that_no_node_meets_is_dropped),
+        CASE(test_a_repeated_request_follows_the_first_for_an_hour),
+        CASE(test_after_a_failure_only_the_missing_volume_is_fetched),
+        CASE(test_a_stack_or_volume_that_exists_is_not_replaced),
+        CASE(test_an_external_secret_that_differs_stays_with_a_warning),
+        CASE(test_a_copy_has_its_own_volumes_and_neither_ports_nor_backups),
+        CASE(test_a_manifest_cannot_name_another_path_or_an_option),
+        CASE(test_a_restored_stack_waits_for_its_schedule),
+        CASE(test_backups_continue_with_a_newer_key_of_the_request),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,55 @@
+/* A worker that leaves hands its last copies over, and is refused only if that cannot be done. */
+#include <errno.h>
+
+#include "node/manager/storage/volumes/last_copies.h"
+#include "tests/unit/node/manager/support_sketch.h"
+
+/* h1 has waited for 90 s, and h3 waits too. */
+static void ask_to_leave(struct plan *p)
+{
+    struct id h3 = sketch_id("h3");
+    const struct leave_wish wish = { .node = object_node(sketch_get(p, "h1")),
+                                     .since = STATE_NOW - 90 * (int64_t)NS_PER_S,
+                                     .asking = &(struct id_list){ &h3, 1 } };
+    struct errmsg why = { "" };
+    const int rc = last_copies_hand_over(p, &wish, &why);
+    const struct volume_move *m = object_volume(sketch_get(p, "v1"))->move;
+
+    if (rc == -ENOMEM)
+        p->err = rc;
+    say("%s", rc == 0 ? "leaves" : rc == LEAVE_MUST_WAIT ? "waits" : "stays");
+    if (rc == LEAVE_MUST_WAIT && m != NULL && m->copy.max_pause == 0)
+        say(" for %s", node_name(plan_get_node(p, &m->copy.node_id)));
+}
+
+TEST(test_a_last_copy_moves_before_its_node_leaves)
+{
+    static const struct sketch_case cases[] = {
+        { "another node can take it", "", "waits for h2" },
+        { "it moves", MOVE, "waits for h2" },
+        { "a drain limits the pause", MOVE ".max_pause=1s v1.move.is_drain", "waits for h2" },
+        { "it has moved", "v1.node_id=h2", "leaves" },
+        { "the old data has its name",
+          "v1.node_id=h2 v1.last_move.ended_at=-1s" LEFTOVER ".node_id=h1", "waits" },
+        { "and keeps it", "v1.node_id=h2 v1.last_move.ended_at=-1m" LEFTOVER ".node_id=h1",
+          "leaves" },
+        { "it moves to this node", "v1.node_id=h2" MOVE ".node_id=h1", "waits for h1" },
+        { "no service needs it", "-s1", "leaves" },
+        { "the other node is paused", "h2.availability=pause", "stays" },
+        { "the other node leaves too", "-h2 h3", "stays" },
+        { "its move has failed", "v1.last_move.ended_at=-1s .error=a", "stays" },
+        { "that was before", "v1.last_move.ended_at=-1h .error=a", "waits for h2" },
+        { "the copy of a lost holder", STANDBY ".node_id=h1 v1.node_id=h2 h2.state=down", "stays" },
+    };
+
+    check_answers("h1 h2 s1 v1.services.0=s1", cases, ask_to_leave);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_last_copy_moves_before_its_node_leaves),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,126 @@
+/* What restic 0.14 and 0.18 print, and what is made of it. */
+#include "node/worker/storage/backup/restic_output.h"
+#include "tests/support/unit.h"
+
+#define CONFIG   "Fatal: unable to open config file: "
+#define IS_THERE "\nIs there a repository at the following location?\ns3:http://s/b/v\n"
+#define RETRY    "Stat(<config/>) returned error, retrying after 1.006981664s: "
+#define CLOSED \
+    "Stat: Get \"http://s/b/?location=\": dial tcp 10.0.0.1:80: connect: connection refused"
+#define NO_KEY  "Stat: The Access Key Id you provided does not exist in our records."
+#define STOPPED "\033[2Ksignal interrupt received, cleaning up\n" CONFIG "context canceled" IS_THERE
+
+static void add_bytewise(struct restic_output *o, const char *text)
+{
+    for (; *text != '\0'; text++)
+        restic_output_add(o, slice_of(text, 1));
+}
+
+TEST(test_a_failure_has_the_same_cause_in_each_version)
+{
+    static const struct {
+        const char *text;
+        int exit_code;
+        enum restic_cause cause;
+        const char *words;
+    } cases[] = {
+        { CONFIG "Stat: The specified key does not exist." IS_THERE, 1, RESTIC_NO_REPOSITORY,
+          CONFIG },
+        { CONFIG "stat /b/config: no such file or directory" IS_THERE, 1, RESTIC_NO_REPOSITORY,
+          CONFIG },
+        { CONFIG "Stat: The specified bucket does not exist" IS_THERE, 1, RESTIC_NO_REPOSITORY,
+          CONFIG },
+        { RETRY "Stat: The specified bucket does not exist\n" STOPPED, -1, RESTIC_NO_REPOSITORY,
+          "Stat: The" },
+        { "{\"message_type\":\"exit_error\",\"code\":10,\"message\":\"Fatal: gone\\nfor good\"}\n",
+          10, RESTIC_NO_REPOSITORY, "Fatal: gone for good" },
+        { CONFIG CLOSED IS_THERE, 1, RESTIC_OTHER, CONFIG CLOSED },
+        { RETRY "first\n" RETRY CLOSED "\n" STOPPED, -1, RESTIC_OTHER, CLOSED },
+        { CONFIG NO_KEY IS_THERE, 1, RESTIC_REFUSED, CONFIG NO_KEY },
+        { RETRY NO_KEY "\n" STOPPED, -1, RESTIC_REFUSED, NO_KEY },
+        { "Fatal: wrong password or no key found", 1, RESTIC_WRONG_PASSWORD, "Fatal: wrong" },
+        { "Fatal: in other words\n", 12, RESTIC_WRONG_PASSWORD, "Fatal: in" },
+        { "Fatal: in other words\n", 11, RESTIC_LOCKED, "Fatal: in" },
+        { "unable to create lock in backend: repository is already locked by PID 7\n", 1,
+          RESTIC_LOCKED, "unable" },
+        { "subprocess ssh: Host key verification failed.\nFatal: EOF\n", 1, RESTIC_WRONG_HOST_KEY,
+          "subprocess" },
+        { RETRY "write: no space left on device\nFatal: unable to save\n", 1, RESTIC_NO_SPACE,
+          "Fatal: unable" },
+        { RETRY NO_KEY "\nStat(<config/>) operation successful after 1 retries\nFatal: \xff\n", 1,
+          RESTIC_OTHER, "Fatal:  " },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct restic_output o = { 0 };
+        const char *words;
+
+        print_message("  %zu\n", i);
+        add_bytewise(&o, cases[i].text);
+        assert_int_equal(restic_output_end(&o, cases[i].exit_code, &words), cases[i].cause);
+        assert_true(strncmp(words, cases[i].words, strlen(cases[i].words)) == 0);
+    }
+}
+
+TEST(test_many_retries_do_not_hide_the_last_error)
+{
+    struct restic_output o = { 0 };
+    const char *words;
+
+    for (int i = 0; i < 1000; i++)
+        add_bytewise(&o, RETRY CLOSED "\n");
+    add_bytewise(&o, "Fatal: wrong password or no key found\n");
+    assert_int_equal(restic_output_end(&o, 1, &words), RESTIC_WRONG_PASSWORD);
+    assert_string_equal(words, "Fatal: wrong password or no key found");
+}
+
+TEST(test_a_first_look_ends_at_a_refusal_and_outlasts_a_short_fault)
+{
+    static const struct {
+        const char *text;
+        unsigned seconds;
+        bool is_hopeless;
+    } cases[] = {
+        { "", 89, false },
+        { "", 90, true },
+        { RETRY CLOSED "\n", 19, false },
+        { RETRY CLOSED "\n", 20, true },
+        { RETRY CLOSED "\nStat(<config/>) operation successful after 1 retries\n", 20, false },
+        { RETRY NO_KEY "\n", 0, true },
+        { RETRY "Stat: The specified bucket does not exist\n", 0, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct restic_output o = { 0 };
+
+        add_bytewise(&o, cases[i].text);
+        assert_int_equal(restic_output_is_hopeless(&o, cases[i].seconds * NS_PER_S),
+                         cases[i].is_hopeless);
+    }
+}
+
+TEST(test_a_complaint_ends_when_restic_no_longer_repeats_it)
+{
+    const mono_ns start = 1000 * NS_PER_S, again = start + RESTIC_COMPLAINT_NS - 1;
+    struct restic_output o = { 0 };
+
+    assert_string_equal(restic_output_complaint(&o, start), "");
+    add_bytewise(&o, RETRY CLOSED "\n");
+    assert_string_equal(restic_output_complaint(&o, start), CLOSED);
+    add_bytewise(&o, RETRY CLOSED "\n");
+    assert_string_equal(restic_output_complaint(&o, again), CLOSED);
+    assert_string_equal(restic_output_complaint(&o, again + RESTIC_COMPLAINT_NS - 1), CLOSED);
+    assert_string_equal(restic_output_complaint(&o, again + RESTIC_COMPLAINT_NS), "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_failure_has_the_same_cause_in_each_version),
+        cmocka_unit_test(test_many_retries_do_not_hide_the_last_error),
+        cmocka_unit_test(test_a_first_look_ends_at_a_refusal_and_outlasts_a_short_fault),
+        cmocka_unit_test(test_a_complaint_ends_when_restic_no_longer_repeats_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -4,7 +4,7 @@
 #define MIRROR_CONTROL_H
 
 #include "base/sys/process.h"
-#include "node/shared/object/volume_mirror.h"
+#include "mirror/state/set.h"
 
 struct mirror_image;
 

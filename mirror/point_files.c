@@ -16,7 +16,7 @@
 #include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
-#include "node/shared/object/volume_mirror.h"
+#include "mirror/state/set.h"
 
 #define PREFIX "point-"
 

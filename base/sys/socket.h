@@ -26,6 +26,11 @@ NODISCARD int socket_send_fd(int socket, struct slice bytes, int fd);
 /* Returns the packet's length. *out_fd is the descriptor that came with it, owned, or -1.  -EPIPE, .. */
 NODISCARD int socket_receive_fd(int socket, void *out, size_t cap, int *out_fd);
 
+struct sockaddr_storage;
+
+/* Reads "10.0.0.1:80" or "[fd00::1]:80". Without a port in the text, it is `port`.  ERR_INVALID */
+NODISCARD int socket_address_parse(const char *text, uint16_t port, struct sockaddr_storage *out);
+
 struct uv_loop_s;
 struct uv_poll_s;
 

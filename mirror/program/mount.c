@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/mount_tree.h"
 #include "mirror/control.h"
 #include "mirror/ext4.h"
 #include "mirror/image.h"
@@ -26,8 +27,7 @@
 #include "mirror/program/device.h"
 #include "mirror/program/past.h"
 #include "mirror/program/switch.h"
-#include "node/shared/object/labels.h"
-#include "runtime/host/mount_tree.h"
+#include "mirror/state/points_command.h"
 
 #define FSCK_LOG_LEN_MAX    MIB
 #define ZEROS_WORTH_A_MOUNT (16 * MIB)

@@ -19,14 +19,14 @@
 #include <sodium.h>
 
 #include "base/byte_order.h"
+#include "base/crypto/record.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
 #include "base/time/backoff.h"
-#include "node/transport/link/address.h"
-#include "node/transport/link/record.h"
 
+#define DAEMON_PORT  2377 /* of an address that names none */
 #define OFFER_LEN    (NOISE_KK_OVERHEAD + 1)
 #define HANDSHAKE_NS (2 * NS_PER_S)
 /* The delay before a redial grows by this much with each attempt, up to a second. */
@@ -353,7 +353,8 @@ static int dial(struct network *n, mono_ns now)
 {
     struct handshake *h = &n->handshakes[WAY_DIALLED];
     struct sockaddr_storage address;
-    int rc = address_parse(n->addresses.items[n->attempts % n->addresses.count], &address);
+    int rc = socket_address_parse(n->addresses.items[n->attempts % n->addresses.count], DAEMON_PORT,
+                                  &address);
 
     n->attempts++;
     n->dial_at =

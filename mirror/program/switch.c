@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "mirror/points/marker.h"
 #include "mirror/program/past.h"
-#include "node/shared/object/volume_mirror.h"
+#include "mirror/state/set.h"
 
 /* Writes the first sector between two flushes, so that it reaches the disk after all earlier writes
  * and before all later writes. */

@@ -12,7 +12,7 @@
 #ifndef MIRROR_PROTOCOL_MOUNTING_H
 #define MIRROR_PROTOCOL_MOUNTING_H
 
-#include "node/shared/object/volume_mirror.h"
+#include "mirror/state/set.h"
 
 enum mount_action {
     ACTION_NONE,

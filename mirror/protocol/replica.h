@@ -8,7 +8,7 @@
 
 #include "mirror/points/log.h"
 #include "mirror/protocol/disk_request.h"
-#include "node/shared/object/volume_mirror.h"
+#include "mirror/state/set.h"
 
 /* The newest protocol version that this release supports. Shoal 0.13.1 supports only version 1. */
 #define REPLICA_PROTOCOL     4

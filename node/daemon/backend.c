@@ -86,7 +86,7 @@ static enum reachability reachability(void *ctx, const struct id *node)
     return manager == NULL ? REACHABILITY_UNKNOWN : manager_reachability(manager, node);
 }
 
-static void refuse(api_proposed done, void *owner)
+static void refuse_proposal(api_proposed done, void *owner)
 {
     const struct errmsg why = { "This node is " FIXED_TEXT_NOT_A_MANAGER "." };
 
@@ -98,7 +98,7 @@ static void read_barrier(void *ctx, api_proposed done, void *owner)
     struct manager *manager = member_manager(ctx);
 
     if (manager == NULL)
-        refuse(done, owner);
+        refuse_proposal(done, owner);
     else
         manager_read(manager, done, owner);
 }
@@ -114,7 +114,7 @@ static void propose(void *ctx, struct transaction *t, api_proposed done, void *o
 
     if (manager == NULL) {
         fields_deinit(&transaction_type, t);
-        refuse(done, owner);
+        refuse_proposal(done, owner);
     } else {
         manager_propose(manager, t, done, owner);
     }

@@ -24,8 +24,6 @@ client_takes(shoal_node_cli)
 
 set(outside ssl crypto sodium jansson yaml zstd bz2)
 if(APPLE)
-  set_source_files_properties(base/sys/linux.c base/sys/state_file.c base/sys/tcp_diag.c node/shared/store/store_disk.c
-    PROPERTIES HEADER_FILE_ONLY ON) # only nodes use these
   # The shared libarchive would bring ICU, and LZO with its GPL. Two packages lack the links without a version.
   target_link_libraries(shoal-client PRIVATE ${archives} curl microhttpd ${MACOS_ROOT}/lib/libarchive.a ${outside}
     iconv lzma.5 z.1)

@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/sys/mount_tree.h"
 #include "base/sys/process.h"
 #include "runtime/container/bundle/rootfs.h"
 #include "runtime/container/container.h"
 #include "runtime/container/launch.h"
-#include "runtime/host/mount_tree.h"
 
 #define MONITOR_EXIT_MS 5000 /* conmon exits right after its container */
 

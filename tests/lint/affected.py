@@ -6,6 +6,7 @@ REACH is one of:
   users      the files that differ; for a header also its source file, the sources that use a macro or an inline
              function whose definition differs, and at least one source that includes it
   code       as users, without the sources that differ only in comments and in the text of strings
+For users and code, a file does not differ if only it or its headers have moved.
 """
 import functools
 import os
@@ -15,6 +16,7 @@ import sys
 
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'""", re.S)
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
+GUARD = re.compile(r"^#ifndef (\w+_H)\n#define \1$", re.M)
 DEFINITION = re.compile(r"^#\s*define\s+(\w+)(?:\\\n|[^\n])*|^static inline\b[^{;]*?(\w+)\([^{;]*\{.*?^\}", re.M | re.S)
 
 
@@ -44,6 +46,8 @@ class Tree:
     def __init__(self, commit):
         self.commit = commit
         self.old_names = set(git("ls-tree", "-rz", "--name-only", commit).split("\0"))
+        moves = git("diff", "-z", "--name-status", "--diff-filter=R", "-M", "-l0", commit, "--").split("\0")
+        self.old_name = dict(zip(moves[2::3], moves[1::3]))
         self.text, self.included_by = {}, {}
         for name in git("ls-files", "-zco", "--exclude-standard", "*.[ch]").split("\0"):
             if os.path.isfile(name):
@@ -55,7 +59,19 @@ class Tree:
                 self.included_by.setdefault(beside if beside in self.text else header, []).append(name)
 
     def old_text(self, name):
+        name = self.old_name.get(name, name)
         return git("show", f"{self.commit}:{name}") if name in self.old_names else ""
+
+    def has_only_moved(self, name):
+        def rest(text):
+            text = GUARD.sub("", INCLUDE.sub("", text))
+            return COMMENT_OR_LITERAL.sub(lambda m: " " if m[0][0] == "/" and "NOLINT" not in m[0] else m[0], text).split()
+
+        if name not in self.text:
+            return name in self.old_name.values()
+        old, headers = self.old_text(name), INCLUDE.findall(self.text[name])
+        return (not self.old_name.keys().isdisjoint([name, *headers]) and rest(old) == rest(self.text[name])
+                and {self.old_name.get(header, header) for header in headers} == set(INCLUDE.findall(old)))
 
     def includers(self, header):
         """The nearest come first."""
@@ -87,6 +103,9 @@ def main(commit, reach):
     affected = set(changed)
     if reach != "text":
         tree = Tree(commit)
+        if reach != "includers":
+            changed = {name for name in changed if not tree.has_only_moved(name)}
+            affected = set(changed)
         if reach == "code":
             affected = {name for name in changed & tree.text.keys()
                         if code_of(tree.old_text(name)) != code_of(tree.text[name])}

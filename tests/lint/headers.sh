@@ -8,7 +8,7 @@ flags="-std=c17 -fsyntax-only -I. -Wall -Wextra -Wpedantic -Wconversion -Wsign-c
  -Wundef -Wstrict-prototypes -Wcast-qual -Wpointer-arith -Werror -Wno-unused-macros"
 
 # headers of pure libraries get strict C17, others the extensions their folder is built with
-while IFS='|' read -r _ dir _ pure; do
+while IFS='|' read -r _ dir _ pure _; do
     extensions=-D_GNU_SOURCE
     [ "$pure" = "*" ] && extensions=-DSHOAL_STRICT
     for header in "$dir"/*.h; do

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Who may include whom. The table is the one that CMake links by (include-table.txt):
 #   - a library's files may include headers of its own folder and of the folders in its USES;
-#   - tests/<kind>/<library>/ may include what <library> links, directly or not, the simulated worlds
+#   - tests/<kind>/<folder>/ may include what the library of its suite links, directly or not, the simulated worlds
 #     of chaos/, tests/support/ and the tests of its library, in its own folder without the path;
 #   - headers do not include each other in a circle;
 #   - a folder without .c files (overlaynet, runtime) holds the headers that its subfolders implement,
 #     so those may include them;
 #   - libraries do not use each other in a circle;
-#   - base uses nothing; raft, gossip, overlaynet and runtime use base and their own subfolders; pure
+#   - base uses nothing; raft, gossip, mirror, overlaynet and runtime use base and their own subfolders; pure
 #     libraries do not use base/sys. This
 #     is stated here again so that editing the table is not enough to break the architecture.
-#   - the wings of node/ use each other as node/README.md says, and the client and what it shares include
+#   - the layers of node/ use each other as node/README.md says, and the client and what it shares include
 #     no header and name no call that only Linux has.
 # chaos/ follows the table like any folder; it may simply name more libraries there.
 . "$(dirname "$0")/lib.sh"
@@ -34,22 +34,28 @@ function reach(lib,    i, n, list) { # marks what lib links, into seen[]
 function implements(from, to) { # `to` is a folder of headers only, above that of `from`
     return index(dir[from], dir[to] "/") == 1 && system("ls " dir[to] "/*.c >/dev/null 2>&1") != 0
 }
-function wing(lib,    part) { # "client" for node/client/cli, "raft" for raft
+function layer(lib,    part) { # "client" for node/client/cli, "raft" for raft
     split(dir[lib], part, "/")
     return part[1] == "node" ? part[2] : part[1]
 }
-function wing_may_use(from, to) {
-    return wing(to) == wing(from) || index(" base " wings[wing(from)] " ", " " wing(to) " ") ||
-        (wing(to) ~ /^(runtime|overlaynet|chaos)$/ && pure[to] == "*")
+function layer_may_use(from, to) {
+    return layer(to) == layer(from) || index(" base " layers[layer(from)] " ", " " layer(to) " ") ||
+        (layer(to) ~ /^(runtime|overlaynet|mirror|chaos)$/ && pure[to] == "*")
+}
+function suite(path,    part) { # the library that a test links: shoal_parts_of() in tests/CMakeLists.txt
+    if (split(path, part, "/") == 4 && part[2] == "bench") return part[3]
+    sub(/^tests\/[a-z]*\//, "", path)
+    if (path ~ /^node\/manager\// && path !~ /^node\/manager\/(role|history)\//) return "manager"
+    return path ~ /^node\/client\/stack\/[^\/]*$/ ? "node_cli" : owner(path)
 }
 BEGIN {
-    wings["shared"] = ""
-    wings["client"] = "shared"
-    wings["tools"] = "shared client runtime chaos"
-    wings["transport"] = "shared raft gossip"
-    wings["manager"] = "shared transport raft"
-    wings["worker"] = "shared transport runtime overlaynet"
-    wings["daemon"] = "shared transport manager worker raft gossip runtime overlaynet"
+    layers["shared"] = ""
+    layers["client"] = "shared"
+    layers["tools"] = "shared client runtime chaos"
+    layers["transport"] = "shared raft gossip"
+    layers["manager"] = "shared transport raft"
+    layers["worker"] = "shared transport mirror runtime overlaynet"
+    layers["daemon"] = "shared transport manager worker raft gossip mirror runtime overlaynet"
 }
 { pure[$1] = $4; dir[$1] = $2; lib_of[$2] = $1; uses[$1] = $3 }
 $4 == "*" && $3 ~ /(^|,)base_(sys|threads|web)(,|$)/ { print "CMakeLists.txt: " $1 " USES base_sys, base_threads or base_web, but is pure" }
@@ -57,20 +63,20 @@ END {
     for (lib in uses) {
         top = lib
         sub(/_.*/, "", top)
-        if (top !~ /^(base|raft|gossip|overlaynet|runtime)$/) continue
+        if (top !~ /^(base|raft|gossip|mirror|overlaynet|runtime)$/) continue
         n = split(uses[lib], list, ",")
         for (i = 1; i <= n; i++)
-            if (lib == "base" || (list[i] !~ /^base(_sys|_threads|_web)?$/ && index(list[i], top "_") != 1))
+            if (lib == "base" || (list[i] !~ /^base(_sys|_threads|_web|_crypto)?$/ && list[i] != top && index(list[i], top "_") != 1))
                 print "CMakeLists.txt: " lib " USES " list[i] ": the architecture allows " top " only base and subfolders of " top
     }
     for (lib in uses) {
         n = split(uses[lib], list, ",")
         for (i = 1; i <= n; i++) print list[i], lib >libraries
         if (dir[lib] !~ /^node\//) continue
-        if (!(wing(lib) in wings)) print "CMakeLists.txt: " dir[lib] " is in no wing of node/README.md"
+        if (!(layer(lib) in layers)) print "CMakeLists.txt: " dir[lib] " is in no layer of node/README.md"
         else for (i = 1; i <= n; i++)
-            if (!wing_may_use(lib, list[i]))
-                print "CMakeLists.txt: " lib " USES " list[i] ": the wing " wing(lib) " may not use " wing(list[i])
+            if (!layer_may_use(lib, list[i]))
+                print "CMakeLists.txt: " lib " USES " list[i] ": the layer " layer(lib) " may not use " layer(list[i])
     }
     while ((getline line <includes) > 0) {
         split(line, part, ":")
@@ -93,13 +99,13 @@ END {
         to = owner(header)
         if (file ~ /^tests\//) {
             split(file, part, "/")
-            lib = part[3]
-            if (header ~ /^(tests\/support|chaos)\// || (header ~ /^tests\// && split(header, other, "/") == 4 && other[3] == lib)) continue
+            lib = suite(file)
+            if (header ~ /^(tests\/support|chaos)\// || (header ~ /^tests\// && suite(header) == lib)) continue
             delete seen
             if (lib in uses) reach(lib)
             if (to ~ /^base(_sys)?$/ && part[2] == "support") continue
             # The fixtures that the subfolders of node/manager share also serve the libraries above them.
-            if (header ~ /^tests\/unit\/node_control\/support_/ && "node_control_plan" in seen) continue
+            if (header ~ /^tests\/unit\/node\/manager\/support_/ && "manager_plan" in seen) continue
             if (!(to in seen)) print where "tests of " lib " may include only what it links"
         } else {
             from = owner(file)

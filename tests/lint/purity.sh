@@ -7,9 +7,9 @@ allowed=$(dirname "${BASH_SOURCE[0]}")/pure-symbols.txt
 case $allowed in /*) ;; *) allowed=$OLDPWD/$allowed ;; esac
 
 # Objects of pure files, as "object source".
-while IFS='|' read -r name dir _ pure; do
+while IFS='|' read -r _ dir _ pure objects; do
     [ -n "$pure" ] || continue
-    objects=$SHOAL_BUILD/CMakeFiles/shoal_$name.dir/$dir
+    objects=$SHOAL_BUILD/$objects
     if [ "$pure" = "*" ]; then
         for source in "$dir"/*.c; do
             [ ! -e "$source" ] || echo "$objects/$(basename "$source").o $source"

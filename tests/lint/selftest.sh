@@ -36,10 +36,10 @@ C
     printf '#include "base/sum.h"\n' >tests/unit/raft/test_raft.c
     printf '#!/bin/sh\nset -eu\necho "$1"\n' >dev
     cat >build/include-table.txt <<'T'
-base|base||*
-raft|raft|base|*
-gossip|gossip|base|*
-runtime|runtime|base|plan.c
+base|base||*|CMakeFiles/shoal_base.dir/base
+raft|raft|base|*|CMakeFiles/shoal_raft.dir/raft
+gossip|gossip|base|*|CMakeFiles/shoal_gossip.dir/gossip
+runtime|runtime|base|plan.c|CMakeFiles/shoal_runtime.dir/runtime
 T
 }
 
@@ -89,11 +89,11 @@ catches includes 'raft USES base_sys' "a pure library that uses the system"
 fresh && printf 'node_a|node/a|node_b|\nnode_b|node/b|node_a|\n' >>build/include-table.txt
 catches includes 'circle: node_a' "libraries that use each other"
 fresh && printf 'node_a|node/worker/a|node_b|\nnode_b|node/manager/b|base|\n' >>build/include-table.txt
-catches includes 'the wing worker may not use manager' "a wing that uses a forbidden one"
+catches includes 'the layer worker may not use manager' "a layer that uses a forbidden one"
 fresh && printf 'node_a|node/client/a|runtime|\n' >>build/include-table.txt
-catches includes 'the wing client may not use runtime' "a client that needs the runtime"
+catches includes 'the layer client may not use runtime' "a client that needs the runtime"
 fresh && printf 'node_a|node/a|base|\n' >>build/include-table.txt
-catches includes 'node/a is in no wing' "a folder beside the wings"
+catches includes 'node/a is in no layer' "a folder beside the layers"
 fresh && mkdir -p node/client && printf '#include <sys/prctl.h>\n' >node/client/a.c
 catches includes node/client/a.c "a client that needs Linux"
 fresh && printf 'runtime_part|runtime/part|base|\n' >>build/include-table.txt && mkdir runtime/part
@@ -105,6 +105,16 @@ fresh && printf '#include "runtime/plan.h"\n' >>tests/unit/raft/test_raft.c && :
 catches includes test_raft.c "a test that includes what its library does not link"
 fresh && printf '#include "base/b.h"\n' >base/a.h && printf '#include "base/a.h"\n' >base/b.h
 catches includes 'cycle' "an include cycle"
+
+storage_tree() { fresh && mkdir -p node/manager/{scheduler,storage/claims} && printf '%s\n' "$2" >"node/manager/$1/a.c"; }
+storage_tree storage/claims 'int n = v->mirror->size;'
+passes storage
+storage_tree scheduler '#include "node/manager/storage/storage.h"'
+passes storage
+storage_tree scheduler 'int n = v->mirror->size;'
+catches storage scheduler/a.c "a reach into a mirror's record"
+storage_tree scheduler '#include "node/manager/storage/claims/claim.h"'
+catches storage scheduler/a.c "an inner header of storage"
 
 fresh && printf '#include <time.h>\nlong now(void) { return (long)time(NULL); }\n' >>raft/raft.c && compile
 catches purity 'raft/raft.c: calls time' "a clock in a pure library"
@@ -296,6 +306,10 @@ sed -i 's/"a"/"b"/' raft/two.c && affects users raft/two.c "a string"
 sed -i 's/"a"/"b"/' raft/two.c && affects code '' "a string"
 sed -i 's/next.h/one.h/' raft/two.c && affects code raft/two.c "an include"
 echo '/* NOLINT */' >>raft/two.c && affects code raft/two.c "a comment for clang-tidy"
+mv base/{one,single}.h && sed -i 's/one\.h/single.h/' base/{next.h,near.c} && git add . && affects users '' "a moved header"
+git reset -q --hard && mv raft/{two,pair}.c && echo 'int c;' >>raft/pair.c && git add . &&
+    affects code raft/pair.c "a moved file that has changed"
+git reset -q --hard
 printf 'int  x ;\n' >>base/sum.c && later=$(commit)
 SHOAL_ANALYZE=$released catches format base/sum.c "bad formatting since the release"
 mkdir tests/gate && echo "$later" >tests/gate/linted.txt

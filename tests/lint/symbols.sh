@@ -3,17 +3,18 @@
 # the first for the callers of both, without a word.
 . "$(dirname "$0")/lib.sh"
 
-while IFS='|' read -r name dir _; do
+while IFS='|' read -r _ dir _ _ objects; do
     for source in "$dir"/*.c; do
-        object=$SHOAL_BUILD/CMakeFiles/shoal_$name.dir/$source.o
-        [ ! -f "$object" ] || echo "$object"
+        object=$SHOAL_BUILD/$objects/${source##*/}.o
+        [ ! -f "$object" ] || echo "$object $source"
     done
 done <"$SHOAL_BUILD/include-table.txt" >"$work/objects"
 [ -s "$work/objects" ] || { echo "no objects in $SHOAL_BUILD" >&2; exit 1; }
 
-xargs nm -APg --defined-only <"$work/objects" | awk '
-{ source = $1; sub(/.*\.dir\//, "", source); sub(/\.o:$/, "", source) }
+cut -d ' ' -f 1 "$work/objects" | xargs nm -APg --defined-only | awk '
+FILENAME != "-" { source_of[$1 ":"] = $2; next }
+{ source = source_of[$1] }
 $2 in first { print source ": defines " $2 ", as " first[$2] " does"; next }
-{ first[$2] = source }' >"$work/bad"
+{ first[$2] = source }' "$work/objects" - >"$work/bad"
 verdict "$work/bad" "a name that is defined twice"
 echo "$(wc -l <"$work/objects") objects define no name twice"

@@ -19,7 +19,7 @@ SOURCE = pathlib.Path(os.environ.get("SHOAL_SOURCE") or pathlib.Path(__file__).r
 BUILD = pathlib.Path(os.environ.get("SHOAL_BUILD") or SOURCE / "build/ci").resolve()
 SKIPPED = 77
 TABLE = "tests/mutation/flushes.txt"
-PRODUCT = "base gossip node overlaynet packaging raft runtime".split()
+PRODUCT = "base gossip mirror node overlaynet packaging raft runtime".split()
 
 # What counts as a flush, and what stands in its place without the flush.
 CALLS = dict.fromkeys("fsync fdatasync syncfs sync sync_file_range msync uv_fs_fsync uv_fs_fdatasync mdb_env_sync "
@@ -72,8 +72,8 @@ def find_sites():
 
 
 def source_of(test):
-    kind, folder, name = (test.split("/") + ["", ""])[:3]
-    return SOURCE / "tests" / kind / folder / (f"test_{name}.c" if kind == "unit" else f"{name}.sh")
+    folder, _, name = test.rpartition("/")
+    return SOURCE / "tests" / folder / (f"test_{name}.c" if test.startswith("unit/") else f"{name}.sh")
 
 
 def match_rows():

@@ -7,12 +7,13 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 protocol=mirror/protocol
 points=mirror/points
-sets=node/shared/object/volume_mirror.c
+sets=mirror/state/set.c
 failed=0
 
 compile() { cc -std=c17 -O1 -w -D_GNU_SOURCE "$checks" -I. -x c -c - -o "$work/${1//\//_}.o"; } # FILE <TEXT
 compile_all() {
-    for file in "$protocol"/*.c "$points"/*.c "$sets" node/shared/object/volume_points.c chaos/sim/mirror/*.c chaos/sim/{program,trace}.c; do
+    for file in "$protocol"/*.c "$points"/*.c "$sets" mirror/state/points_command.c node/shared/object/volume_{mirror,points}.c \
+        chaos/sim/mirror/*.c chaos/sim/{program,trace}.c; do
         compile "$file" <"./$file"
     done
 }

@@ -151,7 +151,7 @@ def output_of(*command, cwd=None):
 
 def pure_files():
     for line in (BUILD / "include-table.txt").read_text().splitlines():
-        _, folder, _, pure = line.split("|")
+        _, folder, _, pure = line.split("|")[:4]
         for pattern in filter(None, pure.replace("*", "*.c").split(",")):
             # A weaker check of an invariant changes nothing that a test could notice.
             yield from (str(file) for file in Path(folder).glob(pattern) if file.name != "invariants.c")

@@ -1,6 +1,6 @@
 /* tests/support/flushes.h - Checks that a change is flushed before anything relies on it.
  *
- * The arguments are shell patterns for the lines of call_log.h. tests/tests.cmake names the tests that can use this,
+ * The arguments are shell patterns for the lines of call_log.h. tests/CMakeLists.txt names the tests that can use this,
  * and tests/mutation/flushes.txt the test of each flush. */
 #ifndef TESTS_SUPPORT_FLUSHES_H
 #define TESTS_SUPPORT_FLUSHES_H

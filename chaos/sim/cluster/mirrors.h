@@ -10,6 +10,7 @@
 
 #include "chaos/sim/cluster/sim.h"
 #include "mirror/protocol/replica.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define MIRRORED_VOLUME "v0"
 #define MIRRORED_STACK  "shop" /* of its service */

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "chaos/sim/cluster/mirrors.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define VOLUME       "v0"
 #define SETTLE_NS    (60 * NS_PER_S)

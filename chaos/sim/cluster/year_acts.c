@@ -13,6 +13,7 @@
 #include "chaos/sim/cluster/year.h"
 #include "node/manager/orchestrator/one_off.h"
 #include "node/manager/orchestrator/revisions.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define PATIENCE_NS (60 * NS_PER_S)
 

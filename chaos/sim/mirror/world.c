@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "node/shared/object/volume_mirror.h"
+
 #define SETTLE_STEPS 14000
 #define FULL_SIZE    (SECTORS * SECTOR_LEN)
 

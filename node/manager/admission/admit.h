@@ -13,29 +13,8 @@
 #ifndef NODE_MANAGER_ADMISSION_ADMIT_H
 #define NODE_MANAGER_ADMISSION_ADMIT_H
 
-#include "base/prng.h"
-#include "node/shared/store/store.h"
-
-/* A node's part in Raft, as the admitting manager sees it. Stored roles run ahead of that. */
-enum admit_voter { VOTER_NONE, VOTER_UNREACHABLE, VOTER_REACHABLE };
-
-struct admit {
-    const struct store *store;
-    struct prng *ids;
-    wall_ns wall;
-    struct transaction *out;
-    struct errmsg *err;
-    const char *author; /* for the history of services; NULL: the cluster itself */
-    enum admit_voter (*voter)(void *ctx, const struct id *node); /* NULL: no node votes */
-    void *voter_ctx;
-    bool sees_removed; /* specs may use what is kept for a rollback: policy/removed.h */
-    bool skips_run;    /* a service gets its spec, and starts no task until its next change */
-};
-
-/* By id, by name, or by an id's unambiguous prefix, as Docker accepts them.
- *   ERR_NOT_FOUND, ERR_CONFLICT (ambiguous): `err` says so in Docker's words */
-NODISCARD int admit_resolve(const struct store *s, unsigned kind, const char *reference,
-                            const struct object **out, struct errmsg *err);
+#include "node/manager/plan/request.h"
+#include "node/manager/storage/requests.h"
 
 /* --- Cluster. `init` makes the first objects: cluster, this node, the ingress network. */
 NODISCARD int admit_cluster_init(struct admit *a, const struct cluster *cluster,
@@ -96,37 +75,6 @@ NODISCARD int admit_service_remove(struct admit *a, const struct id *id);
 NODISCARD int admit_network_create(struct admit *a, const struct network_spec *spec,
                                    struct id *out_id);
 NODISCARD int admit_network_remove(struct admit *a, const struct id *id);
-
-/* --- Volumes. Ends the claim, unless a task uses it and has no reason to go elsewhere. No data is removed. */
-NODISCARD int admit_volume_unbind(struct admit *a, const char *name);
-
-/* --- Copies of a volume: node/manager/storage/volumes/copies.h. `node` may be empty for a failover, and to end a
- * standby copy. *out_move is set if a move is in progress. */
-enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER, REQUEST_PROTECT };
-NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
-                                const char *node, int64_t interval, struct id *out_move);
-/* Evens out the nodes' load by swapping the holder and the mirror of some volumes. Each swap is a
- * move, and is appended to `out`. If `out` stays empty, there is nothing to commit. `out` may have
- * entries even after an error. */
-struct begun_move_list;
-NODISCARD int admit_volume_rebalance(struct admit *a, struct begun_move_list *out);
-struct mirror_request;
-NODISCARD int admit_volume_mirror(struct admit *a, const char *name,
-                                  const struct mirror_request *r);
-struct rewind_request;
-NODISCARD int admit_volume_rewind(struct admit *a, const struct rewind_request *r,
-                                  struct id *out_id);
-/* These two change nothing. The first finds a volume whose points can be read now, and the second
- * fails unless a new volume can have the name. */
-NODISCARD int admit_volume_with_points(const struct store *s, const char *name,
-                                       const struct volume **out, struct errmsg *why);
-NODISCARD int admit_volume_name(struct admit *a, const char *name);
-/* The volume `source` becomes the data of `name`. `node` may be empty if only one has it. */
-NODISCARD int admit_volume_adopt(struct admit *a, const char *name, const char *source,
-                                 const char *node, struct id *out_move);
-/* `step` is the first of the job: saving, listing or fetching. *out_job is none if it begins none. */
-NODISCARD int admit_volume_backup(struct admit *a, enum backup_step step, const char *name,
-                                  const struct backup_request *r, struct id *out_job);
 
 /* --- Grants. Of `grant` the name, role, scope, credential and expiry count. */
 NODISCARD int admit_grant_create(struct admit *a, const struct grant *grant, struct id *out_id);

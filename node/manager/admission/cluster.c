@@ -7,7 +7,6 @@
 #include "base/err.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/keys/gossip_key.h"
-#include "node/manager/storage/replication/rebalance.h"
 #include "node/shared/identity/backup_key.h"
 #include "node/shared/object/labels.h"
 #include "overlaynet/address/ip.h"

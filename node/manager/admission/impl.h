@@ -6,32 +6,12 @@
 #include "node/manager/admission/admit.h"
 #include "node/shared/object/capability.h"
 
-/* Fills err and returns `code`. */
-int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4);
-
-struct id admit_fresh_id(struct admit *a);
-
-/* These two functions let a request handler call code that works on a plan (an editable view of the
- * store). The leader's reconcilers use plans, whereas a handler writes its changes into a
- * transaction.
- *
- * admit_plan_begin() starts an empty plan. admit_plan_end() appends the plan's changes to the
- * request's transaction, unless `rc` is an error. It then frees the plan, and returns `rc` or
- * -ENOMEM. */
-struct plan;
-void admit_plan_begin(struct admit *a, struct plan *p);
-NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);
-
 /* "update out of sequence": the version given is not the stored one. */
 NODISCARD int check_version(struct admit *a, const struct version *stored, uint64_t version);
 /* The same for an object whose spec is unchanged since a version: what the managers have changed besides
  * does not count. `since` is 0 for objects that the first release stored: there any change counts. */
 NODISCARD int check_spec_version(struct admit *a, const struct version *stored, uint64_t since,
                                  uint64_t version);
-
-/* Letters, digits, '-', '_', '.', beginning and ending with a letter or digit. */
-NODISCARD int check_name(struct admit *a, const char *what, const char *name);
-NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max);
 
 /* service.c */
 NODISCARD int check_container(struct admit *a, const struct task_container *c);
@@ -79,21 +59,10 @@ NODISCARD int admit_service_refresh(struct admit *a, const struct service *s);
  * its new spec, which is `asked` with defaults. */
 NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
 
-/* Any manager may become the leader, so all must have `c`. The error names `feature`. */
-NODISCARD int check_managers_have(struct admit *a, enum capability c, const char *feature);
-NODISCARD int check_stores_volumes(struct admit *a, const struct node *n); /* volume.c */
-NODISCARD int check_backups_spare(struct admit *a, const struct id *secret,
-                                  const char *name); /* backups.c */
+NODISCARD int check_stores_volumes(struct admit *a, const struct node *n);
 NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
 /* host_access.c */
-NODISCARD int check_mirror_labels(struct admit *a, const struct service_spec *spec);
-/* Refuses a size written like "20 GB" if some node may be too old to parse that form. Checks the
- * sizes for mirrors, rewind points and logs. */
-NODISCARD int check_size_spellings(struct admit *a, const struct service_spec *spec);
-/* Refuses a spec that begins to ask for a mirror which its nodes cannot mount. `self` is the service's ID. */
-NODISCARD int check_mirror_nodes(struct admit *a, const struct service_spec *spec,
-                                 const struct id *self);
 NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
 NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
 

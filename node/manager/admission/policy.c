@@ -4,30 +4,25 @@
 
 #include "base/err.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/liveness/liveness.h"
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/orchestrator/replica_count.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/policy/rebalance.h"
-#include "node/manager/storage/protection/protection.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/capability.h"
 
-int check_managers_have(struct admit *a, enum capability c, const char *feature)
+int check_stores_volumes(struct admit *a, const struct node *n)
 {
-    const struct node *n = manager_lacking(a->store, c);
+    const char *what = node_cannot_store(a->store, n);
 
-    if (n == NULL)
+    if (what == NULL)
         return 0;
-    if (c == CAPABILITY_POLICIES) /* the answer of 0.1.0 */
-        return refuse(
-            a, ERR_CONFLICT,
-            "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
-            "runs; upgrade all managers first",
-            feature, node_name(n));
-    return refuse(a, ERR_INVALID,
-                  "manager %s runs a version that does not support %s; upgrade all managers first",
-                  node_name(n), feature);
+    return refuse(a, ERR_CONFLICT,
+                  "the version of Shoal on %s cannot store %s, so it cannot "
+                  "be a manager of this cluster; upgrade the node first",
+                  node_name(n), what);
 }
 
 static bool labels_ask_for(const struct service *s, enum capability c)
@@ -131,22 +126,6 @@ static int admit_autoscale(struct admit *a, const struct service_spec *asked, st
     return check_managers_have(a, CAPABILITY_POLICIES, "autoscaling");
 }
 
-/* A service whose labels an older version has stored unchecked can still be scaled and updated. */
-static int admit_protection(struct admit *a, const struct service *s)
-{
-    struct plan p;
-    int rc;
-
-    if (!protection_is_asked(&s->spec) ||
-        (s->previous_spec != NULL && !protection_differs(s->previous_spec, &s->spec)))
-        return 0;
-    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, NULL);
-    rc = protection_check(&p, s, a->err);
-    rc = p.err < 0 ? p.err : rc;
-    plan_deinit(&p);
-    return rc;
-}
-
 static int check_follow(struct admit *a, const struct service_spec *spec)
 {
     struct follow_rule rule;
@@ -172,7 +151,7 @@ int admit_policies(struct admit *a, const struct service_spec *asked, struct ser
     if (rc == 0)
         rc = admit_schedule(a, s);
     if (rc == 0)
-        rc = admit_protection(a, s);
+        rc = check_protection_labels(a, s);
     if (rc == 0)
         rc = check_follow(a, &s->spec);
     if (rc == 0 && autoscale_is_wanted(&s->spec))

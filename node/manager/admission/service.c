@@ -13,7 +13,6 @@
 #include "node/manager/plan/names.h"
 #include "node/manager/policy/removed.h"
 #include "node/manager/scheduler/constraint.h"
-#include "node/manager/storage/claims/owner.h"
 #include "node/shared/object/text/log_options.h"
 
 #define MEMORY_MIN (INT64_C(4) * 1024 * 1024)
@@ -249,20 +248,6 @@ static int check_networks(struct admit *a, const struct service_spec *spec)
     return refuse(
         a, ERR_INVALID, "TaskTemplate.Networks: a task can be on at most %d networks, not %zu%s",
         TASK_NETWORKS_MAX, count, service_uses_ingress(spec) ? " (with the ingress network)" : "");
-}
-
-/* A stack that shares such a volume already keeps it, and gets a warning. */
-static int check_volume_owners(struct admit *a, const struct service_spec *spec)
-{
-    struct volume_mixup m;
-    int rc = volume_find_mixup(a->store, spec, &m);
-
-    if (rc < 0 || m.name[0] == '\0' || m.is_in_use)
-        return rc;
-    return refuse(a, ERR_INVALID,
-                  "volume %s exists, and belongs to stack %s; give yours another name, or call it "
-                  "`external` to share it",
-                  m.name, m.owner);
 }
 
 int check_service_spec(struct admit *a, const struct service_spec *spec, const struct id *self)

@@ -16,6 +16,7 @@
 #include "base/invariant.h"
 #include "node/manager/dispatcher/feed.h"
 #include "node/manager/dispatcher/rows.h"
+#include "node/manager/storage/storage.h"
 
 #define AGENTS_MAX     16384
 #define PASS_ROWS_MAX  4096                       /* that a pass derives: some 20 ms */
@@ -278,13 +279,6 @@ static void note_volume(struct dispatcher *d, const struct volume *v)
         volume_each_command(v, note_command, d);
 }
 
-static bool backup_job_ended(const struct volume *before, const struct volume *after)
-{
-    return before != NULL && before->backup.job != NULL &&
-           (after == NULL || after->backup.job == NULL ||
-            !id_equal(&before->backup.job->id, &after->backup.job->id));
-}
-
 /* Tasks and nodes change all the time, and cost only their own rows. */
 static void note_change(struct dispatcher *d, const struct store_change *c)
 {
@@ -308,7 +302,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
     case OBJECT_VOLUME: /* nodes get claims with their tasks, and commands for copies */
         note_volume(d, object_volume(c->before));
         note_volume(d, object_volume(c->after));
-        if (backup_job_ended(object_volume(c->before), object_volume(c->after)))
+        if (volume_job_has_ended(object_volume(c->before), object_volume(c->after)))
             d->dirty = true; /* only a whole scan takes its secrets back */
         break;
     case OBJECT_REMOVAL:

@@ -8,7 +8,7 @@
 
 #include "base/collections/omap_records.h"
 #include "base/slice.h"
-#include "node/manager/storage/claims/two_machines.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/object/readiness.h"
@@ -110,19 +110,19 @@ static void offer_backup_secrets(const struct derivation *d)
     struct store_iter it;
 
     STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v) {
-        const struct backup_job *job = v->backup.job;
+        const struct backup_command *job = volume_job_on(v, d->node);
 
-        if (job == NULL || !id_equal(&job->node_id, d->node))
+        if (job == NULL)
             continue;
-        if (job->command.trial != NULL) {
-            const struct task t = { .spec = job->command.trial->spec,
-                                    .service_id = job->command.trial->service_id };
+        if (job->trial != NULL) {
+            const struct task t = { .spec = job->trial->spec,
+                                    .service_id = job->trial->service_id };
 
             offer_references(d, &t);
             offer_image_login(d, &t);
         }
-        offer_secret(d, job->command.password_id.text);
-        offer_secret(d, job->command.credentials_id.text);
+        offer_secret(d, job->password_id.text);
+        offer_secret(d, job->credentials_id.text);
     }
 }
 

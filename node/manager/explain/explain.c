@@ -18,9 +18,8 @@
 #include "node/manager/orchestrator/prepull.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/obstacle.h"
-#include "node/manager/storage/volumes/findings.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/work.h"
 
 #define SENTENCE_LEN_MAX 1536
@@ -161,35 +160,22 @@ static void explain_lost(struct explainer *e, struct why_reason *r, struct resta
                                   : "the task will be replaced on another node");
 }
 
-static void add_node_errors(struct explainer *e, struct why_reason *r, const struct volume *v)
-{
-    for (enum activity a = 0; a < ACTIVITY_OPERATION_COUNT && volume_is_paused(v); a++) {
-        struct obstacle o;
-
-        if (!volume_is_doing(v, a))
-            continue;
-        o = activity_obstacle(e->p.store, v, a);
-        if (o.error.text[0] != '\0')
-            explain_text(e, &r->message, "%s; %s; %s", r->message, o.error.text, o.way_out.text);
-    }
-}
-
 /* Appends details about each of the task's volumes to r->message. They list the errors from nodes,
  * and the nodes that still have a copy of the data. The task's status lacks these details, because
  * a node's report on a volume does not update that status. */
 static void add_kept_volumes(struct explainer *e, struct why_reason *r, const struct task *t)
 {
     struct wanted_volumes all = volumes_of_task(&e->p, t);
-    char kept[KEPT_TEXT_MAX];
+    char errors[PAUSE_ERRORS_MAX], kept[KEPT_TEXT_MAX];
 
     for (size_t i = 0; i < all.count && e->p.err == 0; i++) {
         const struct volume *v = volume_named(&e->p, all.items[i].name);
 
         if (v == NULL)
             continue;
-        add_node_errors(e, r, v);
+        volume_pause_errors(e->p.store, v, errors);
         volume_kept_text(e->p.store, v, kept);
-        explain_text(e, &r->message, "%s%s", r->message, kept);
+        explain_text(e, &r->message, "%s%s%s", r->message, errors, kept);
     }
 }
 

@@ -24,12 +24,11 @@
 #include "node/manager/plan/nodes.h"
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/scope/scope.h"
-#include "node/manager/storage/volumes/findings.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/kernel_modules.h"
 #include "node/shared/object/programs.h"
 #include "node/shared/oidc/issuer.h"
-
-FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
 
 #define FIRST_CONTACT_LATE_NS INT64_C(20000000000)
 #define OUTAGE_MIN_NS         INT64_C(5000000000) /* a task is usually replaced sooner */
@@ -178,18 +177,6 @@ static void check_kernel(struct checkup *c, const struct node *n)
                     node_name(n));
 }
 
-static bool backups_need(const struct store *s, const struct outside_program *p)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (v->backup.settings != NULL &&
-            (p->use == PROGRAM_FOR_BACKUPS ||
-             strncmp(v->backup.settings->repository, "sftp:", strlen("sftp:")) == 0))
-            return true;
-    return false;
-}
-
 static void check_programs(struct checkup *c, const struct node *n)
 {
     const struct str_list *missing = &n->description.problems.missing_programs;
@@ -199,7 +186,8 @@ static void check_programs(struct checkup *c, const struct node *n)
         const bool is_for_backups =
             p != NULL && (p->use == PROGRAM_FOR_BACKUPS || p->use == PROGRAM_FOR_SFTP);
 
-        if (p != NULL && (!is_for_backups || backups_need(c->s, p)))
+        if (p != NULL && (!is_for_backups ||
+                          volumes_have_backups(c->s, p->use == PROGRAM_FOR_SFTP ? "sftp:" : "")))
             finding_add(c->out,
                         is_for_backups ? FINDING_BACKUP_PROGRAM_MISSING : FINDING_PROGRAM_MISSING,
                         &n->id,
@@ -544,6 +532,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     health_check_floating(s, &health);
     health_check_survival(s, now, &health);
     if (health_check_volumes(s, now, &health) == 0 && health_check_backups(s, now, &health) == 0 &&
+        health_check_stack_backups(s, now, &health) == 0 &&
         health_check_stacks(s, now, &health) == 0) {
         *out = health;
         return 0;

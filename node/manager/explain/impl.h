@@ -54,12 +54,6 @@ void health_check_full_socket(const struct service *s, struct cluster_health *ou
 /* labels.c: adds a finding for each label without effect. */
 void health_check_labels(const struct store *s, struct cluster_health *out);
 
-/* protection.c: adds a finding wherever labels for backups, standby copies or mirrors are not in force. */
-void health_check_protection(const struct store *s, wall_ns now, struct cluster_health *out);
-
-/* survival_findings.c: adds a finding for each stack that would not survive, and each forgotten volume. */
-void health_check_survival(const struct store *s, wall_ns now, struct cluster_health *out);
-
 /* health.c: adds a finding for each node that has the keys of another. */
 void health_check_keys(const struct store *s, struct cluster_health *out);
 

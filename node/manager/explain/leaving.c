@@ -4,7 +4,7 @@
 #include "node/manager/orchestrator/handover.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/storage.h"
 
 #define REASONS_MAX 64
 

@@ -6,7 +6,7 @@
  *
  * In a way out, each {WORD} stands for the next text of the detector's PARTICULARS(). The manual
  * shows it as WORD, and leaves out {}. Codes and severities are API: scripts and alerts rely on
- * them. After a change, `REWRITE=1 unit_node_control_findings` writes docs/reference/findings.md. */
+ * them. After a change, `REWRITE=1 unit_node_manager_findings_findings` writes docs/reference/findings.md. */
 #ifndef NODE_MANAGER_FINDINGS_FINDINGS_H
 #define NODE_MANAGER_FINDINGS_FINDINGS_H
 

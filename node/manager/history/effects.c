@@ -14,7 +14,7 @@
 #include "node/manager/history/span.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/plan/nodes.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/manager/storage/storage.h"
 
 #define NAMED_MAX 3 /* stacks, and volumes; a notice has room for no more */
 /* A node that is marked as down this soon after the loss may have failed at the same moment. */
@@ -82,7 +82,7 @@ enum harm harm_to(const struct lost_node *l, const struct service *service, wall
 /* --- Stacks */
 
 /* The interrupted services of one stack, or one service outside any stack. */
-struct group {
+struct interruption {
     const struct service *worst;
     enum harm harm;
     wall_ns until;
@@ -93,12 +93,12 @@ static int add_to_group(struct omap *groups, const struct service *service, enum
                         wall_ns until)
 {
     const char *key = str_or(stack_of(&service->spec), service->id.text);
-    struct group *g = omap_open_record(groups, slice_of_str(key), sizeof(*g));
+    struct interruption *g = omap_open_record(groups, slice_of_str(key), sizeof(*g));
 
     if (g == NULL)
         return -ENOMEM;
     if (harm > g->harm || (harm == g->harm && until > g->until))
-        *g = (struct group){ service, harm, until, harm == g->harm ? g->count : 0 };
+        *g = (struct interruption){ service, harm, until, harm == g->harm ? g->count : 0 };
     g->count += harm == g->harm;
     return 0;
 }
@@ -120,7 +120,8 @@ static void name_site(const struct store *s, const struct service *service, stru
         append(out, " of stack %.60s", stack);
 }
 
-static void describe_group(const struct lost_node *l, const struct group *g, struct errmsg *out)
+static void describe_group(const struct lost_node *l, const struct interruption *g,
+                           struct errmsg *out)
 {
     const bool is_one = g->count == 1;
 
@@ -145,7 +146,7 @@ static void describe_groups(const struct lost_node *l, const struct omap *groups
 
     for (enum harm harm = HARM_LASTS; harm > HARM_NONE; harm--) {
         for (const struct omap_node *n = omap_first(groups); n != NULL; n = omap_next(n)) {
-            const struct group *g = omap_value(n);
+            const struct interruption *g = omap_value(n);
 
             if (g->harm != harm)
                 continue;
@@ -179,8 +180,7 @@ static bool has_failed_over(const struct lost_node *l, const struct volume *v)
 {
     return l->cut_at != 0 && v->last_move.is_failover && str_is_empty(v->last_move.error) &&
            v->last_move.ended_at >= l->cut_at && !id_equal(&v->node_id, &l->node->id) &&
-           (is_mounted_here(l, v) ||
-            (v->mirror != NULL && id_equal(&v->mirror->set.mirror.node_id, &l->node->id)));
+           (is_mounted_here(l, v) || id_equal(volume_mirror_node(v), &l->node->id));
 }
 
 static void describe_failovers(const struct lost_node *l, struct errmsg *out)
@@ -192,8 +192,8 @@ static void describe_failovers(const struct lost_node *l, struct errmsg *out)
         if (!has_failed_over(l, v) || count++ >= NAMED_MAX)
             continue;
         append(out, " Volume %.63s has failed over to %.63s", v->name, str_or_empty(v->node_name));
-        if (v->mirror != NULL && !str_is_empty(v->mirror->missing))
-            append(out, "; %.80s may be missing", v->mirror->missing);
+        if (!str_is_empty(volume_missing_writes(v)))
+            append(out, "; %.80s may be missing", volume_missing_writes(v));
         append(out, ".");
     }
     if (count > NAMED_MAX)
@@ -236,7 +236,7 @@ void effects_add_if_away(const struct lost_node *l, const struct service *servic
         (present != NULL && present->made_at > l->cut_at))
         return;
     to->waiting = service;
-    describe_group(l, &(struct group){ service, HARM_LASTS, .count = 1 }, &to->text);
+    describe_group(l, &(struct interruption){ service, HARM_LASTS, .count = 1 }, &to->text);
 }
 
 /* --- Advice */
@@ -253,8 +253,7 @@ static void name_risks(const struct lost_node *l, const struct cluster_health *h
         const struct volume *v = store_volume(l->store, &health->findings.items[i].subject);
 
         /* That finding also stands for a volume that has both copies, but cannot fail over. */
-        volumes += kind == FINDING_MIRROR_BEHIND && v != NULL && v->mirror != NULL &&
-                   !v->mirror->set.is_in_sync;
+        volumes += kind == FINDING_MIRROR_BEHIND && volume_lacks_copy(v);
         services += kind == FINDING_SERVICE_NOT_CONVERGED;
         addresses += kind == FINDING_ADDRESS_STUCK;
     }

@@ -23,7 +23,7 @@
 #include "node/manager/history/step.h"
 #include "node/manager/maintenance/request.h"
 #include "node/manager/plan/nodes.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/manager/storage/storage.h"
 
 #define RECURS_NS MINUTES(15) /* a recurring problem ends only after it has been gone this long */
 /* How long a node must keep reporting a problem before the history records it. The wait lets
@@ -272,14 +272,6 @@ static bool is_part_of_update(const struct review *r, const struct problem *p)
            serves_or_starts(r->s->seen->store, &p->subject);
 }
 
-static bool is_catching_up(const struct store *store, const struct id *volume)
-{
-    const struct volume *v = store_volume(store, volume);
-
-    return v != NULL && v->mirror != NULL && !v->mirror->set.is_in_sync &&
-           v->mirror->of_holder.is_connected;
-}
-
 /* Returns whether the problem is a usual effect of work that an admin has asked for. */
 static bool is_excused(const struct review *r, const struct problem *p)
 {
@@ -289,7 +281,8 @@ static bool is_excused(const struct review *r, const struct problem *p)
         return incidents_loss_of(r->s, &p->subject) == LOSS_PLANNED;
     if (family != FAMILY_RESERVE || r->losses.most >= LOSS_FRESH)
         return false;
-    return r->has_planned_work || is_catching_up(r->s->seen->store, &p->subject);
+    return r->has_planned_work ||
+           volume_is_catching_up(store_volume(r->s->seen->store, &p->subject));
 }
 
 /* Returns the loss that explains the problem. */

@@ -9,6 +9,7 @@
 #include "node/manager/history/step.h"
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/orchestrator/revisions.h"
+#include "node/manager/storage/storage.h"
 
 static bool is_failure(enum outcome_state state)
 {
@@ -23,9 +24,8 @@ static wall_ns time_of(const struct step *s, const struct operation *op)
     const struct volume *v =
         op->kind == OPERATION_RESTORE ? store_volume(s->seen->store, &op->target_id) : NULL;
 
-    return v != NULL && id_equal(&v->backup.last_job, &v->backup.last_restore)
-               ? v->updated_at
-               : MAX(op->ended_at, op->started_at);
+    return v != NULL && volume_was_last_restored(v) ? v->updated_at
+                                                    : MAX(op->ended_at, op->started_at);
 }
 
 static bool is_recorded(const struct step *s, const struct event *e)

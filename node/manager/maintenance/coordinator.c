@@ -22,7 +22,7 @@
 #include "base/invariant.h"
 #include "node/manager/maintenance/impl.h"
 #include "node/manager/maintenance/request.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/manager/storage/storage.h"
 
 /* --- Watches */
 
@@ -154,9 +154,8 @@ static struct burden burden_of(struct round *r, const struct node_step *v)
 
         if (volume->state != VOLUME_BOUND || !id_equal(&volume->node_id, &v->node_id))
             continue;
-        mirror = volume_is_mirrored(volume)
-                     ? node_step_find(&r->next, &volume->mirror->set.mirror.node_id)
-                     : NULL;
+        mirror = volume_is_mirrored(volume) ? node_step_find(&r->next, volume_mirror_node(volume))
+                                            : NULL;
         b.early_mirrors += mirror != NULL && mirror->phase == NODE_STEP_WAITING;
         b.volumes++;
     }

@@ -4,7 +4,7 @@
 #include "base/err.h"
 #include "node/manager/maintenance/impl.h"
 #include "node/manager/plan/leave.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/manager/storage/storage.h"
 
 struct task_counts {
     uint64_t ready, wanted;
@@ -60,9 +60,9 @@ void displaced_note(struct round *r, struct node_step *v)
             add(r, v, (struct displaced){ s->id, count_tasks(r->store, s).ready });
     }
     STORE_EACH (&it, r->store, OBJECT_VOLUME, struct volume, volume)
-        if (volume_is_mirrored(volume) && volume->mirror->set.is_in_sync &&
+        if (volume_is_mirrored(volume) && volume_has_two_copies(volume) &&
             (id_equal(&volume->node_id, &v->node_id) ||
-             id_equal(&volume->mirror->set.mirror.node_id, &v->node_id)))
+             id_equal(volume_mirror_node(volume), &v->node_id)))
             add(r, v, (struct displaced){ .id = volume->id });
 }
 
@@ -81,13 +81,11 @@ uint64_t displaced_left(const struct round *r, const struct node_step *v, struct
             if (left == 0)
                 errmsg_set(what, 0, "service %s is not healthy again", s->spec.name);
             left += MIN(d->tasks, counts.wanted) - counts.ready;
-        } else if (volume_is_mirrored(volume) && !volume->mirror->set.is_in_sync) {
-            const struct volume_mirror *m = volume->mirror;
-
+        } else if (volume_is_mirrored(volume) && volume_lacks_copy(volume)) {
             if (left == 0)
                 errmsg_set(what, 0, "the mirror of volume %s is not yet back in sync",
                            volume->name);
-            left += 1 + (m->remaining == 0 ? m->set.size : m->remaining);
+            left += 1 + volume_left_to_copy(volume);
         }
     }
     return left;

@@ -12,28 +12,21 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "base/utf8.h"
+#include "node/manager/admission/admit.h"
 #include "node/manager/explain/explain.h"
 #include "node/manager/explain/health.h"
 #include "node/manager/keys/gossip_key.h"
 #include "node/manager/maintenance/request.h"
-#include "node/manager/operations/cancel.h"
 #include "node/manager/orchestrator/outcome.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/orchestrator/update.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/policy/floating.h"
 #include "node/manager/stacks/stacks.h"
-#include "node/manager/storage/claims/obstacle.h"
-#include "node/manager/storage/stack_backup/operations.h"
-#include "node/manager/storage/volumes/copies.h"
-#include "node/manager/storage/volumes/last_copies.h"
-#include "node/manager/storage/volumes/moments.h"
+#include "node/manager/storage/hooks.h"
 
 struct walk {
-    const struct store *store;
-    wall_ns now;
-    bool is_listing;
-    bool may_quote;    /* a backup's error may be shown whole, though it can quote a password */
+    struct operation_view view;
     struct map drains; /* a struct drain for each drained node's id, filled at the first need */
 };
 
@@ -56,7 +49,7 @@ static int add_obstacle(const struct walk *w, const struct service *s, struct op
 {
     const struct why_reason *worst = NULL;
     struct service_why why = { 0 };
-    int rc = explain_service(w->store, w->now, &s->id, &why);
+    int rc = explain_service(w->view.store, w->view.now, &s->id, &why);
 
     for (size_t i = 0; rc == 0 && i < why.slots.count; i++) {
         const struct why_reason *r = &why.slots.items[i];
@@ -86,7 +79,8 @@ static int derive_update(struct walk *w, const struct object *o, struct operatio
         (str_is_empty(op->instance) ? !id_is_none(&s->checks)
                                     : !parse_uint(op->instance, 1, s->spec_version, &number)))
         return 0;
-    if (outcome_read(w->store, w->now, s, number, &v) < 0 || operation_set_revision(op, number) < 0)
+    if (outcome_read(w->view.store, w->view.now, s, number, &v) < 0 ||
+        operation_set_revision(op, number) < 0)
         return -ENOMEM;
     r = revision_find(s, number);
     op->started_at = r == NULL ? 0 : r->made_at;
@@ -105,7 +99,7 @@ static int derive_update(struct walk *w, const struct object *o, struct operatio
 /* Appends a service that the deploy waits for, with the message of that service's update. */
 static int add_step(struct walk *w, const struct stack_step *step, struct operation *op)
 {
-    const struct object *service = store_find_name(w->store, OBJECT_SERVICE, step->name);
+    const struct object *service = store_find_name(w->view.store, OBJECT_SERVICE, step->name);
     struct operation update = { 0 };
     int rc = operation_init(&update, OPERATION_UPDATE, step->name, "");
 
@@ -129,21 +123,12 @@ static wall_ns deadline_of(const struct walk *w, const struct stack_deploy *d)
 
     for (size_t i = 0; d->settings.timeout > 0 && i < d->steps.count; i++) {
         const struct stack_step *s = &d->steps.items[i];
-        int64_t timeout = update_later(d->settings.timeout, stack_step_delay(w->store, s));
+        int64_t timeout = update_later(d->settings.timeout, stack_step_delay(w->view.store, s));
 
         if (s->state == STEP_WAITING && s->progressed_at > 0)
             first = MIN(first, update_later(s->progressed_at, timeout));
     }
     return first == INT64_MAX ? 0 : first;
-}
-
-static int add_detail(struct operation *op, const char *first, const char *second)
-{
-    char line[OPERATION_TEXT_MAX + 1];
-
-    (void)snprintf(line, sizeof(line), "%.1000s; %.500s", first, second);
-    utf8_repair(line); /* the limit may have cut a character */
-    return op->details.count < OPERATION_DETAILS_MAX ? str_list_append(&op->details, line) : 0;
 }
 
 static int describe_protecting(const struct stack *st, const struct stack_volumes *all,
@@ -184,7 +169,7 @@ static int add_findings_of(const struct cluster_health *health, const struct sta
     for (size_t i = 0; i < health->findings.count; i++) {
         const struct finding *f = &health->findings.items[i];
 
-        if (is_about(f, v->volume) && add_detail(op, f->message, f->remedy) < 0)
+        if (is_about(f, v->volume) && operation_add_detail(op, f->message, f->remedy) < 0)
             return -ENOMEM;
     }
     if (op->details.count > before || v->standing == VOLUME_PROTECTED)
@@ -193,7 +178,7 @@ static int add_findings_of(const struct cluster_health *health, const struct sta
                    v->text.text);
     (void)snprintf(remedy, sizeof(remedy), "see `shoal volume status %s` and `shoal doctor`",
                    v->volume->name);
-    return add_detail(op, line, remedy);
+    return operation_add_detail(op, line, remedy);
 }
 
 static enum reachability assume_reachable(UNUSED void *ctx, UNUSED const struct id *manager)
@@ -205,8 +190,8 @@ static enum reachability assume_reachable(UNUSED void *ctx, UNUSED const struct 
 static int add_findings(const struct walk *w, const struct stack_volumes *all, struct operation *op)
 {
     struct cluster_health health = { 0 };
-    int rc = health_check(w->store, &(struct health_view){ .reachability = assume_reachable },
-                          w->now, &health);
+    int rc = health_check(w->view.store, &(struct health_view){ .reachability = assume_reachable },
+                          w->view.now, &health);
 
     for (size_t i = 0; rc == 0 && i < all->count; i++)
         rc = add_findings_of(&health, &all->items[i], op);
@@ -223,10 +208,10 @@ static int add_volumes(const struct walk *w, const struct stack *st, struct oper
     uint64_t number;
     int rc;
 
-    if (last->state != OUTCOME_DONE || (w->is_listing && !is_protecting) ||
+    if (last->state != OUTCOME_DONE || (w->view.is_listing && !is_protecting) ||
         !parse_uint(op->instance, last->number, last->number, &number))
         return 0;
-    rc = stack_volumes_read(w->store, st, &all);
+    rc = stack_volumes_read(w->view.store, st, &all);
     if (rc == 0 && all.count > 0)
         rc = is_protecting ? describe_protecting(st, &all, op) : add_findings(w, &all, op);
     free(all.items);
@@ -236,7 +221,7 @@ static int add_volumes(const struct walk *w, const struct stack *st, struct oper
 static int derive_deploy(struct walk *w, const struct object *o, struct operation *op)
 {
     struct stack st;
-    int rc = stack_read(w->store, object_stack(o), w->now, &st);
+    int rc = stack_read(w->view.store, object_stack(o), w->view.now, &st);
 
     if (rc == 0)
         rc = operation_of_deploy(op, &st);
@@ -253,112 +238,16 @@ static int derive_deploy(struct walk *w, const struct object *o, struct operatio
     return rc;
 }
 
+/* --- Storage */
+
+static int derive_volume(struct walk *w, const struct object *o, struct operation *op)
+{
+    return operation_of_volume(&w->view, object_volume(o), op);
+}
+
 static int derive_stack_backup(struct walk *w, const struct object *o, struct operation *op)
 {
-    const enum error_detail detail = w->may_quote ? ERROR_WHOLE : ERROR_OUTLINE;
-
-    return op->kind == OPERATION_STACK_TRIAL
-               ? operation_of_stack_trial(op, object_stack(o), detail)
-               : operation_of_stack_backup(op, w->store, object_stack(o), detail);
-}
-
-/* --- Volumes */
-
-static int derive_move(struct walk *w, const struct object *o, struct operation *op)
-{
-    const struct volume *v = object_volume(o);
-
-    /* An ended failover also answers as a move, as it did in 0.6, but is listed once. */
-    if (w->is_listing && op->kind == OPERATION_MOVE && v->move == NULL && v->last_move.is_failover)
-        return 0;
-    return operation_of_move(op, v);
-}
-
-static int derive_standby(UNUSED struct walk *w, const struct object *o, struct operation *op)
-{
-    return operation_of_standby(op, object_volume(o));
-}
-
-static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct operation *op)
-{
-    return operation_of_mirror(op, object_volume(o));
-}
-
-/* Fills in the operation that removes a volume's old data from nodes. The removal is usually
- * instant, so `operation ls` shows it only while it keeps failing on a node. */
-static int derive_removal(struct walk *w, const struct object *o, struct operation *op)
-{
-    const struct volume *v = object_volume(o);
-
-    if (w->is_listing && volume_stuck_leftover(v) == NULL)
-        return 0;
-    return v->leftovers.count == 0
-               ? operation_say(op, OUTCOME_DONE,
-                               "the nodes have finished cleaning up the old data of volume %s",
-                               v->name)
-               : operation_say(op, OUTCOME_IN_PROGRESS, "%s", "");
-}
-
-/* If `op` is in progress and a node has reported an error for it, adds the latest such error to
- * op->message (shown by `operation ls`). The error also goes into op->details (shown by `operation
- * wait`) if that list is empty. */
-static int add_node_error(const struct walk *w, const struct volume *v, struct operation *op)
-{
-    const enum activity a = operation_activity(op, v);
-    struct obstacle found = { { "" }, { "" } };
-
-    if (op->kind == OPERATION_REMOVAL)
-        found = removal_obstacle(v);
-    else if (a != ACTIVITY_COUNT)
-        found = activity_obstacle(w->store, v, a);
-    if (op->state != OUTCOME_IN_PROGRESS || found.error.text[0] == '\0')
-        return 0;
-    utf8_repair(found.error.text);
-    if (str_set(&op->error, found.error.text) < 0 ||
-        operation_say(op, op->state, "%s%s%s", str_or_empty(op->message),
-                      str_is_empty(op->message) ? "" : "; ", op->error) < 0)
-        return -ENOMEM;
-    /* Do not repeat the error if `op` already has details. Those details contain the backup
-     * program's error; an admin sees it there in full. */
-    return op->details.count > 0 ? 0 : add_detail(op, op->error, found.way_out.text);
-}
-
-static int derive_backup(struct walk *w, const struct object *o, struct operation *op)
-{
-    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1],
-        complaint[BACKUP_ERROR_MAX + 1];
-    struct volume shown = *object_volume(o); /* borrows */
-    struct backup_job job;
-
-    if (!w->may_quote && shown.backup.job != NULL) {
-        job = *shown.backup.job;
-        job.complaint = backup_error_outline(job.complaint, complaint);
-        shown.backup.job = &job;
-    }
-    if (!w->may_quote) {
-        shown.backup.error = backup_error_outline(shown.backup.error, error);
-        shown.backup.last_job_error = backup_error_outline(shown.backup.last_job_error, job_error);
-    }
-    return operation_of_backup(op, &shown);
-}
-
-static int derive_trial(struct walk *w, const struct object *o, struct operation *op)
-{
-    char error[BACKUP_ERROR_MAX + 1];
-    struct volume shown = *object_volume(o); /* borrows */
-
-    if (!w->may_quote)
-        shown.backup.trial.error = backup_error_outline(shown.backup.trial.error, error);
-    return operation_of_trial(op, &shown);
-}
-
-static int derive_restore(struct walk *w, const struct object *o, struct operation *op)
-{
-    int rc = derive_backup(w, o, op);
-
-    return rc < 0 || w->is_listing || op->state != OUTCOME_DONE
-               ? rc
-               : moments_warn(w->store, object_volume(o)->name, AFTER_RESTORE, &op->details);
+    return operation_of_stack_work(&w->view, object_stack(o), op);
 }
 
 /* --- Drains. All are examined together, so that each volume and service is looked at only once. */
@@ -377,7 +266,7 @@ static int note_blocked(const struct walk *w, const struct id *service)
 {
     char line[OPERATION_TEXT_MAX + 1];
     struct service_why why = { 0 };
-    int rc = explain_service(w->store, w->now, service, &why);
+    int rc = explain_service(w->view.store, w->view.now, service, &why);
 
     for (size_t i = 0; rc == 0 && i < why.reasons.count; i++) {
         const struct why_reason *r = &why.reasons.items[i];
@@ -398,7 +287,7 @@ static int examine_service(const struct walk *w, const struct service *s)
     bool may_be_blocked = false;
     struct store_iter it;
 
-    STORE_EACH_OF_SERVICE (&it, w->store, &s->id, t)
+    STORE_EACH_OF_SERVICE (&it, w->view.store, &s->id, t)
         may_be_blocked = may_be_blocked ||
                          (drain_of(w, &t->node_id) != NULL && t->desired_state < TASK_SHUTDOWN &&
                           !task_state_is_terminal(t->status.state));
@@ -414,7 +303,7 @@ static int add_drain(struct walk *w, const struct node *n)
         free(d);
         return -ENOMEM;
     }
-    STORE_EACH_OF_NODE (&it, w->store, &n->id, t)
+    STORE_EACH_OF_NODE (&it, w->view.store, &n->id, t)
         d->left.tasks += t->status.state >= TASK_ASSIGNED && t->status.state <= TASK_RUNNING;
     return 0;
 }
@@ -423,13 +312,13 @@ static int examine_drains(struct walk *w)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, w->store, OBJECT_NODE, struct node, n)
+    STORE_EACH (&it, w->view.store, OBJECT_NODE, struct node, n)
         if (n->spec.availability == AVAILABILITY_DRAIN && add_drain(w, n) < 0)
             return -ENOMEM;
-    STORE_EACH (&it, w->store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH (&it, w->view.store, OBJECT_SERVICE, struct service, s)
         if (!s->pending_delete && examine_service(w, s) < 0)
             return -ENOMEM;
-    STORE_EACH (&it, w->store, OBJECT_VOLUME, struct volume, v) {
+    STORE_EACH (&it, w->view.store, OBJECT_VOLUME, struct volume, v) {
         struct drain *d = v->state == VOLUME_UNBOUND ? NULL : drain_of(w, &v->node_id);
         struct volume *copy;
 
@@ -444,77 +333,6 @@ static int examine_drains(struct walk *w)
     return 0;
 }
 
-/* A node that could take a copy may still be deleting an earlier one. */
-#define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
-
-/* Reports one piece of unfinished work in `op`. If there are several pieces:
- *   - The first piece sets the operation's state and message.
- *   - The first failed piece overrides that state and message.
- *   - Further failed pieces are appended to op->details. All other pieces are ignored. */
-static int add_remainder(struct operation *op, enum outcome_state state, const char *text)
-{
-    if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))
-        return operation_say(op, state, "%s", text);
-    if (state == OUTCOME_FAILED && op->details.count < OPERATION_DETAILS_MAX)
-        return str_list_append(&op->details, text);
-    return 0;
-}
-
-struct remainders {
-    struct operation *op;
-    int err;
-};
-
-static void add_last_copy(void *ctx, const struct last_copy *copy)
-{
-    struct remainders *r = ctx;
-
-    if (r->err == 0)
-        r->err = add_remainder(r->op, copy->is_being_copied ? OUTCOME_IN_PROGRESS : OUTCOME_FAILED,
-                               copy->text.text);
-}
-
-static int add_last_copies(const struct walk *w, const struct node *n, struct operation *op)
-{
-    struct remainders r = { .op = op };
-    int rc = drain_moves_copies(w->store, n) ? last_copies_find(w->store, n, add_last_copy, &r) : 0;
-
-    return rc < 0 ? rc : r.err;
-}
-
-/* Describes the last phase of a drain in `op`. In that phase, mirrors and standby copies move off
- * node `n`. Call this once everything else has left the node. */
-static int add_copies(const struct walk *w, const struct node *n, struct operation *op)
-{
-    struct store_iter it;
-    struct plan p;
-    int rc = 0;
-
-    plan_init(&p, w->store, (struct control_time){ .wall = w->now }, NULL);
-    STORE_EACH (&it, w->store, OBJECT_VOLUME, struct volume, v) {
-        struct errmsg text;
-        enum outcome_state state = drain_judge_copies(&p, v, n, &text);
-
-        if (rc < 0 || state == OUTCOME_DONE)
-            continue;
-        if (state == OUTCOME_FAILED &&
-            w->now - MAX(n->updated_at, v->last_move.ended_at) < OBSTACLE_COUNTS_AFTER_NS) {
-            state = OUTCOME_IN_PROGRESS;
-            errmsg_set(
-                &text, 0,
-                "waiting for the mirror or standby copy of volume %s to move to another node",
-                v->name);
-        }
-        utf8_repair(text.text);
-        rc = add_remainder(op, state, text.text);
-    }
-    rc = p.err < 0 ? p.err : rc;
-    plan_deinit(&p);
-    if (rc == 0 && op->state == OUTCOME_DONE)
-        rc = add_last_copies(w, n, op);
-    return rc < 0 || op->state == OUTCOME_DONE ? rc : str_set(&op->phase, "moving copies");
-}
-
 static int derive_drain(struct walk *w, const struct object *o, struct operation *op)
 {
     const struct node *n = object_node(o);
@@ -523,16 +341,17 @@ static int derive_drain(struct walk *w, const struct object *o, struct operation
     if (n->spec.availability == AVAILABILITY_DRAIN && w->drains.count == 0 && examine_drains(w) < 0)
         return -ENOMEM;
     d = drain_of(w, &n->id);
-    if (operation_of_drain(op, n, d == NULL ? &(struct drain_remains){ 0 } : &d->left, w->now) < 0)
+    if (operation_of_drain(op, n, d == NULL ? &(struct drain_remains){ 0 } : &d->left,
+                           w->view.now) < 0)
         return -ENOMEM;
-    return op->state == OUTCOME_DONE ? add_copies(w, n, op) : 0;
+    return op->state == OUTCOME_DONE ? operation_add_copies(&w->view, n, op) : 0;
 }
 
 /* --- The cluster */
 
 static int derive_maintenance(struct walk *w, UNUSED const struct object *o, struct operation *op)
 {
-    const struct maintenance *m = maintenance_last(w->store);
+    const struct maintenance *m = maintenance_last(w->view.store);
 
     return m == NULL ? 0 : operation_of_maintenance(op, m);
 }
@@ -542,12 +361,12 @@ static int derive_ca_rotation(struct walk *w, const struct object *o, struct ope
     const struct cluster *c = object_cluster(o);
     bool is_over = c->roots.count < 2;
     char waiting[512] = "";
-    size_t renewed = 0, used = 0, all = store_count(w->store, OBJECT_NODE);
+    size_t renewed = 0, used = 0, all = store_count(w->view.store, OBJECT_NODE);
     struct store_iter it;
 
     if (is_over && c->spec.ca.force_rotate == 0)
         return 0;
-    STORE_EACH (&it, w->store, OBJECT_NODE, struct node, n) {
+    STORE_EACH (&it, w->view.store, OBJECT_NODE, struct node, n) {
         if (is_over || memcmp(n->description.issuer, c->roots.items[0].public_key,
                               sizeof(n->description.issuer)) == 0)
             renewed++;
@@ -565,13 +384,13 @@ static int derive_ca_rotation(struct walk *w, const struct object *o, struct ope
 
 static int derive_address(struct walk *w, UNUSED const struct object *o, struct operation *op)
 {
-    const struct floating_address *a = floating_named(w->store, str_or_empty(op->instance));
+    const struct floating_address *a = floating_named(w->view.store, str_or_empty(op->instance));
     enum outcome_state state;
     struct errmsg message;
 
     if (a == NULL)
         return 0;
-    state = floating_outcome(w->store, a, &message);
+    state = floating_outcome(w->view.store, a, &message);
     return operation_say(op, state, "address %s: %s", a->address, message.text);
 }
 
@@ -601,14 +420,14 @@ static const struct kind {
     [OPERATION_DEPLOY] = { OBJECT_STACK, ACCESS_READ, derive_deploy },
     [OPERATION_STACK_BACKUP] = { OBJECT_STACK, ACCESS_READ, derive_stack_backup },
     [OPERATION_STACK_TRIAL] = { OBJECT_STACK, ACCESS_READ, derive_stack_backup },
-    [OPERATION_MOVE] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
-    [OPERATION_FAILOVER] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
-    [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_standby },
-    [OPERATION_MIRROR] = { OBJECT_VOLUME, ACCESS_READ, derive_mirror },
-    [OPERATION_REMOVAL] = { OBJECT_VOLUME, ACCESS_READ, derive_removal },
-    [OPERATION_TRIAL] = { OBJECT_VOLUME, ACCESS_READ, derive_trial },
-    [OPERATION_BACKUP] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
-    [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_restore },
+    [OPERATION_MOVE] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
+    [OPERATION_FAILOVER] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
+    [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
+    [OPERATION_MIRROR] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
+    [OPERATION_REMOVAL] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
+    [OPERATION_TRIAL] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
+    [OPERATION_BACKUP] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
+    [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_volume },
     [OPERATION_DRAIN] = { OBJECT_NODE, ACCESS_READ, derive_drain },
     [OPERATION_UPGRADE] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },
     [OPERATION_REBOOT] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },
@@ -632,8 +451,6 @@ static int derive(struct walk *w, const struct object *o, struct operation *op)
     int rc = k->derive(w, o, op);
 
     op->target_id = o->id;
-    if (rc == 0 && k->target == OBJECT_VOLUME)
-        return add_node_error(w, object_volume(o), op);
     if (rc < 0 || k->target != OBJECT_NODE)
         return rc;
     /* Two nodes may have one name, so only a node's id makes an ID that always works. */
@@ -644,7 +461,7 @@ static int derive(struct walk *w, const struct object *o, struct operation *op)
 
 static struct walk walk_begin(const struct store *s, wall_ns now)
 {
-    struct walk w = { .store = s, .now = now };
+    struct walk w = { .view = { .store = s, .now = now } };
 
     map_init(&w.drains, &(struct hash_seed){ 0 }, INT32_MAX);
     return w;
@@ -669,7 +486,7 @@ static int list_kind(struct walk *w, enum operation_kind kind, struct operation_
     struct store_iter it;
     int rc = 0;
 
-    for (const struct object *o = store_first(w->store, kinds[kind].target, &it);
+    for (const struct object *o = store_first(w->view.store, kinds[kind].target, &it);
          o != NULL && rc == 0; o = store_next(&it)) {
         struct operation op = { 0 }, *kept = NULL;
 
@@ -692,7 +509,7 @@ int operations_list(const struct store *s, wall_ns now, enum access_role role,
     struct walk w = walk_begin(s, now);
     int rc = 0;
 
-    w.is_listing = true;
+    w.view.is_listing = true;
     *out = (struct operation_list){ 0 };
     for (unsigned kind = 0; rc == 0 && kind < ARRAY_LEN(kinds); kind++)
         if (role_includes(role, kinds[kind].role))
@@ -743,7 +560,7 @@ int operations_get(const struct store *s, wall_ns now, enum access_role role, co
     if (o == NULL)
         return operation_say(out, OUTCOME_UNKNOWN, "%s", why->text);
     w = walk_begin(s, now);
-    w.may_quote = role_includes(role, ACCESS_ADMIN);
+    w.view.may_quote = role_includes(role, ACCESS_ADMIN);
     rc = operation_rename(out, target_name(k->target, o), out->instance);
     if (rc == 0)
         rc = derive(&w, o, out);

@@ -16,7 +16,7 @@
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/fit.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
 

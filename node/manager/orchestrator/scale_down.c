@@ -14,7 +14,7 @@
 
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/storage.h"
 
 #define RANK_TIED    3
 #define RANK_PRIMARY 4

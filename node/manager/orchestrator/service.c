@@ -16,7 +16,7 @@
 #include "node/manager/orchestrator/slot_facts.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/claims/wanted.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/store/survey.h"
 
 #define DRAIN_CHECK_NS (INT64_C(500) * 1000000)

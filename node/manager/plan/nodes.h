@@ -1,29 +1,9 @@
-/* node/manager/plan/nodes.h - The leader derives each node's state from what links and gossip report of it.
- * Pure. */
+/* node/manager/plan/nodes.h - Answers questions about nodes: their states, roles and versions. Pure. */
 #ifndef NODE_MANAGER_PLAN_NODES_H
 #define NODE_MANAGER_PLAN_NODES_H
 
 #include "node/manager/plan/plan.h"
 #include "node/shared/object/capability.h"
-
-struct liveness;
-
-NODISCARD int liveness_new(const struct control_config *cfg, struct liveness **out); /* -ENOMEM */
-void liveness_free(struct liveness *l);
-
-/* A new leader knows the liveness of no node: READY nodes stay READY for the grace time. */
-void liveness_start(struct liveness *l, mono_ns now);
-void liveness_doubt_until(struct liveness *l,
-                          uint64_t index);              /* nodes that were last written by then */
-void liveness_starved(struct liveness *l, mono_ns now); /* see control_starved() */
-void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what,
-                  mono_ns now);
-void liveness_forget(struct liveness *l, const struct id *node); /* it was removed */
-
-bool liveness_is_alive(const struct liveness *l, const struct id *node);
-
-/* Writes the states that have changed. True: there are some, so any service may be affected. */
-bool nodes_reconcile(struct liveness *l, struct plan *p);
 
 /* Nodes whose desired role is manager. */
 size_t nodes_count_managers(const struct store *s);
@@ -44,9 +24,6 @@ const char *node_name(const struct node *n);
 
 /* The first one, also if it is demoted but still a member of Raft; NULL: all have it. */
 const struct node *manager_lacking(const struct store *s, enum capability c);
-
-/* What the cluster has and this node's version would lose as a manager; NULL: nothing. */
-const char *node_cannot_store(const struct store *s, const struct node *n);
 
 /* After a node comes back up, it waits this long before taking over work from nodes that are still
  * down. Nodes that went down together usually return together, but not in the same instant. */

@@ -7,11 +7,6 @@
 
 #include "node/manager/orchestrator/service.h"
 
-const struct rotation *rotation_of(unsigned kind, const struct object *o)
-{
-    return kind == OBJECT_SECRET ? &object_secret(o)->rotation : &object_config(o)->rotation;
-}
-
 bool data_reference_at(const struct task_spec *spec, unsigned kind, size_t index,
                        struct data_reference *out)
 {

@@ -7,8 +7,7 @@
 #define NODE_MANAGER_POLICY_DATA_VERSIONS_H
 
 #include "node/manager/plan/plan.h"
-
-const struct rotation *rotation_of(unsigned kind, const struct object *o);
+#include "node/manager/plan/request.h"
 
 /* A task's reference to a secret or config: pointers into its spec. */
 struct data_reference {

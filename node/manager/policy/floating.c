@@ -20,7 +20,7 @@
 
 #include "base/invariant.h"
 #include "node/manager/scheduler/constraint.h"
-#include "node/manager/storage/claims/two_machines.h"
+#include "node/manager/storage/storage.h"
 
 const struct floating_address *floating_named(const struct store *s, const char *name)
 {

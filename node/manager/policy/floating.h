@@ -5,6 +5,7 @@
 #ifndef NODE_MANAGER_POLICY_FLOATING_H
 #define NODE_MANAGER_POLICY_FLOATING_H
 
+#include "node/manager/liveness/liveness.h"
 #include "node/manager/plan/nodes.h"
 
 void floating_reconcile(struct plan *p, const struct liveness *l);

@@ -7,14 +7,7 @@
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/policy/data_versions.h"
-#include "node/shared/object/volume_mirror.h"
-
-bool object_is_removed(unsigned kind, const struct object *o)
-{
-    if (kind == OBJECT_NETWORK)
-        return object_network(o)->pending_delete;
-    return (kind == OBJECT_SECRET || kind == OBJECT_CONFIG) && rotation_of(kind, o)->is_removed;
-}
+#include "node/manager/storage/storage.h"
 
 static bool uses(const struct service_spec *spec, unsigned kind, const struct id *id)
 {
@@ -91,8 +84,7 @@ static bool awaits_record(const struct store *store, const char *stack)
         if (!s->pending_delete && strcmp(stack_of(&s->spec), stack) == 0)
             return false;
     STORE_EACH (&it, store, OBJECT_VOLUME, struct volume, v)
-        if (volume_is_mirrored(v) && points_are_kept(&v->mirror->points) &&
-            strcmp(str_or_empty(v->stack), stack) == 0)
+        if (volume_keeps_points(v) && strcmp(str_or_empty(v->stack), stack) == 0)
             return true;
     return false;
 }

@@ -9,9 +9,7 @@
 #define NODE_MANAGER_POLICY_REMOVED_H
 
 #include "node/manager/plan/plan.h"
-
-/* False for objects of other kinds. */
-bool object_is_removed(unsigned kind, const struct object *o);
+#include "node/manager/plan/request.h"
 
 /* Borrows the newest removed object that had this name; NULL: none. */
 const struct object *removed_find_name(const struct store *store, unsigned kind, const char *name);

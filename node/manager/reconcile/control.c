@@ -19,8 +19,9 @@
 #include "node/manager/images/image_keepers.h"
 #include "node/manager/keys/gossip_key.h"
 #include "node/manager/keys/root_key.h"
+#include "node/manager/liveness/conditions.h"
+#include "node/manager/liveness/liveness.h"
 #include "node/manager/orchestrator/service.h"
-#include "node/manager/plan/conditions.h"
 #include "node/manager/plan/plan.h"
 #include "node/manager/policy/floating.h"
 #include "node/manager/policy/policies.h"
@@ -31,11 +32,9 @@
 #include "node/manager/reconcile/work_queue.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/stacks/stacks.h"
-#include "node/manager/storage/claims/follow.h"
-#include "node/manager/storage/claims/pause.h"
-#include "node/manager/storage/volumes/copies.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/allow.h"
-#include "node/shared/object/volume_mirror.h"
 #include "node/shared/object/work.h"
 #include "node/shared/store/survey.h"
 
@@ -246,7 +245,7 @@ static bool has_left_mirror_node(const struct volume *before, const struct volum
 {
     return volume_is_mirrored(before) &&
            (!volume_is_mirrored(after) ||
-            !id_equal(&before->mirror->set.mirror.node_id, &after->mirror->set.mirror.node_id));
+            !id_equal(volume_mirror_node(before), volume_mirror_node(after)));
 }
 
 /* That is among the rules of other services' tasks. */
@@ -268,7 +267,7 @@ static void forget_node(struct control *c, const struct id *node)
 
 static bool stack_concerns_volumes(const struct stack *st)
 {
-    return st != NULL && (st->backups.settings != NULL || st->deploy.data.phase == DATA_FETCHING);
+    return st != NULL && (stack_has_backups(st) || st->deploy.data.phase == DATA_FETCHING);
 }
 
 static void mark_change(struct control *c, const struct store_change *change)

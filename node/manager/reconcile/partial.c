@@ -8,7 +8,7 @@
 
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/claims/wanted.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/allow.h"
 
 /* One more than can be changed, so that the pass notices that it is unfinished. */

@@ -2,6 +2,8 @@
  * had from the last change of its object. */
 #include "node/manager/reconcile/times.h"
 
+#include "node/manager/storage/hooks.h"
+
 #define TOLERANCE_NS (60 * (wall_ns)NS_PER_S)
 #define NEVER_SET_NS (INT64_C(365) * 24 * 3600 * 1000000000) /* before the cluster's creation */
 
@@ -70,13 +72,13 @@ static void correct_stack(struct correction c, struct stack *st)
 
 static void correct_volume(struct correction c, struct volume *v)
 {
-    correct_event(c, &v->last_move.ended_at);
-    if (v->move != NULL)
-        correct_event(c, &v->move->copy.since);
-    if (v->standby != NULL)
-        correct_event(c, &v->standby->copy.since);
-    correct_deadline(c, &v->backup.next_at);
-    correct_deadline(c, &v->backup.drop_at);
+    const struct volume_times times = volume_times(v);
+
+    for (size_t i = 0; i < ARRAY_LEN(times.events); i++)
+        if (times.events[i] != NULL)
+            correct_event(c, times.events[i]);
+    for (size_t i = 0; i < ARRAY_LEN(times.deadlines); i++)
+        correct_deadline(c, times.deadlines[i]);
 }
 
 static void correct(struct plan *p, unsigned kind, const struct object *o)

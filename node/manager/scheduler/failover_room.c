@@ -13,8 +13,7 @@
 
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/manager/storage/storage.h"
 
 typedef void (*visit_task)(void *ctx, const struct task *t, const struct volume *v);
 
@@ -105,11 +104,11 @@ static void keep(void *keeping, const struct task *t, const struct volume *v)
 {
     struct keeping *k = keeping;
     struct candidate *holder = schedule_candidate(k->s, &v->node_id);
-    struct candidate *mirror = schedule_candidate(k->s, &v->mirror->set.mirror.node_id);
+    struct candidate *mirror = schedule_candidate(k->s, volume_mirror_node(v));
 
     if (holder == NULL || node_is_down(holder->node)) {
         /* Without a mirror in sync, no failover is coming. */
-        if (mirror != NULL && v->mirror->set.is_in_sync)
+        if (mirror != NULL && volume_has_two_copies(v))
             add_task(&mirror->awaited, t, mirror->node);
         return;
     }
@@ -171,7 +170,7 @@ static void count_other(void *others, const struct task *t, const struct volume 
         id_equal(&v->node_id, node) && !id_equal(&t->node_id, node) &&
         (id_is_none(&t->node_id) || task_volume_find(&t->volumes, v->name) != NULL);
     const bool would_arrive = o->holder != NULL && id_equal(&v->node_id, o->holder) &&
-                              id_equal(&v->mirror->set.mirror.node_id, node);
+                              id_equal(volume_mirror_node(v), node);
 
     if ((is_arriving || would_arrive) && !group_has(o->group, v))
         add_task(&o->candidate->awaited, t, o->candidate->node);

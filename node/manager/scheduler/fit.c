@@ -5,7 +5,7 @@
 
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/storage.h"
 
 static bool mounts_group(const struct plan *p, const struct task *t, const struct group *g)
 {

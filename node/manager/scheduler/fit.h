@@ -4,7 +4,7 @@
 #define NODE_MANAGER_SCHEDULER_FIT_H
 
 #include "node/manager/scheduler/schedule.h"
-#include "node/manager/storage/claims/task_group.h"
+#include "node/manager/storage/storage.h"
 
 enum fit_question {
     FIT_AT_ALL,     /* could they run there once host ports and disk space are free? */

@@ -13,6 +13,7 @@
 
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/sidecar.h"
 

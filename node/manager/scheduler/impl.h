@@ -4,8 +4,7 @@
 #define NODE_MANAGER_SCHEDULER_IMPL_H
 
 #include "node/manager/scheduler/schedule.h"
-#include "node/manager/storage/claims/task_group.h"
-#include "node/manager/storage/claims/wanted.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/store/survey.h"
 
 /* A task that got a node in this pass, or claimed room there. The store's index of the node lacks it. */

@@ -12,9 +12,8 @@
 #include <string.h>
 
 #include "node/manager/scheduler/fit.h"
-#include "node/manager/storage/claims/wanted.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/stack.h"
-#include "node/shared/object/volume_mirror.h"
 
 /* A disk with at least AMPLE_ROOM free never counts as small, however large the other nodes' disks
  * are. AMPLE_MEMORY is the same threshold for memory. See is_small(). */
@@ -87,9 +86,8 @@ const char *volume_stack(struct plan *p, const struct volume *v)
 
 static void count_volume(struct pairs *all, const struct volume *v)
 {
-    const struct volume_mirror *m = v->mirror;
-    const struct mirror_copy *copies[] = { &m->set.holder, &m->set.mirror };
-    const uint64_t size = MAX(m->size, m->set.size);
+    const struct volume_footprint f = volume_footprint(v);
+    const uint64_t size = MAX(f.wanted_size, f.size);
     const bool is_of_group = all->needs.group != NULL && group_has(all->needs.group, v);
     const bool is_of_stack = !is_of_group && !str_is_empty(all->needs.stack) &&
                              strcmp(volume_stack(all->plan, v), all->needs.stack) == 0;
@@ -101,15 +99,15 @@ static void count_volume(struct pairs *all, const struct volume *v)
         s->held++;
         s->held_of_stack += is_of_stack;
     }
-    for (size_t i = 0; i < ARRAY_LEN(copies); i++) {
-        if ((s = site_of(all, &copies[i]->node_id)) == NULL)
+    for (size_t i = 0; i < ARRAY_LEN(f.copies); i++) {
+        if ((s = site_of(all, f.copies[i].node)) == NULL)
             continue;
         s->copies++;
         s->copies_of_stack += is_of_stack;
         s->of_group += is_of_group ? size : 0;
-        s->has_relayed_copy = s->has_relayed_copy || m->is_relayed || m->relayed_nodes.count > 0;
-        if (mirror_copy_is_made(copies[i]))
-            s->measures[MEASURE_CAPACITY] += s->measures[MEASURE_ROOM] == 0 ? 0 : m->set.size;
+        s->has_relayed_copy = s->has_relayed_copy || f.has_used_relay;
+        if (f.copies[i].is_made)
+            s->measures[MEASURE_CAPACITY] += s->measures[MEASURE_ROOM] == 0 ? 0 : f.size;
         else
             s->unmade += size;
     }
@@ -228,8 +226,7 @@ static bool has_used_relay(const struct pairs *all, const struct site *a, const 
         const struct volume *v = object_volume(all->volumes.items[i]);
 
         if (volume_is_mirrored(v) && id_equal(&v->node_id, &a->node->id) &&
-            ((v->mirror->is_relayed && id_equal(&v->mirror->set.mirror.node_id, &b->id)) ||
-             lists(&v->mirror->relayed_nodes, b)))
+            volume_was_relayed_to(v, &b->id))
             return true;
     }
     return false;

@@ -6,9 +6,7 @@
 #include <string.h>
 
 #include "node/manager/scheduler/constraint.h"
-#include "node/manager/storage/claims/recovery.h"
-#include "node/manager/storage/claims/stray.h"
-#include "node/manager/storage/claims/wanted.h"
+#include "node/manager/storage/storage.h"
 
 #define REASON_MAX 512
 #define UNSUITABLE "no suitable node"

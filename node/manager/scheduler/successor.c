@@ -6,8 +6,7 @@
 
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/manager/storage/storage.h"
 
 /* --- Which spec */
 

@@ -12,7 +12,7 @@
 #include "base/unconst.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/impl.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/store/acts_as.h"
 
 /* Returns whether the predecessor `old` has run with a volume of this name without having its

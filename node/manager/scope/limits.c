@@ -10,10 +10,9 @@
 #include "base/err.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scope/impl.h"
-#include "node/manager/storage/claims/wanted.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/points_wish.h"
 #include "node/shared/object/sidecar.h"
-#include "node/shared/object/volume_mirror.h"
 
 /* The client chooses the numbers, so sums and products stop at the largest value instead of wrapping around. */
 static uint64_t sum(uint64_t a, uint64_t b)
@@ -210,16 +209,6 @@ static bool is_of_grant(const struct grant *g, const struct node_volume *v)
     return scope_has_stack(g, str_or_empty(v->stack));
 }
 
-/* A mirrored volume takes its whole size and the budget of its points. A plain one takes what its
- * nodes have measured. */
-static uint64_t size_of(const struct volume *v)
-{
-    if (v->mirror == NULL)
-        return v->size;
-    return MAX(v->size, v->mirror->size) +
-           points_command_of(&v->mirror->points, v->mirror->size).budget;
-}
-
 static void add_volumes(struct demand *d, const struct grant *g)
 {
     const struct store *s = d->plan.store;
@@ -227,7 +216,7 @@ static void add_volumes(struct demand *d, const struct grant *g)
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (scope_has_stack(g, str_or_empty(v->stack)))
-            (void)add_size(d, v->name, size_of(v));
+            (void)add_size(d, v->name, volume_disk_use(v));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const struct node_volume_list *all = &n->description.volumes.list;
 

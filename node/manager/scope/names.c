@@ -27,7 +27,7 @@
 #include "base/text/parse.h"
 #include "base/text/reference.h"
 #include "node/manager/scope/impl.h"
-#include "node/manager/storage/claims/owner.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sidecar.h"
 

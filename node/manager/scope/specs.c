@@ -16,6 +16,7 @@
 #include "base/fields/walk.h"
 #include "base/text/scan.h"
 #include "node/manager/scope/impl.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
@@ -145,7 +146,7 @@ static bool has_label(const struct service_spec *s, const char *key, const char 
 static int check_stack_backups(const struct scope_check *sc, const struct service_spec *s)
 {
     const struct stack *st = object_stack(store_find_name(sc->store, OBJECT_STACK, stack_of(s)));
-    const struct backup_settings *set = st == NULL ? NULL : st->backups.settings;
+    const struct backup_settings *set = stack_backup_settings(st);
 
     if (set != NULL && has_label(s, LABEL_BACKUP_REPOSITORY, set->repository) &&
         has_label(s, LABEL_BACKUP_HOST_KEY, set->host_key) &&

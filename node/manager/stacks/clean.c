@@ -11,7 +11,7 @@
 
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/stacks/impl.h"
-#include "node/manager/storage/protection/protection.h"
+#include "node/manager/storage/requests.h"
 
 #define REMOVALS_MAX 1024 /* in one transaction */
 

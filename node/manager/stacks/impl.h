@@ -189,8 +189,8 @@ NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struc
  * Volumes that failed to save the point are added to `without_point` in the stack's last
  * revision. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
-/* Whether any volume of the stack may delay unsynced writes for longer than the default 1 s. */
-bool protect_has_write_delay(const struct store *s, const char *stack);
+/* How long the stack's volumes need before they can save a point; 0: no longer than usual. */
+int64_t protect_point_lead(const struct store *s, const char *stack);
 
 /* As deploy_advance(), for a stack whose last revision is STACK_PROTECTING. */
 NODISCARD int protect_advance(struct admit *a, const struct stack *st, wall_ns listens_since);

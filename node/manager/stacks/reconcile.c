@@ -4,7 +4,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/manager/stacks/impl.h"
-#include "node/manager/storage/stack_backup/impl.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 
 #define WATCH_NS (200 * NS_PER_MS) /* the interval between checks of a deploy's services */
 #define SWEEP_NS (60 * NS_PER_S)
@@ -43,7 +44,7 @@ static bool is_abandoned(const struct store *s, const struct stack *st, wall_ns 
     struct store_iter it;
 
     if (stack_is_deploying(st) || stack_is_trial(st) || now - st->updated_at < KEEP_NS ||
-        !str_is_empty(st->backups.trial.proven))
+        stack_has_proven_backup(st))
         return false;
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (is_of_stack(&service->spec.labels, st->name))

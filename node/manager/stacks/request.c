@@ -9,7 +9,8 @@
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/orchestrator/kept_volumes.h"
 #include "node/manager/stacks/impl.h"
-#include "node/manager/storage/stack_backup/impl.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/oidc/issuer.h"
 
@@ -293,7 +294,7 @@ int admit_stack_retire(struct admit *a, const char *name)
     struct stack next = { 0 };
     int rc;
 
-    if (st == NULL || str_is_empty(st->backups.trial.proven))
+    if (st == NULL || !stack_has_proven_backup(st))
         return admit_stack_remove(a, name);
     rc = fields_copy(&stack_type, st, &next);
     if (rc == 0 && stack_is_deploying(st))
@@ -315,7 +316,7 @@ int admit_stack_remove(struct admit *a, const char *name)
     rc = past_keep(a, st);
     is_kept = rc == 1;
     if (rc >= 0)
-        rc = saving_drop_content(a, &st->backups.saving);
+        rc = backups_forget(a, st);
     if (rc >= 0)
         rc = transaction_remove(a->out, OBJECT_STACK, stack_object(st));
     for (size_t i = 0; rc == 0 && i < st->revisions.count; i++) {

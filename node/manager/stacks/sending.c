@@ -19,10 +19,6 @@
  *   - The deploy waits at least this long after T, because nodes of older releases do not confirm
  *     that they have saved the point. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
-/* How far ahead a deploy schedules its rewind point if a volume has a write delay. Such a volume
- * buffers writes in memory, and its node must flush them before saving the rewind point. A slow SD
- * card may need this long for the flush. */
-#define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
 /* Determines how many service specs a deploy may put into one Raft log entry:
  * 1 + steps / STEPS_PER_SPEC. Large deploys need this batching, because every entry repeats the
  * list of all steps. With one spec per entry, N services would take N entries of size O(N). */
@@ -227,8 +223,7 @@ static int await_point(struct run *r, struct stack_step *s)
     d->point_at = 0;
     if (s->has_point || d->is_undoing || (last->point_at != 0 && !s->is_job))
         return 0;
-    at = r->a->wall +
-         (protect_has_write_delay(r->a->store, r->st.name) ? FLUSH_LEAD_NS : POINT_LEAD_NS);
+    at = r->a->wall + MAX(POINT_LEAD_NS, protect_point_lead(r->a->store, r->st.name));
     rc = protect_mark_point(
         r->a, r->st.name,
         &(struct point_mark){ .time = at,

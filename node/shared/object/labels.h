@@ -10,6 +10,7 @@
 #define NODE_SHARED_OBJECT_LABELS_H
 
 #include "base/fields/fields.h"
+#include "mirror/state/points_command.h"
 
 struct service_spec;
 
@@ -81,7 +82,6 @@ struct service_spec;
 #define LABEL_VOLUME_MIRROR_WRITES      "shoal.volume.mirror.writes"
 #define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
 #define LABEL_VOLUME_REWIND             "shoal.volume.rewind"
-#define LABEL_VOLUME_REWIND_SPACE       "shoal.volume.rewind-space"
 #define LABEL_VOLUME_WRITE_DELAY        "shoal.volume.write-delay"
 #define LABEL_SURVIVE                   "shoal.survive"
 #define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"

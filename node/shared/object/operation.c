@@ -667,3 +667,12 @@ int operation_of_drain(struct operation *op, const struct node *n, const struct 
                                left->volumes[i].name, op->target, left->volumes[i].last_move.error);
     return rc < 0 ? rc : str_set(&op->phase, "moving tasks");
 }
+
+int operation_add_detail(struct operation *op, const char *first, const char *second)
+{
+    char line[OPERATION_TEXT_MAX + 1];
+
+    (void)snprintf(line, sizeof(line), "%.1000s; %.500s", first, second);
+    utf8_repair(line); /* the limit may have cut a character */
+    return op->details.count < OPERATION_DETAILS_MAX ? str_list_append(&op->details, line) : 0;
+}

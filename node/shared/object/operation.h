@@ -100,6 +100,9 @@ NODISCARD int operation_set_revision(struct operation *op, uint64_t revision);
 NODISCARD int operation_count(struct operation *op, const char *phase, uint64_t done,
                               uint64_t total, const char *unit);
 
+/* Appends the detail "FIRST; SECOND", unless the list is full. */
+NODISCARD int operation_add_detail(struct operation *op, const char *first, const char *second);
+
 /* Sets the state and the message. */
 NODISCARD int operation_say(struct operation *op, enum outcome_state state, const char *format, ...)
     PRINTF_LIKE(3, 4);

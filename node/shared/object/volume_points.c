@@ -2,10 +2,6 @@
  * on the age and size of points, and finds a time to which several volumes can all be rewound. */
 #include "node/shared/object/volume_points.h"
 
-FIELDS_ENUM_DEFINE(rewind_step, REWIND_STEP_LIST);
-FIELDS_DEFINE(points_command, POINTS_COMMAND_FIELDS);
-FIELDS_ENUM_DEFINE(rewind_outcome, REWIND_OUTCOME_LIST);
-FIELDS_DEFINE(points_status, POINTS_STATUS_FIELDS);
 FIELDS_DEFINE(volume_rewind, VOLUME_REWIND_FIELDS);
 FIELDS_DEFINE(points_aside, POINTS_ASIDE_FIELDS);
 FIELDS_DEFINE(point_pin, POINT_PIN_FIELDS);

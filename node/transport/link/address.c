@@ -8,6 +8,7 @@
 #include <uv.h>
 
 #include "base/err.h"
+#include "base/sys/socket.h"
 #include "base/text/endpoint.h"
 
 #define HOST_CAP 256
@@ -24,16 +25,7 @@ int address_split(const char *text, char *host, uint16_t *port)
 
 int address_parse(const char *text, struct sockaddr_storage *out)
 {
-    char host[HOST_CAP];
-    uint16_t port;
-
-    if (address_split(text, host, &port) < 0)
-        return ERR_INVALID;
-    memset(out, 0, sizeof(*out));
-    if (uv_ip4_addr(host, port, (struct sockaddr_in *)out) == 0 ||
-        uv_ip6_addr(host, port, (struct sockaddr_in6 *)out) == 0)
-        return 0;
-    return ERR_INVALID;
+    return socket_address_parse(text, LINK_PORT, out);
 }
 
 void address_unmap(struct sockaddr_storage *address)

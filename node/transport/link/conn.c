@@ -21,11 +21,11 @@
 #include <sodium.h>
 
 #include "base/check.h"
+#include "base/crypto/record.h"
 #include "base/err.h"
 #include "node/transport/link/address.h"
 #include "node/transport/link/conn_priv.h"
 #include "node/transport/link/handshake.h"
-#include "node/transport/link/record.h"
 #include "node/transport/link/tunnel.h"
 
 static void arm_timer(struct conn *c);

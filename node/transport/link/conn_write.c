@@ -5,10 +5,10 @@
  * kernel; only what it does not take is copied and waited for. TCP_NOTSENT_LOWAT keeps the kernel
  * from swallowing more than it can send soon, so that what is urgent tomorrow does not queue behind
  * what is bulk today. */
+#include "base/crypto/record.h"
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/transport/link/conn_priv.h"
-#include "node/transport/link/record.h"
 #include "node/transport/link/tunnel.h"
 
 static void on_written(uv_write_t *req, int status)

@@ -12,7 +12,7 @@ enum files_kind {
     FILES_WRITE,
     FILES_EXPORT,
     FILES_CHANGES,
-    /* These concern the copy of a mirrored volume instead of a container: volumes/points.c. */
+    /* These concern the copy of a mirrored volume instead of a container: storage/rewind/points.c. */
     FILES_LIST_POINTS,
     FILES_READ_POINT,
     FILES_COPY_POINT, /* into the new volume that `path` names */

@@ -5,7 +5,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-#include "runtime/host/mount_tree.h"
+#include "base/sys/mount_tree.h"
 
 static bool needs_copy(const struct container *c, const struct container_mount *m)
 {

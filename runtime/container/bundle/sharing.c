@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/mount_tree.h"
 #include "base/sys/process.h"
 #include "runtime/host/devices.h"
-#include "runtime/host/mount_tree.h"
 #include "runtime/spec/access.h"
 
 /* "" = its /dev/shm exists only inside it. */

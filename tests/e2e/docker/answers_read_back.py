@@ -14,7 +14,7 @@ PLAIN = {"s": "x", "i": 7, "b": True, "o": {}, "a": ["x"]}
 
 
 def fields_of(route):
-    text = pathlib.Path("../../unit/node_api/docker_requests.txt").read_text()
+    text = pathlib.Path("../../unit/node/daemon/api/docker_requests.txt").read_text()
     words = re.search(rf"^{re.escape(route)}\n((?: .*\n)+)", text, re.M)[1].split()
     return [word.split(":") for word in words if word[0] not in "?#"]
 

@@ -29,7 +29,7 @@ static const char *kind_text(const struct credential *c)
     return enum_text(&credential_kind_names, (int)c->kind);
 }
 
-static void refuse(struct request *r, const struct question *q, int err)
+static void refuse_question(struct request *r, const struct question *q, int err)
 {
     char message[MESSAGE_MAX];
 
@@ -91,7 +91,7 @@ static void on_answer(void *owner, int err, const struct grant *g)
     } else {
         if (!request_is_over(r)) {
             if (err < 0)
-                refuse(r, q, err);
+                refuse_question(r, q, err);
             else
                 begin_lease(r, q, g);
             request_resume(r);

@@ -21,7 +21,7 @@
 #include "node/shared/backup/backup.h"
 #include "node/shared/object/fixed_texts.h"
 
-static void refuse(struct request *r, unsigned status, const char *message)
+static void answer_refusal(struct request *r, unsigned status, const char *message)
 {
     r->refusal = status;
     (void)snprintf(r->message, sizeof(r->message), "%s", message);
@@ -72,7 +72,7 @@ static void find_route(struct request *r, const char *method)
         return;
     }
     if (rc < 0 || path[0] != '/') {
-        refuse(r, MHD_HTTP_BAD_REQUEST, "malformed path");
+        answer_refusal(r, MHD_HTTP_BAD_REQUEST, "malformed path");
         return;
     }
     r->names_version = path != r->path;
@@ -90,11 +90,11 @@ static void find_route(struct request *r, const char *method)
     }
     unserved = r->api->router->unserved(method, r->path);
     if (unserved != NULL)
-        refuse(r, MHD_HTTP_NOT_IMPLEMENTED, unserved);
+        answer_refusal(r, MHD_HTTP_NOT_IMPLEMENTED, unserved);
     else if (other_method)
-        refuse(r, MHD_HTTP_METHOD_NOT_ALLOWED, "method not allowed");
+        answer_refusal(r, MHD_HTTP_METHOD_NOT_ALLOWED, "method not allowed");
     else
-        refuse(r, MHD_HTTP_NOT_FOUND, "page not found");
+        answer_refusal(r, MHD_HTTP_NOT_FOUND, "page not found");
 }
 
 static void refuse_role(struct request *r)
@@ -110,11 +110,11 @@ void request_authorize(struct request *r, unsigned refusal, const char *message)
 {
     r->is_identified = true;
     if (refusal != 0)
-        refuse(r, refusal, message);
+        answer_refusal(r, refusal, message);
     else if (r->route == NULL)
         ; /* it is refused already */
     else if (audit_begin(r) < 0)
-        refuse(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
+        answer_refusal(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
     else if (!role_has_route(r->role, r->route))
         refuse_role(r);
 }
@@ -171,7 +171,7 @@ struct request *request_new(struct api *api, struct MHD_Connection *conn, const 
     list_push_back(&api->requests, &r->link);
     api->pending++;
     if (!is_text(r))
-        refuse(r, MHD_HTTP_BAD_REQUEST, "path and query must be UTF-8");
+        answer_refusal(r, MHD_HTTP_BAD_REQUEST, "path and query must be UTF-8");
     else
         find_route(r, method);
     check_client(r);

@@ -8,8 +8,8 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
-#include "node/manager/operations/cancel.h"
 #include "node/manager/operations/operations.h"
+#include "node/manager/storage/requests.h"
 
 json_t *operations_json(const struct request *r)
 {

@@ -14,7 +14,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/manager/storage/replication/takeover.h"
+#include "node/manager/storage/takeover/takeover.h"
 
 #define STEP_MS   100
 #define DEMOTE_NS (5 * NS_PER_S)

@@ -1,4 +1,4 @@
-/* Lets the survivor of two machines continue alone. node/manager/storage/replication/takeover.h decides.
+/* Lets the survivor of two machines continue alone. node/manager/storage/takeover/takeover.h decides.
  *
  *     the choice is stored -> a manager: becomes the only one       -> takeover_next() -> the file is removed
  *                          -> a worker:  leaves, creates a cluster  ->
@@ -22,7 +22,7 @@
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/replication/takeover.h"
+#include "node/manager/storage/takeover/takeover.h"
 #include "node/manager/storage/volumes/moments.h"
 #include "node/worker/storage/copier.h"
 

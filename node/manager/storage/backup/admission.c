@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/admission/impl.h"
 #include "node/manager/storage/backup/backup_jobs.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/protection/protection.h"
+#include "node/manager/storage/requests.h"
 
 static bool has_service_with_backups(const struct store *s, const struct volume *v)
 {

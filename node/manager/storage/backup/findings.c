@@ -1,13 +1,12 @@
-/* Reports backups of volumes and stacks that fail or are overdue, and trial restores (tests of a
+/* Reports backups of volumes that fail or are overdue, and trial restores (tests of a
  * backup) that have failed. For a volume with backups of its own, also reports the age of the last
  * good backup. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/time/time_text.h"
-#include "node/manager/explain/health.h"
 #include "node/manager/storage/claims/recovery.h"
-#include "node/manager/storage/stack_backup/stack_backup.h"
+#include "node/manager/storage/hooks.h"
 
 /* A volume's backup is reported as late once it is overdue by more than this. */
 #define LATE_NS       (600 * (int64_t)NS_PER_S)
@@ -59,28 +58,6 @@ static void check_trial(const struct volume *v, wall_ns now, struct cluster_heal
                          "a backup of volume %s was restored and started, %s ago", v->name, age);
 }
 
-/* Reports problems with the backups of a stack. A backup may upload for hours, so it counts as late
- * only after a day. */
-static void check_stack(const struct stack *st, wall_ns now, struct cluster_health *out)
-{
-    const struct stack_backups *b = &st->backups;
-    const struct errmsg keys = stack_keys_problem(st);
-    const bool is_late = b->next_at != 0 && now > b->next_at + TRIAL_LATE_NS;
-    char outline[BACKUP_ERROR_MAX + 1];
-
-    if (keys.text[0] != '\0')
-        finding_add(out, FINDING_STACK_KEYS, &st->id, "%.700s", keys.text);
-    if (!str_is_empty(b->error) || is_late)
-        finding_add_with(out, FINDING_STACK_BACKUP_FAILS, &st->id, PARTICULARS(st->name),
-                         "the backups of stack %s fail: %.640s", st->name,
-                         str_or(backup_error_outline(b->error, outline),
-                                "the scheduled backup is a day overdue"));
-    if (!str_is_empty(b->trial.error))
-        finding_add_with(out, FINDING_STACK_TRIAL_FAILED, &st->id, PARTICULARS(st->name),
-                         "the trial restore of stack %s failed: %.640s", st->name,
-                         backup_error_outline(b->trial.error, outline));
-}
-
 /* For a volume that awaits a restore, the advice to back it up would be wrong. */
 int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out)
 {
@@ -93,7 +70,5 @@ int health_check_backups(const struct store *s, wall_ns now, struct cluster_heal
         if (volume_has_trials(v) && v->backup.good_at != 0)
             check_trial(v, now, out);
     }
-    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
-        check_stack(st, now, out);
     return out->err;
 }

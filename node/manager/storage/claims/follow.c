@@ -3,7 +3,7 @@
  *
  * Each node reports a list of its volumes, with the size and the creation time (`made_at`) of
  * each. The creation time tells a volume from another volume of the same name. */
-#include "node/manager/storage/claims/follow.h"
+#include "node/manager/storage/hooks.h"
 
 #include <string.h>
 

@@ -5,16 +5,7 @@
 #ifndef NODE_MANAGER_STORAGE_CLAIMS_MIRROR_SIZE_H
 #define NODE_MANAGER_STORAGE_CLAIMS_MIRROR_SIZE_H
 
-#include "node/manager/storage/claims/wanted.h"
-
-/* Returns `w`, with the size for its first image on `holder` if Shoal chooses that size and the volume is not
- * mirrored yet. */
-struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wanted_volume *w,
-                                          const struct node *holder);
-
-/* Returns the minimum size of volume `w` on any node. If Shoal chooses the size, the volume may be
- * created larger on a node with plenty of free space. */
-uint64_t mirror_size_at_least(const struct wanted_volume *w);
+#include "node/manager/storage/storage.h"
 
 /* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v);

@@ -3,8 +3,11 @@
 #include "node/manager/storage/claims/obstacle.h"
 
 #include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 
 #include "node/manager/plan/nodes.h"
+#include "node/manager/storage/hooks.h"
 #include "node/shared/object/volume_mirror.h"
 
 bool rewind_may_leave_holder(const struct volume *v)
@@ -127,4 +130,20 @@ struct obstacle removal_obstacle(const struct volume *v)
                "old data on the node",
                v->name);
     return out;
+}
+
+void volume_pause_errors(const struct store *s, const struct volume *v, char out[PAUSE_ERRORS_MAX])
+{
+    out[0] = '\0';
+    for (enum activity a = 0; a < ACTIVITY_OPERATION_COUNT && volume_is_paused(v); a++) {
+        const size_t len = strlen(out);
+        struct obstacle o;
+
+        if (!volume_is_doing(v, a))
+            continue;
+        o = activity_obstacle(s, v, a);
+        if (o.error.text[0] != '\0')
+            (void)snprintf(out + len, PAUSE_ERRORS_MAX - len, "; %s; %s", o.error.text,
+                           o.way_out.text);
+    }
 }

@@ -2,21 +2,7 @@
 #ifndef NODE_MANAGER_STORAGE_CLAIMS_OWNER_H
 #define NODE_MANAGER_STORAGE_CLAIMS_OWNER_H
 
-#include "node/manager/plan/plan.h"
-
-struct volume_owner {
-    bool is_own;       /* its claim or a label says that one of the asking stacks has the volume */
-    const char *other; /* a stack outside those that has it; borrowed from the store; NULL: none */
-    bool has_unlabelled_copy; /* a node has data of that name, and no record says whose it is */
-};
-
-/* `source` is that of a mount, and may end with the template of a task's slot.  -ENOMEM */
-NODISCARD int volume_find_owner(const struct store *s, const char *source,
-                                const struct str_list *stacks, struct volume_owner *out);
-
-/* Returns 1 if a spec of one of the stacks mounts the volume already, or else 0.  -ENOMEM */
-NODISCARD int volume_is_used_by(const struct store *s, const char *source,
-                                const struct str_list *stacks);
+#include "node/manager/storage/storage.h"
 
 /* A volume that a stack's file defines for that stack, although it is another stack's. */
 struct volume_mixup {

@@ -1,5 +1,5 @@
 /* Keeps tasks from getting a node while their volume changes its holder. */
-#include "node/manager/storage/claims/pause.h"
+#include "node/manager/storage/storage.h"
 
 #include <errno.h>
 

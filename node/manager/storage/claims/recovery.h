@@ -5,8 +5,6 @@
 
 #include "node/manager/storage/claims/claim.h"
 
-#define RECOVERY_TEXT_MAX 768
-
 /* True if the holder is down or removed, or has lost the volume. */
 bool volume_is_lost(const struct store *s, const struct volume *v);
 
@@ -28,11 +26,6 @@ void standby_arguments(const struct store *s, const struct volume *v, const stru
 
 /* The time of the standby copy that a failover would use; 0: there is none. */
 wall_ns failover_time(const struct store *s, const struct volume *v);
-
-/* The failover and the restore that are possible, each followed by ", or "; else "". With `now` 0 it has
- * times instead of ages, for a text that is stored. */
-void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns now,
-                          char out[RECOVERY_TEXT_MAX]);
 
 /* True if a failover would use its mirror, and not a standby copy. */
 bool volume_prefers_mirror(const struct store *s, const struct volume *v);

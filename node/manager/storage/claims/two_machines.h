@@ -17,7 +17,8 @@
 #ifndef NODE_MANAGER_STORAGE_CLAIMS_TWO_MACHINES_H
 #define NODE_MANAGER_STORAGE_CLAIMS_TWO_MACHINES_H
 
-#include "node/manager/plan/plan.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 
 /* Returns the worker of a two-node cluster, if that worker has a copy of the mirrored volume `v`
  * and runs a version of Shoal that can take over. Otherwise returns NULL. */
@@ -27,25 +28,5 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
  * manager that has just started does not know whether the worker has taken over meanwhile. The wait
  * ends when the worker reports or is marked down. */
 bool two_machines_await_worker(const struct plan *p, const struct volume *v);
-
-/* Marks the volume copies on `node` as in doubt. Acts only on the worker of a two-node cluster,
- * because that worker may have continued alone as a new cluster. Call it when a node is marked down
- * without ever having reported to this manager process. */
-void two_machines_doubt_copies(struct plan *p, const struct id *node);
-
-/* Pauses the manager's node and kills its tasks, if the worker is known to have continued alone as
- * a new cluster. Also sets the worker's `has_taken_over` flag. The pause lasts at least until a
- * user removes the worker or adds a node.
- *
- * Call it for each node; it acts only when `node` is that worker. */
-void two_machines_fence(struct plan *p, const struct id *node);
-
-/* Returns the worker of a two-node cluster if it may be running as a separate cluster, or else
- * NULL. That is the case after a known takeover. It is also suspected while the worker is down and
- * a mirrored volume's sync state is in doubt.
- *
- * Such a worker may be using the cluster's floating addresses, so the manager must not assign
- * them. */
-const struct node *two_machines_rival(const struct store *s);
 
 #endif /* NODE_MANAGER_STORAGE_CLAIMS_TWO_MACHINES_H */

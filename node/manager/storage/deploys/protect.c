@@ -390,14 +390,19 @@ static bool serves_stack(const struct store *s, const struct volume *v, const ch
     return false;
 }
 
-bool protect_has_write_delay(const struct store *s, const char *stack)
+/* How far ahead a deploy schedules its rewind point if a volume has a write delay. Such a volume
+ * buffers writes in memory, and its node must flush them before saving the rewind point. A slow SD
+ * card may need this long for the flush. */
+#define FLUSH_LEAD_NS (10 * (int64_t)NS_PER_S)
+
+int64_t protect_point_lead(const struct store *s, const char *stack)
 {
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (volume_is_mirrored(v) && v->mirror->write_delay_s != 0 && serves_stack(s, v, stack))
-            return true;
-    return false;
+            return FLUSH_LEAD_NS;
+    return 0;
 }
 
 int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark)

@@ -2,7 +2,7 @@
 #include "node/manager/storage/protection/protection.h"
 
 #include "base/utf8.h"
-#include "node/manager/explain/impl.h"
+#include "node/manager/storage/hooks.h"
 
 static void check_volume(const struct volume *v, struct cluster_health *out)
 {

@@ -4,6 +4,7 @@
 #define NODE_MANAGER_STORAGE_PROTECTION_PROTECTION_H
 
 #include "node/manager/plan/plan.h"
+#include "node/manager/storage/requests.h"
 #include "node/shared/object/volume_mirror.h"
 
 /* The error message for a new backup password or credentials that do not work. It is a printf
@@ -19,8 +20,6 @@ bool protection_is_asked(const struct service_spec *spec);
 /* Whether the spec's backup labels configure backups of the whole stack. */
 bool protection_is_of_stack(const struct service_spec *spec);
 bool protection_differs(const struct service_spec *a, const struct service_spec *b);
-bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
-                            const char *name);
 
 /* Whether the command of a hook or trial of `v` may run in a container of that service. One that came from the
  * label `key` may run only in a service that has it, because another may have more rights than its author. */

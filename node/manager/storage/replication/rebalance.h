@@ -4,6 +4,7 @@
 #define NODE_MANAGER_STORAGE_REPLICATION_REBALANCE_H
 
 #include "node/manager/storage/claims/task_group.h"
+#include "node/manager/storage/requests.h"
 #include "node/shared/object/answers.h"
 
 /* The reason for choosing swaps:
@@ -30,8 +31,6 @@ struct swaps rebalance_choose(struct plan *p, enum rebalance_cause cause);
 /* Begins the swaps at a user's request, and appends an entry for each volume to `out`.  -ENOMEM */
 NODISCARD int rebalance_request(struct plan *p, struct begun_move_list *out);
 
-/* Validates the cluster label that sets the time window for automatic rebalancing. ERR_INVALID */
-NODISCARD int rebalance_check_window(const struct str_map *labels, struct errmsg *why);
 /* Starts automatic rebalancing if its time window is open, or else sets a timer for the next
  * window. Does nothing if no window is set, or if LABEL_REBALANCE turns rebalancing off. */
 void rebalance_in_window(struct plan *p);

@@ -5,6 +5,7 @@
 
 #include "base/time/timer_scale.h"
 #include "node/manager/stacks/impl.h"
+#include "node/manager/storage/hooks.h"
 #include "node/manager/storage/stack_backup/stack_backup.h"
 
 #define BACKUP_RETRY_NS ((int64_t)timer_scaled(300 * NS_PER_S))
@@ -21,8 +22,6 @@ struct backup_pass {
 
 /* --- backups.c */
 
-bool backups_concern(const struct store *s, const struct stack *st);
-NODISCARD int backups_advance(struct admit *a, const struct stack *st, wall_ns *out_due);
 /* Returns true if `when` has been reached. Otherwise schedules a pass for that time. */
 bool backups_are_due(struct backup_pass *b, wall_ns when);
 

@@ -198,3 +198,8 @@ int saving_advance(struct backup_pass *b)
         enter(b, phase + 1);
     return rc < 0 && rc != -ENOMEM ? saving_end(b, str_or(why.text, err_text(rc)), "") : MIN(rc, 0);
 }
+
+int backups_forget(struct admit *a, const struct stack *st)
+{
+    return saving_drop_content(a, &st->backups.saving);
+}

@@ -1,8 +1,8 @@
 /* Reports stacks that are to survive and would not, and volumes that were left out of their stack's protection. */
 #include <string.h>
 
-#include "node/manager/explain/impl.h"
 #include "node/manager/stacks/stacks.h"
+#include "node/manager/storage/hooks.h"
 #include "node/manager/storage/survival/survival.h"
 #include "node/shared/object/stack.h"
 

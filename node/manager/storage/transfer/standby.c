@@ -320,7 +320,7 @@ static bool gives_way(const struct plan *p, const struct volume *v)
 
 /* Returns the decision for a copy that cannot be refreshed. An idle copy fails only if the error is
  * new. Otherwise every reconcile pass would record the same failure again. */
-static int refuse(const struct volume_copy *c, const struct errmsg *why)
+static int refuse_refresh(const struct volume_copy *c, const struct errmsg *why)
 {
     return c->phase == PHASE_IDLE && strcmp(str_or_empty(c->error), why->text) == 0 ? STAY
                                                                                     : ERR_CONFLICT;
@@ -342,7 +342,7 @@ static int wait_for(struct plan *p, const struct volume *v, const struct volume 
                : volume_is_restored(cause)
                    ? "is being restored"
                    : "is still on the standby node; stop what uses it there");
-    return refuse(&s->copy, why);
+    return refuse_refresh(&s->copy, why);
 }
 
 /* Decides whether a refresh that is due can begin. Every other volume of the set must be ready too,
@@ -357,7 +357,7 @@ static int decide_due(struct plan *p, const struct volume *v, struct errmsg *why
         if (check_standby(p, other, why) < 0) {
             errmsg_prefix(why, 0, "it waits for the copy of volume %s of the same task",
                           other->name);
-            return refuse(&v->standby->copy, why);
+            return refuse_refresh(&v->standby->copy, why);
         }
         if (gives_way(p, other))
             return wait_for(p, v, other, why);
@@ -372,7 +372,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     const struct volume_copy *c = &v->standby->copy;
 
     if (check_standby(p, v, why) < 0)
-        return refuse(c, why);
+        return refuse_refresh(c, why);
     /* A refresh in progress is cancelled if it must yield to another operation, or if its set has
      * lost a member. Neither is a fault of the copy, so the error of the last attempt is stored
      * again unchanged. */

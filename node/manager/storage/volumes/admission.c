@@ -2,23 +2,11 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/admission/impl.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/activity.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/owner.h"
-
-int check_stores_volumes(struct admit *a, const struct node *n)
-{
-    const char *what = node_cannot_store(a->store, n);
-
-    if (what == NULL)
-        return 0;
-    return refuse(a, ERR_CONFLICT,
-                  "the version of Shoal on %s cannot store %s, so it cannot "
-                  "be a manager of this cluster; upgrade the node first",
-                  node_name(n), what);
-}
+#include "node/manager/storage/requests.h"
 
 int admit_volume_unbind(struct admit *a, const char *name)
 {
@@ -178,4 +166,18 @@ int check_mirror_nodes(struct admit *a, const struct service_spec *spec, const s
         return rc;
     rc = check_some_node_mounts_mirrors(a);
     return rc < 0 ? rc : check_holders_mount_mirrors(a, self);
+}
+
+/* A stack that shares such a volume already keeps it, and gets a warning. */
+int check_volume_owners(struct admit *a, const struct service_spec *spec)
+{
+    struct volume_mixup m;
+    int rc = volume_find_mixup(a->store, spec, &m);
+
+    if (rc < 0 || m.name[0] == '\0' || m.is_in_use)
+        return rc;
+    return refuse(a, ERR_INVALID,
+                  "volume %s exists, and belongs to stack %s; give yours another name, or call it "
+                  "`external` to share it",
+                  m.name, m.owner);
 }

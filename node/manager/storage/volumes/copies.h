@@ -8,6 +8,8 @@
 
 #include "node/manager/plan/plan.h"
 #include "node/manager/storage/claims/activity.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. */
 
@@ -44,22 +46,10 @@ bool mirror_rehearse_going_alone(const struct volume *v);
 
 /* --- Drains */
 
-/* Whether node `n` is drained, and not merely for a reboot. Only such a drain moves the stored
- * copies off the node: mirrors, standby copies, and data that no other node has. `n` may be
- * NULL. */
-bool drain_moves_copies(const struct store *s, const struct node *n);
-
 /* Tells whether the drain of `n` still has to replace a mirror or standby copy of `v`. Unless the answer is
  * "done", `text` says what it waits for, or why it has failed. */
 enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, const struct node *n,
                                       struct errmsg *text);
-
-/* --- Reconcile passes */
-
-void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r);
-
-/* Call it before the services are reconciled. True: tasks have to stop, or may get a node. */
-bool copies_reconcile(struct plan *p);
 
 /* Fails unless the volume keeps points, and its holder is up. */
 NODISCARD int volume_check_points(const struct store *s, const struct volume *v,

@@ -25,20 +25,6 @@
 #include "node/manager/scheduler/pair.h"
 #include "node/manager/storage/replication/mirror.h"
 
-/* Returns the node's step in a reboot that is in progress, or NULL. */
-static const struct node_step *reboot_step_of(const struct store *s, const struct id *node)
-{
-    struct store_iter it;
-    const struct maintenance *m = object_maintenance(store_first(s, OBJECT_MAINTENANCE, &it));
-
-    if (m == NULL || m->action != MAINTENANCE_REBOOT || m->state != MAINTENANCE_RUNNING)
-        return NULL;
-    for (size_t i = 0; i < m->steps.count; i++)
-        if (id_equal(&m->steps.items[i].node_id, node))
-            return &m->steps.items[i];
-    return NULL;
-}
-
 /* --- Volumes that the node holds */
 
 /* Returns whether the user has declared the volume a cache, whose data may be lost. That setting
@@ -235,19 +221,6 @@ void drain_volume(struct plan *p, const struct volume *v)
 }
 
 /* --- Mirrors and standby copies */
-
-/* Returns whether mirrors and standby copies have to leave node `n`. They stay if the node is
- * drained only for a reboot, because the node is back before a new copy would be complete. */
-bool drain_moves_copies(const struct store *s, const struct node *n)
-{
-    const struct node_step *step;
-
-    if (n == NULL || n->spec.availability != AVAILABILITY_DRAIN)
-        return false;
-    step = reboot_step_of(s, &n->id);
-    return step == NULL || step->availability == AVAILABILITY_DRAIN ||
-           (step->phase != NODE_STEP_DRAINING && step->phase != NODE_STEP_REBOOTING);
-}
 
 /* Returns whether `n` was the previous holder of the volume. A move can turn the volume's mirror or
  * standby copy into the holder's copy, and then leaves no record of a former copy. The tasks that

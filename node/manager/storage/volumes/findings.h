@@ -2,11 +2,7 @@
 #ifndef NODE_MANAGER_STORAGE_VOLUMES_FINDINGS_H
 #define NODE_MANAGER_STORAGE_VOLUMES_FINDINGS_H
 
-#include "node/manager/explain/health.h"
-
-/* What standby copies and moves of a lost volume have left on nodes that are up, each after "; "; else "". */
-#define KEPT_TEXT_MAX 1024
-void volume_kept_text(const struct store *s, const struct volume *v, char out[KEPT_TEXT_MAX]);
+#include "node/manager/storage/hooks.h"
 
 /* Appends a warning if start-first would run two tasks of the service on a claimed volume.  -ENOMEM */
 NODISCARD int two_writers_warn(const struct store *s, const struct service_spec *spec,
@@ -22,8 +18,6 @@ struct data_facts claim_facts(const struct store *s, const struct volume *v, wal
 
 /* Whether a task is meant to run with the claim on its holder. */
 bool claim_is_in_use(const struct store *s, const struct volume *v);
-
-bool node_holds_volumes(const struct store *s, const struct id *node);
 
 void health_check_activities(const struct store *s, const struct volume *v, wall_ns now,
                              struct cluster_health *out);

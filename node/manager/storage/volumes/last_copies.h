@@ -5,6 +5,7 @@
 #define NODE_MANAGER_STORAGE_VOLUMES_LAST_COPIES_H
 
 #include "base/errmsg.h"
+#include "node/manager/storage/requests.h"
 #include "node/shared/store/store.h"
 
 enum last_copy_kind {
@@ -30,13 +31,6 @@ typedef void (*last_copy_found)(void *ctx, const struct last_copy *copy);
 /* Calls the callback for each last copy on the node, volumes first. -ENOMEM */
 NODISCARD int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
                                void *ctx);
-
-/* Fails if node `n` has the last copy of a needed volume or image. Copies on the nodes in
- * `leaving`, which may be NULL, do not count. `action` is the verb for the error message, such as
- * "leave". ERR_IN_USE, -ENOMEM */
-NODISCARD int last_copies_check(const struct store *s, const struct node *n,
-                                const struct id_list *leaving, const char *action,
-                                struct errmsg *why);
 
 /* A worker's wish to leave the cluster. Either list may be NULL. */
 struct leave_wish {

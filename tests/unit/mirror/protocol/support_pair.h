@@ -7,6 +7,8 @@
 #include "mirror/protocol/impl.h"
 #include "tests/support/unit.h"
 
+#define DAY_OF_POINTS (24 * 3600 * (int64_t)NS_PER_S)
+
 #define SECTOR_LEN  ((size_t)32)
 #define BLOCK_LEN   (2 * SECTOR_LEN)
 #define EXTENT_LEN  (2 * BLOCK_LEN)

@@ -49,7 +49,7 @@ static wall_ns start_with_marker(void)
 {
     wall_ns undo_point;
 
-    pair_begin(POINTS_OF_SURVIVOR_NS);
+    pair_begin(DAY_OF_POINTS);
     assert_non_null(point_log_current(pair.holder.log));
     undo_point = point_log_current(pair.holder.log)->since;
     write_first_sector(undo_point);

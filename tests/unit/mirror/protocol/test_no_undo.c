@@ -47,7 +47,7 @@ static void begin_rewind(bool has_no_undo)
 {
     uint8_t marker[SECTOR_LEN] = { 0 };
 
-    pair_begin(POINTS_OF_SURVIVOR_NS);
+    pair_begin(DAY_OF_POINTS);
     for (size_t minute = 1; minute <= 4; minute++) {
         fill(minute <= 2 ? 2 : 2 * minute - 2, (uint8_t)minute);
         await_point(minute);

@@ -25,7 +25,7 @@ static void take(void)
 /* Has a point of the blank image, and a current one with data in the first sectors. */
 static void begin(size_t sectors)
 {
-    pair_begin(POINTS_OF_SURVIVOR_NS);
+    pair_begin(DAY_OF_POINTS);
     (void)pair_write(0, sectors, 1);
     take();
 }
@@ -72,7 +72,7 @@ TEST(test_a_malformed_message_about_the_past_ends_the_connection)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        pair_begin(POINTS_OF_SURVIVOR_NS);
+        pair_begin(DAY_OF_POINTS);
         deliver(&pair.mirror, rows[i].kind, 1, rows[i].value, rows[i].len);
         if (pair.mirror.is_connected != rows[i].is_taken)
             fail_msg("row %zu", i);
@@ -80,7 +80,7 @@ TEST(test_a_malformed_message_about_the_past_ends_the_connection)
     deliver(&pair.holder, MESSAGE_CHECK, 0, 0, 0);
     assert_false(pair.holder.is_connected);
 
-    pair_begin(POINTS_OF_SURVIVOR_NS);
+    pair_begin(DAY_OF_POINTS);
     MIRROR_REPLICA->session.protocol = 3;
     HOLDER_REPLICA->session.stage = STAGE_GREETED;
     deliver(&pair.mirror, MESSAGE_ASK, 1, 0, 48);
@@ -405,7 +405,7 @@ TEST(test_a_marker_pins_the_earlier_time_and_stops_the_clock_from_jumping)
         pair.command.set.size = i * IMAGE_LEN;
         pair_command();
         assert_int_equal(pair.holder.log->policy.pin, rows[i][1]);
-        assert_int_equal(pair.holder.log->policy.keep, POINTS_OF_SURVIVOR_NS);
+        assert_int_equal(pair.holder.log->policy.keep, DAY_OF_POINTS);
         assert_int_equal(pair.holder.log->policy.volume_size, MAX(i, 1u) * IMAGE_LEN);
     }
     set_clock_back_for_a_job(100);
@@ -443,8 +443,8 @@ TEST(test_the_status_rounds_sizes_to_five_bits)
         assert_int_equal(HOLDER_STATUS.points.needed, rows[i][1]);
         assert_int_equal(HOLDER_STATUS.points.reach, rows[i][1]);
     }
-    pair.holder.log->summary.reach = POINTS_OF_SURVIVOR_NS;
-    assert_int_equal(HOLDER_STATUS.points.reach, POINTS_OF_SURVIVOR_NS);
+    pair.holder.log->summary.reach = DAY_OF_POINTS;
+    assert_int_equal(HOLDER_STATUS.points.reach, DAY_OF_POINTS);
 }
 
 TEST(test_background_work_pauses_unless_writes_wait_for_it)

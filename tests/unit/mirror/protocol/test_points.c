@@ -76,7 +76,7 @@ static void act(char letter, int64_t number)
  * v speaks that version, n and N take the points of the mirror and the holder away, and a full stop only waits. */
 static void tell(const char *story)
 {
-    pair_begin(POINTS_OF_SURVIVOR_NS);
+    pair_begin(DAY_OF_POINTS);
     for (char *end; *story != '\0'; story = end) {
         char letter;
 

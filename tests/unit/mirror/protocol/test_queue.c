@@ -19,7 +19,7 @@ static void begin_idle(size_t sectors, int64_t points_keep)
 
 static void begin_full(void)
 {
-    begin_idle(IMAGE_LEN / SECTOR_LEN, POINTS_OF_SURVIVOR_NS);
+    begin_idle(IMAGE_LEN / SECTOR_LEN, DAY_OF_POINTS);
 }
 
 static uint64_t write_scattered(size_t count)
@@ -120,7 +120,7 @@ TEST(test_a_sequential_overwrite_reads_each_sector_once)
 
 TEST(test_blank_space_is_saved_without_a_read_and_far_ahead)
 {
-    begin_idle(0, POINTS_OF_SURVIVOR_NS);
+    begin_idle(0, DAY_OF_POINTS);
     for (size_t i = 0; i < 32; i += 4) {
         (void)pair_write(i, 4, 2);
         pair_run(30);
@@ -131,7 +131,7 @@ TEST(test_blank_space_is_saved_without_a_read_and_far_ahead)
 
 TEST(test_one_checksum_of_zeros_does_not_make_a_sector_blank)
 {
-    begin_idle(0, POINTS_OF_SURVIVOR_NS);
+    begin_idle(0, DAY_OF_POINTS);
     (void)pair_write(11, 1, 2);
     pair_run(30);
     (void)pair_write(10, 1, 2);

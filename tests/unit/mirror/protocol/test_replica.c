@@ -480,7 +480,7 @@ TEST(test_a_failed_disk_stops_its_copy)
 
 TEST(test_a_peer_of_the_first_protocol_gets_no_newer_message)
 {
-    pair_begin(POINTS_OF_SURVIVOR_NS);
+    pair_begin(DAY_OF_POINTS);
     pair_disconnect();
     pair.protocol = 1;
     pair.mirror.state.peer_generation = 0;

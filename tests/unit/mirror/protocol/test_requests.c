@@ -450,7 +450,7 @@ TEST(test_zeros_are_written_when_a_log_has_under_four_steps_of_them_left)
 
 static struct replica *begin_with_point(void)
 {
-    pair_begin(POINTS_OF_SURVIVOR_NS);
+    pair_begin(DAY_OF_POINTS);
     (void)pair_write(0, 128, 1);
     points_take_now(HOLDER_REPLICA);
     pair_run(50);

@@ -489,7 +489,7 @@ TEST(test_each_failure_of_either_disk_stops_that_copy_for_good)
                                 &s->files_sync_error, &s->write_error,           &s->sync_error,
                                 &s->state_error };
 
-        pair_begin(POINTS_OF_SURVIVOR_NS);
+        pair_begin(DAY_OF_POINTS);
         pair.command.points.step = REWIND_WRITING; /* which cannot do without the points */
         pair_command();
         *errors[i / 2] = -EROFS;
@@ -536,7 +536,7 @@ TEST(test_a_closed_copy_leaves_no_dirty_bits)
 TEST(test_copies_without_a_log_work_beside_those_with_one)
 {
     for (int without = 1; without <= 3; without++) {
-        pair_begin(POINTS_OF_SURVIVOR_NS);
+        pair_begin(DAY_OF_POINTS);
         pair.holder.has_no_log = (without & 1) != 0;
         pair.mirror.has_no_log = (without & 2) != 0;
         pair.protocol = without == 3 ? 4 : 3;

@@ -17,7 +17,7 @@ static void create(struct world *w, const char *body)
     json_decref(ask_json(w, "POST", "/networks/create", body, 201));
 }
 
-static void refuse(struct world *w, const char *body, int status, const char *part)
+static void expect_refusal(struct world *w, const char *body, int status, const char *part)
 {
     assert_refused(w, "POST", "/networks/create", body, status, part);
 }
@@ -59,9 +59,9 @@ TEST(test_names_that_are_taken)
 
     world_open_member(&w);
     create(&w, OVERLAY("a", ""));
-    refuse(&w, OVERLAY("a", ""), 409, "network with name a already exists");
-    refuse(&w, "{\"Name\":\"bridge\",\"Driver\":\"bridge\"}", 403,
-           "not permitted on predefined bridge");
+    expect_refusal(&w, OVERLAY("a", ""), 409, "network with name a already exists");
+    expect_refusal(&w, "{\"Name\":\"bridge\",\"Driver\":\"bridge\"}", 403,
+                   "not permitted on predefined bridge");
     create(&w, OVERLAY("none", "")); /* services can use it */
     world_close(&w);
 }
@@ -72,7 +72,7 @@ TEST(test_a_cluster_has_one_ingress_network)
     struct world w;
 
     world_open_member(&w);
-    refuse(&w, OVERLAY("b", ",\"Ingress\":true"), 409, "is already present");
+    expect_refusal(&w, OVERLAY("b", ",\"Ingress\":true"), 409, "is already present");
     json_decref(ask_json(&w, "POST", "/services/create", SERVICE("", PUBLISHES), 201));
     assert_refused(&w, "DELETE", "/networks/ingress", NULL, 409, "because service web");
     add_task(&w, "ingress");
@@ -108,12 +108,15 @@ TEST(test_a_range_lies_in_its_subnet_and_needs_managers_that_know_it)
     struct world w;
 
     world_open_member(&w);
-    refuse(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.8.0.0/24\"")), 400, "range 10.8.0.0/24");
-    refuse(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.6.0.0/15\"")), 400, "range 10.6.0.0/15");
-    refuse(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"x\"")), 400, "range x");
-    refuse(&w, OVERLAY("a", ",\"IPAM\":{\"Config\":[{\"IPRange\":\"10.8.0.0/24\"}]}"), 400,
-           "range 10.8.0.0/24");
-    refuse(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.7.5.0/24\"")), 400, "upgrade all managers");
+    expect_refusal(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.8.0.0/24\"")), 400,
+                   "range 10.8.0.0/24");
+    expect_refusal(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.6.0.0/15\"")), 400,
+                   "range 10.6.0.0/15");
+    expect_refusal(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"x\"")), 400, "range x");
+    expect_refusal(&w, OVERLAY("a", ",\"IPAM\":{\"Config\":[{\"IPRange\":\"10.8.0.0/24\"}]}"), 400,
+                   "range 10.8.0.0/24");
+    expect_refusal(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.7.5.0/24\"")), 400,
+                   "upgrade all managers");
     world_upgrade(&w);
     create(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.7.5.0/24\"")));
     world_close(&w);

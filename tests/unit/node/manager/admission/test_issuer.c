@@ -5,6 +5,7 @@
 #include "base/text/scan.h"
 #include "base/unconst.h"
 #include "node/manager/admission/issuer.h"
+#include "node/manager/liveness/liveness.h"
 #include "node/manager/plan/nodes.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/stack.h"

@@ -2,9 +2,9 @@
 
 #include <sodium.h>
 
+#include "base/crypto/record.h"
 #include "base/err.h"
 #include "node/transport/link/limits.h"
-#include "node/transport/link/record.h"
 #include "tests/support/unit.h"
 
 static const struct noise_cipher start = { .key = { 1, 2, 3 }, .nonce = 0x0102030405060708 };

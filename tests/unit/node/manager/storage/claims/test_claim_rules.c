@@ -1,8 +1,8 @@
 /* Which volumes a task wants, how it gets their claims, and when it waits for them. */
 #include "base/err.h"
 #include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/pause.h"
 #include "node/manager/storage/claims/task_group.h"
+#include "node/manager/storage/storage.h"
 #include "tests/unit/node/manager/support_sketch.h"
 
 #define ONE_TASK "h1 h2 t1" MOUNTS(s1, 0, v1)

@@ -6,8 +6,8 @@
 #include "node/manager/explain/health.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/follow.h"
 #include "node/manager/storage/claims/recovery.h"
+#include "node/manager/storage/hooks.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_volume.h"
 

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/explain/impl.h"
+#include "node/manager/storage/hooks.h"
 #include "node/manager/storage/stack_backup/life.h"
 #include "node/shared/object/operation.h"
 #include "node/shared/object/volume_mirror.h"

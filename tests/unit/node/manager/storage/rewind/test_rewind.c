@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/operations/cancel.h"
 #include "node/manager/operations/operations.h"
+#include "node/manager/storage/requests.h"
 #include "node/shared/object/operation.h"
 #include "node/shared/object/point_marks.h"
 #include "tests/support/unit.h"

@@ -6,10 +6,11 @@
 #include "base/unconst.h"
 #include "node/manager/explain/impl.h"
 #include "node/manager/images/image_sources.h"
-#include "node/manager/operations/cancel.h"
 #include "node/manager/operations/operations.h"
 #include "node/manager/scope/scope.h"
 #include "node/manager/stacks/stacks.h"
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/requests.h"
 #include "node/manager/storage/stack_backup/life.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_stack_backups.h"
@@ -46,7 +47,7 @@ static void assert_finding(const char *code)
 {
     struct cluster_health health = { 0 };
 
-    assert_int_equal(health_check_backups(site.w.store, site.w.now.wall, &health), 0);
+    assert_int_equal(health_check_stack_backups(site.w.store, site.w.now.wall, &health), 0);
     assert_int_equal(health.findings.count, code != NULL);
     if (code != NULL) {
         assert_string_equal(enum_text(&finding_kind_names, (int)health.findings.items[0].kind),

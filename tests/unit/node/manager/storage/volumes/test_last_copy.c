@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/explain/health.h"
 #include "node/manager/storage/claims/needs.h"
 #include "node/manager/storage/claims/recovery.h"
 #include "node/manager/storage/volumes/findings.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "base/unconst.h"
-#include "node/manager/storage/replication/takeover.h"
+#include "node/manager/storage/takeover/takeover.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/unit/node/manager/support_sketch.h"
 

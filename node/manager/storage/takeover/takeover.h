@@ -1,12 +1,12 @@
-/* node/manager/storage/replication/takeover.h - Decides whether the survivor of two machines may take over, with
+/* node/manager/storage/takeover/takeover.h - Decides whether the survivor of two machines may take over, with
  * which copies, and what it requests next. Pure. node/daemon/member/recover/member_takeover.c carries it out.
  *
  *     takeover_check      may it begin?
  *     takeover_add_copy   for each copy on the survivor's disk
  *     takeover_choose     one copy for each volume
  *     takeover_next       again and again, once the survivor is the only manager */
-#ifndef NODE_MANAGER_STORAGE_REPLICATION_TAKEOVER_H
-#define NODE_MANAGER_STORAGE_REPLICATION_TAKEOVER_H
+#ifndef NODE_MANAGER_STORAGE_TAKEOVER_TAKEOVER_H
+#define NODE_MANAGER_STORAGE_TAKEOVER_TAKEOVER_H
 
 #include "node/manager/admission/admit.h"
 #include "node/shared/object/takeover.h"
@@ -53,4 +53,4 @@ enum takeover_step {
 NODISCARD int takeover_next(struct admit *a, const struct id *self, bool is_patient,
                             struct takeover *t);
 
-#endif /* NODE_MANAGER_STORAGE_REPLICATION_TAKEOVER_H */
+#endif /* NODE_MANAGER_STORAGE_TAKEOVER_TAKEOVER_H */

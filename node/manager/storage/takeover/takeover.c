@@ -3,7 +3,7 @@
  *     remove the lost node -> make the survivor active -> for each chosen copy, a failover or an adoption
  *
  * A volume that fails does not stop the others. */
-#include "node/manager/storage/replication/takeover.h"
+#include "node/manager/storage/takeover/takeover.h"
 
 #include <errno.h>
 #include <stdarg.h>

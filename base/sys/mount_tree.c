@@ -1,5 +1,5 @@
 /* By system call numbers: glibc has these functions only since 2.36. */
-#include "runtime/host/mount_tree.h"
+#include "base/sys/mount_tree.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,11 +1,11 @@
-/* runtime/host/mount_tree.h - Makes copies of mounts that are attached nowhere, and attaches them
+/* base/sys/mount_tree.h - Makes copies of mounts that are attached nowhere, and attaches them
  * where they are needed.
  *
  * Such a tree exists until its descriptor is closed, whatever happens to the original, and a crash
  * leaves nothing of it. Unless a flag says otherwise, nothing propagates from or to it, and no device
  * in it can be opened. */
-#ifndef RUNTIME_HOST_MOUNT_TREE_H
-#define RUNTIME_HOST_MOUNT_TREE_H
+#ifndef BASE_SYS_MOUNT_TREE_H
+#define BASE_SYS_MOUNT_TREE_H
 
 #include <sys/types.h>
 
@@ -29,4 +29,4 @@ NODISCARD int mount_tree_of_new_shm(pid_t daemon, const char *path, const char *
 /* Mounts the tree on the file or directory `target_fd`. Borrows both. */
 NODISCARD int mount_tree_attach(int tree_fd, int target_fd);
 
-#endif /* RUNTIME_HOST_MOUNT_TREE_H */
+#endif /* BASE_SYS_MOUNT_TREE_H */

@@ -1,4 +1,6 @@
 /* Turns a row of the table of findings and its particulars into an entry of a health report. */
+#include "node/manager/findings/report.h"
+
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -6,7 +8,6 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "node/manager/explain/health.h"
 
 #define CODE_OF(constant, code, severity, sentence, remedy) { constant, code },
 #define ROW_OF(constant, code, severity, sentence, remedy)  { severity, remedy },
@@ -20,6 +21,7 @@ static const struct {
 const struct enum_names finding_kind_names = { codes, ARRAY_LEN(codes) };
 FIELDS_ENUM_DEFINE(finding_severity, FINDING_SEVERITY_LIST);
 FIELDS_DEFINE(finding, FINDING_FIELDS);
+FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
 
 /* Returns the slot for a new finding, or NULL. A full report drops the last of its least severe findings, if the
  * new one is more severe. So a full report that still lists a note has dropped only notes. */

@@ -1,5 +1,5 @@
 /* Gathers the evidence of every node, and compares the conditions that follow with the stored ones. */
-#include "node/manager/plan/conditions.h"
+#include "node/manager/liveness/conditions.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
-/* node/transport/link/record.h - Encrypts and decrypts a record of a link in place. Bytes and errors are
+/* base/crypto/record.h - Encrypts and decrypts a record of a link in place. Bytes and errors are
  * those of noise_seal() and noise_open() without associated data, but this is faster for bulk. */
-#ifndef NODE_TRANSPORT_LINK_RECORD_H
-#define NODE_TRANSPORT_LINK_RECORD_H
+#ifndef BASE_CRYPTO_RECORD_H
+#define BASE_CRYPTO_RECORD_H
 
 #include "base/noise.h"
 
@@ -17,4 +17,4 @@ NODISCARD int record_seal(struct noise_cipher *c, uint8_t *bytes, size_t len);
 /* `len` includes the tag. After an error the bytes are undefined. */
 NODISCARD int record_open(struct noise_cipher *c, uint8_t *bytes, size_t len);
 
-#endif /* NODE_TRANSPORT_LINK_RECORD_H */
+#endif /* BASE_CRYPTO_RECORD_H */

@@ -1,7 +1,6 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
 # Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, released, released-between,
 # clients, machine, portable, kernel, lint, mutation.
-enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
 # The tests of Docker's contract run a second time, with its current clients.
@@ -11,8 +10,8 @@ set(portable "e2e/(daemon/remote_(ssh|tls)|container/files|image/send)")
 # These need builds of the released commits, which only ./dev ci waits for.
 set(released "e2e/(upgrade/(cluster|state)_.*|stack/managed)")
 # The gate upgrades from the first and the last release. ./dev prerelease does from those between them.
-file(STRINGS tests/gate/releases.txt between)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS tests/gate/releases.txt)
+file(STRINGS gate/releases.txt between)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS gate/releases.txt)
 list(REMOVE_AT between 0 -1)
 list(TRANSFORM between REPLACE "^(.......).*" "\\1")
 list(JOIN between "|" between)
@@ -33,9 +32,9 @@ elseif(CMAKE_CROSSCOMPILING)
   set(wanted "(unit|scenario)/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
   string(JOIN "|" wanted
-    "unit/(base_threads|node|node_manager|overlaynet|overlaynet_datapath)/.*"
+    "unit/(base/threads|node/daemon|node/manager/role|overlaynet|overlaynet/datapath)/[^/]*"
     "unit/runtime/(attach|container|crash|event|exec|exiting|files|image|logs|mounts|opening|outlive|volume)"
-    "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime/image/intake"
+    "unit/.*/(raft_driver|agent_driver|docker_containers)" "unit/runtime/image/intake"
     "e2e/(recover/backup_files|container/files|exec/streams|image/(build|build_version_2|peers|serve)|local/networks)"
     "e2e/(cluster/paths|daemon/log_drivers|overlay/(restart|two_hosts)|volume/failover)")
 elseif(SHOAL_SANITIZE)
@@ -63,7 +62,8 @@ function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
     add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh
       ${CMAKE_CROSSCOMPILING_EMULATOR} ${ARGN})
     set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS "${label}" TIMEOUT ${timeout_s}
-      SKIP_RETURN_CODE 77 ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
+      WORKING_DIRECTORY ${CMAKE_BINARY_DIR} SKIP_RETURN_CODE 77
+      ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
     if(label MATCHES "unit|scenario|fuzz") # first: they are quick, and say best what is wrong
       set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES COST 2000)
     endif()
@@ -72,31 +72,41 @@ endfunction()
 
 # --- Programs
 
-# tests/<kind>/<folder>/<prefix>_<stem>.c
+# tests/<kind>/<folder>/<prefix>_<stem>.c tests that folder of the tree. It links the library of its suite, which is
+# the nearest folder that has one. Some folders share a suite, with its fixtures; tests/lint/includes.sh knows them too.
 macro(shoal_parts_of source)
   get_filename_component(dir ${source} DIRECTORY)
-  get_filename_component(folder ${dir} NAME)
+  file(RELATIVE_PATH folder ${CMAKE_CURRENT_SOURCE_DIR} ${dir})
+  string(REGEX REPLACE "^[a-z]+/(.*)" "\\1" folder ${folder})
   get_filename_component(stem ${source} NAME_WE)
   string(REGEX REPLACE "^(test|fuzz|bench)_" "" stem ${stem})
+  string(REPLACE "/" "_" program ${folder}_${stem})
+  set(suite ${folder})
+  if(suite MATCHES "^node/manager/" AND NOT suite MATCHES "/(role|history)$")
+    set(suite node/manager)
+  elseif(suite STREQUAL "node/client/stack")
+    set(suite node/client/cli)
+  endif()
+  get_property(library GLOBAL PROPERTY LIBRARY_OF_${suite})
 endmacro()
 
 # Built with every preset, so that the lints see it.
-add_library(tsan_close OBJECT tests/gate/tsan_close.c)
+add_library(tsan_close OBJECT gate/tsan_close.c)
 target_compile_definitions(tsan_close PRIVATE _GNU_SOURCE)
 if(SHOAL_SANITIZE MATCHES "thread")
   target_link_libraries(shoal_base INTERFACE $<TARGET_OBJECTS:tsan_close> ${CMAKE_DL_LIBS} tsan_close)
 endif()
 
 # In a header, so that only the tests which read files of the tree differ between checkouts.
-file(CONFIGURE OUTPUT generated/source_dir.h CONTENT "#define SOURCE_DIR \"${CMAKE_SOURCE_DIR}\"\n")
+file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/source_dir.h CONTENT "#define SOURCE_DIR \"${CMAKE_SOURCE_DIR}\"\n")
 
 function(shoal_test_settings target library)
   if(NOT TARGET shoal_${library})
-    message(FATAL_ERROR "tests/*/${library}: no library shoal_${library}")
+    message(FATAL_ERROR "${target}: its folder has no library")
   endif()
   target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
   target_include_directories(${target} PRIVATE ${CMAKE_BINARY_DIR}/generated)
-  if((SHOAL_QUICK OR CMAKE_CROSSCOMPILING OR NOT SHOAL_ALL_TESTS) AND target MATCHES "^(unit|fixtures)_(node|runtime)") # they compute little themselves
+  if((SHOAL_QUICK OR CMAKE_CROSSCOMPILING OR NOT SHOAL_ALL_TESTS) AND target MATCHES "^(unit|fixtures)_(node|manager|mirror|runtime)") # they compute little themselves
     target_compile_options(${target} PRIVATE -O0 $<$<BOOL:${SHOAL_HARDEN}>:-Wp,-U_FORTIFY_SOURCE>)
   endif()
   target_link_libraries(${target} PRIVATE shoal_${library} PkgConfig::CMOCKA)
@@ -106,14 +116,14 @@ function(shoal_test_settings target library)
   target_compile_options(${target} PRIVATE -Wno-null-dereference) # a test that would, fails anyway
 endfunction()
 
-# Fixtures are compiled once for all tests of a library: tests/unit/<library>/support_*.c, and for gossip
+# Fixtures are compiled once for all tests of a library: tests/unit/<suite>/support_*.c, and for gossip
 # its simulated world, which needs no other library.
-function(shoal_test_executable name library) # NAME LIBRARY SOURCE..
+function(shoal_test_executable name) # NAME SOURCE..: after shoal_parts_of()
   add_executable(${name} ${ARGN})
   shoal_test_settings(${name} ${library})
-  file(GLOB fixtures CONFIGURE_DEPENDS tests/unit/${library}/support_*.c)
+  file(GLOB fixtures CONFIGURE_DEPENDS unit/${suite}/support_*.c)
   if(library STREQUAL "gossip")
-    file(GLOB world CONFIGURE_DEPENDS chaos/sim/gossip/*.c)
+    file(GLOB world CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/chaos/sim/gossip/*.c)
     list(APPEND fixtures ${world})
   endif()
   if(fixtures AND NOT TARGET fixtures_${library})
@@ -126,28 +136,28 @@ function(shoal_test_executable name library) # NAME LIBRARY SOURCE..
 endfunction()
 
 # Unit and scenario tests may make allocations fail: tests/support/oom.h.
-add_library(test_oom OBJECT tests/support/oom.c)
+add_library(test_oom OBJECT support/oom.c)
 target_include_directories(test_oom PRIVATE ${CMAKE_SOURCE_DIR})
 
 # These unit tests check the order of writes and flushes: tests/support/flushes.h. Scripts load the log as a module.
-set(watch_flushes "unit/(.*/flushes|node/damaged|node_backup/backup|node_manager/store_disk)")
-add_library(test_flushes OBJECT tests/support/flushes.c tests/support/call_log.c)
+set(watch_flushes "unit/(.*/flushes|node/daemon/damaged|node/shared/backup/backup|node/manager/role/store_disk)")
+add_library(test_flushes OBJECT support/flushes.c support/call_log.c)
 shoal_test_settings(test_flushes base)
 # A sanitizer calls mkdir() for its reports before it can run instrumented code.
-set_source_files_properties(tests/support/call_log.c PROPERTIES COMPILE_OPTIONS -fno-sanitize=all)
+set_source_files_properties(support/call_log.c PROPERTIES COMPILE_OPTIONS -fno-sanitize=all)
 if("e2e/flushes/" MATCHES "^(${wanted})$")
-  add_library(call_log MODULE tests/support/call_log.c)
+  add_library(call_log MODULE support/call_log.c)
   target_compile_definitions(call_log PRIVATE _GNU_SOURCE)
   target_include_directories(call_log PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(call_log PRIVATE ${CMAKE_DL_LIBS})
 endif()
 
-file(GLOB unit_tests CONFIGURE_DEPENDS tests/unit/*/test_*.c)
+file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS unit/test_*.c)
 foreach(source ${unit_tests})
   shoal_parts_of(${source})
   if("unit/${folder}/${stem}" MATCHES "^(${wanted})$")
-    set(target unit_${folder}_${stem})
-    shoal_test_executable(${target} ${folder} ${source} $<TARGET_OBJECTS:test_oom>)
+    set(target unit_${program})
+    shoal_test_executable(${target} ${source} $<TARGET_OBJECTS:test_oom>)
     target_link_options(${target} PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
     if("unit/${folder}/${stem}" MATCHES "^${watch_flushes}$")
       target_link_libraries(${target} PRIVATE test_flushes shoal_base_sys ${CMAKE_DL_LIBS})
@@ -156,19 +166,20 @@ foreach(source ${unit_tests})
   endif()
 endforeach()
 
-# tests/scenario/<library>/runner.c reads the .txt files beside it and in its subfolders, one test each.
-file(GLOB runners CONFIGURE_DEPENDS tests/scenario/*/runner.c)
+# tests/scenario/<folder>/runner.c reads the .txt files beside it and in its subfolders, one test each.
+file(GLOB_RECURSE runners CONFIGURE_DEPENDS scenario/runner.c)
 foreach(source ${runners})
   shoal_parts_of(${source})
   if("scenario/${folder}/" MATCHES "^(${wanted})$")
     file(GLOB sources CONFIGURE_DEPENDS ${dir}/*.c)
-    shoal_test_executable(scenario_${folder} ${folder} ${sources} $<TARGET_OBJECTS:test_oom>)
-    target_link_options(scenario_${folder} PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
+    string(REPLACE "/" "_" target scenario_${folder})
+    shoal_test_executable(${target} ${sources} $<TARGET_OBJECTS:test_oom>)
+    target_link_options(${target} PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
     file(GLOB scripts CONFIGURE_DEPENDS ${dir}/*.txt ${dir}/*/*.txt)
     foreach(script ${scripts})
       file(RELATIVE_PATH stem ${dir} ${script})
       string(REGEX REPLACE "\\.txt$" "" stem ${stem})
-      shoal_add_test(scenario/${folder}/${stem} 300 $<TARGET_FILE:scenario_${folder}> ${script})
+      shoal_add_test(scenario/${folder}/${stem} 300 $<TARGET_FILE:${target}> ${script})
     endforeach()
   endif()
 endforeach()
@@ -240,28 +251,28 @@ if(NOT "scenario/sim/" MATCHES "^(${wanted})$")
   set_target_properties(sim_raft sim_mirror sim_cluster shoal_sim PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
 
-# tests/fuzz/<library>/fuzz_x.c: every build replays corpus/x/ beside it; only the preset fuzz searches.
-add_library(test_replay OBJECT tests/support/replay.c)
+# tests/fuzz/<folder>/fuzz_x.c: every build replays corpus/x/ beside it; only the preset fuzz searches.
+add_library(test_replay OBJECT support/replay.c)
 shoal_test_settings(test_replay base)
 add_custom_target(fuzzers)
-file(GLOB fuzzers CONFIGURE_DEPENDS tests/fuzz/*/fuzz_*.c)
+file(GLOB_RECURSE fuzzers CONFIGURE_DEPENDS fuzz/fuzz_*.c)
 foreach(source ${fuzzers})
   shoal_parts_of(${source})
-  set(target fuzz_${folder}_${stem})
+  set(target fuzz_${program})
   if(SHOAL_FUZZ)
-    shoal_test_executable(${target} ${folder} ${source})
+    shoal_test_executable(${target} ${source})
     target_link_options(${target} PRIVATE -fsanitize=fuzzer)
     add_dependencies(fuzzers ${target})
     shoal_add_test(fuzz/${folder}/${stem} 0 sh ${CMAKE_SOURCE_DIR}/tests/fuzz/run.sh $<TARGET_FILE:${target}>
       ${dir}/corpus/${stem})
   elseif("fuzz/${folder}/${stem}" MATCHES "^(${wanted})$")
-    shoal_test_executable(${target} ${folder} ${source} $<TARGET_OBJECTS:test_replay>)
+    shoal_test_executable(${target} ${source} $<TARGET_OBJECTS:test_replay>)
     shoal_add_test(fuzz/${folder}/${stem} 300 $<TARGET_FILE:${target}> ${dir}/corpus/${stem})
   endif()
 endforeach()
 
 # tests/bench/<library>/bench_x.c, run by ./dev bench. Tests of the overlay use one of them as their node.
-file(GLOB benches CONFIGURE_DEPENDS tests/bench/*/bench_*.c)
+file(GLOB benches CONFIGURE_DEPENDS bench/*/bench_*.c)
 if(SHOAL_SANITIZE OR CMAKE_CROSSCOMPILING OR NOT SHOAL_ALL_TESTS)
   list(FILTER benches INCLUDE REGEX "/overlaynet/bench_node\\.c$")
 endif()
@@ -271,12 +282,13 @@ foreach(source ${benches})
   if(folder MATCHES "^(cluster|requests|rules)$") # loads of whole clusters are clients of the API
     set(library base)
   endif()
-  shoal_test_executable(bench_${folder}_${stem} ${library} ${source})
+  get_property(suite GLOBAL PROPERTY FOLDER_OF_${library})
+  shoal_test_executable(bench_${program} ${source})
 endforeach()
 
 # The program with planted crashes, for e2e/daemon/quarantine. It is not installed.
 if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
-  add_executable(shoal_planted node/main.c tests/unit/node/daemon/planted_crash.c)
+  add_executable(shoal_planted ${CMAKE_SOURCE_DIR}/node/main.c unit/node/daemon/planted_crash.c)
   shoal_test_settings(shoal_planted node_main)
   add_dependencies(shoal_planted commit)
   target_link_options(shoal_planted PRIVATE
@@ -284,16 +296,16 @@ if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
 endif()
 
 # For slow_disk() of tests/e2e/lib_volume.sh.
-add_executable(slow_disk tests/support/slow_disk.c)
+add_executable(slow_disk support/slow_disk.c)
 shoal_test_settings(slow_disk chaos_lab)
 
 # For tests/soak/walk.
-add_executable(steered_lab tests/soak/walk/steered_lab.c)
+add_executable(steered_lab soak/walk/steered_lab.c)
 shoal_test_settings(steered_lab chaos_lab)
 
 # The program's option parser alone, for lint/examples.
 if("lint/examples" MATCHES "^(${wanted})$")
-  add_executable(shoal_parse_only tests/unit/node/parse_only.c)
+  add_executable(shoal_parse_only unit/node/parse_only.c)
   shoal_test_settings(shoal_parse_only node_main)
   target_link_options(shoal_parse_only PRIVATE -Wl,--wrap=client_open)
 endif()
@@ -301,8 +313,8 @@ endif()
 # --- Scripts
 
 # A script's test is named by its path below tests/.
-file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/e2e/*/*.sh tests/clients/*.sh tests/lint/*.sh
-  tests/machine/*.sh tests/portable/*.sh tests/kernel/*.sh)
+file(GLOB scripts CONFIGURE_DEPENDS e2e/*.sh e2e/*/*.sh clients/*.sh lint/*.sh
+  machine/*.sh portable/*.sh kernel/*.sh)
 list(FILTER scripts EXCLUDE REGEX "/lib[^/]*\\.sh$")
 foreach(script ${scripts})
   file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR}/tests ${script})

@@ -1,6 +1,6 @@
 /* Cancels an operation by its ID. Finds the work that the ID refers to, such as the move of a
  * volume; storage/volumes/cancel.c then stops that work. */
-#include "node/manager/operations/cancel.h"
+#include "node/manager/storage/operations/cancel.h"
 
 #include <inttypes.h>
 #include <string.h>

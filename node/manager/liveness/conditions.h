@@ -1,4 +1,4 @@
-/* node/manager/plan/conditions.h - The leader decides the conditions of nodes from the evidence. Pure.
+/* node/manager/liveness/conditions.h - The leader decides the conditions of nodes from the evidence. Pure.
  *
  *     none -> present -> over -> none     after a good minute, which doubles with each relapse
  *                ^---------'
@@ -9,10 +9,10 @@
  *   - A condition that is over only makes the scheduler avoid the node.
  *   - While most ready nodes refuse tasks, no task is moved: the observer may be what is broken.
  *   - All waits are by this leader's monotonic clock. A new leader begins them again. */
-#ifndef NODE_MANAGER_PLAN_CONDITIONS_H
-#define NODE_MANAGER_PLAN_CONDITIONS_H
+#ifndef NODE_MANAGER_LIVENESS_CONDITIONS_H
+#define NODE_MANAGER_LIVENESS_CONDITIONS_H
 
-#include "node/manager/plan/nodes.h"
+#include "node/manager/liveness/liveness.h"
 
 struct conditions {      /* starts as zeros */
     struct omap by_node; /* what was seen of each */
@@ -35,4 +35,4 @@ bool conditions_saw_task(struct conditions *c, struct plan *p, const struct task
 /* Writes the conditions that have changed. */
 void conditions_reconcile(struct conditions *c, const struct liveness *l, struct plan *p);
 
-#endif /* NODE_MANAGER_PLAN_CONDITIONS_H */
+#endif /* NODE_MANAGER_LIVENESS_CONDITIONS_H */

@@ -1,9 +1,9 @@
-/* node/transport/link/record.c - Encrypts and decrypts the records of a link between nodes.
+/* base/crypto/record.c - Encrypts and decrypts the records of a link between nodes.
  *
  * libcrypto has ChaCha20-Poly1305 for more vector units than libsodium, but takes longer to begin a
  * message. So it gets only long records. A context serves one record, so that no copy of a key
  * outlives a rekeying. */
-#include "node/transport/link/record.h"
+#include "base/crypto/record.h"
 
 #include <openssl/err.h>
 #include <openssl/evp.h>

@@ -1,0 +1,1 @@
+shoal_library(gossip DIR . PURE USES base)

@@ -1,0 +1,36 @@
+/* Reports backups of stacks that fail or are overdue, and trial restores that have failed. */
+#include "node/manager/storage/hooks.h"
+#include "node/manager/storage/stack_backup/stack_backup.h"
+
+#define LATE_NS (86400 * (int64_t)NS_PER_S)
+
+/* Reports problems with the backups of a stack. A backup may upload for hours, so it counts as late
+ * only after a day. */
+static void check_stack(const struct stack *st, wall_ns now, struct cluster_health *out)
+{
+    const struct stack_backups *b = &st->backups;
+    const struct errmsg keys = stack_keys_problem(st);
+    const bool is_late = b->next_at != 0 && now > b->next_at + LATE_NS;
+    char outline[BACKUP_ERROR_MAX + 1];
+
+    if (keys.text[0] != '\0')
+        finding_add(out, FINDING_STACK_KEYS, &st->id, "%.700s", keys.text);
+    if (!str_is_empty(b->error) || is_late)
+        finding_add_with(out, FINDING_STACK_BACKUP_FAILS, &st->id, PARTICULARS(st->name),
+                         "the backups of stack %s fail: %.640s", st->name,
+                         str_or(backup_error_outline(b->error, outline),
+                                "the scheduled backup is a day overdue"));
+    if (!str_is_empty(b->trial.error))
+        finding_add_with(out, FINDING_STACK_TRIAL_FAILED, &st->id, PARTICULARS(st->name),
+                         "the trial restore of stack %s failed: %.640s", st->name,
+                         backup_error_outline(b->trial.error, outline));
+}
+
+int health_check_stack_backups(const struct store *s, wall_ns now, struct cluster_health *out)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+        check_stack(st, now, out);
+    return out->err;
+}

@@ -1,0 +1,1 @@
+shoal_library(raft DIR . PURE USES base)

@@ -10,7 +10,7 @@
 #include "base/text/reference.h"
 #include "node/shared/object/host_access.h"
 
-/* What two services have in common; each value includes those before it. */
+/* What two services have in common; each value counts for more than those before it. */
 enum likeness { UNRELATED, SAME_FILES, SAME_MOUNT, SAME_PROGRAM, SAME_SETTINGS };
 
 static bool keeps_running(const json_t *spec)
@@ -103,6 +103,8 @@ static enum likeness compare_containers(const json_t *a, const json_t *b)
             most = MAX(most, found);
         }
     }
+    if (most == SAME_FILES) /* a program's data may be mounted elsewhere from now on */
+        return compare_programs(a, b) >= SAME_PROGRAM ? SAME_PROGRAM : most;
     return most == SAME_MOUNT ? compare_programs(a, b) : most;
 }
 

@@ -4,8 +4,11 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
+. ../lib_image.sh
 
-need
+need jq python3
+# shellcheck disable=SC2034 # lib_cluster.sh uses it
+DAEMON_OPTIONS=(--registries "$WORK/registries.json")
 cluster_up 1
 make_small_image
 cluster_join
@@ -41,3 +44,19 @@ label=com.docker.swarm.task.id=${other% *}
 expect_error 'copy of a task, and would write to shop_rows' shoal 1 container run --label "$label" -v shop_rows:/d web:1 echo
 expect_exit 0 shoal 1 container run --label "$label" -v shop_rows:/d:ro web:1 echo
 expect_exit 0 shoal 1 container run -v shop_rows:/d web:1 echo
+
+say "-- a renamed service needs no registry"
+start_registry
+set_tag 1 "$(add_image "$ARCH" "$(shell_layer)")"
+deploy_pulled() { # SERVICE
+    shoal 1 stack deploy -c - far <<YAML
+services:
+  $1: {image: "$REGISTRY/db:1", command: [sleep, 1d], stop_signal: KILL, volumes: ["rows:/d"], deploy: {update_config: {monitor: 100ms}}}
+volumes: {rows: {}}
+YAML
+}
+expect_exit 0 deploy_pulled db
+kill "$REGISTRY_PID"
+wait "$REGISTRY_PID" || true
+expect_success 'far_postgres takes the place of far_db' deploy_pulled postgres
+expect_success '@sha256:' shoal 1 service inspect far_postgres

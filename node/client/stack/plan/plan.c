@@ -252,14 +252,10 @@ static void keep_proxy_network(const json_t *held, json_t *spec)
     }
 }
 
-/* Keeps what the cluster has added to a spec, so that it does not count as a change. */
-static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
+static void keep_images(struct stack_api *api, json_t *held, json_t *spec)
 {
     json_t *sidecars = stack_get_sidecars(spec), *held_sidecars = stack_get_sidecars(held);
 
-    spec_put(spec, FORCE, json_integer(number_at(held, FORCE)));
-    if (stack_get(spec, "Labels", LABEL_HTTPS_HOSTS) != NULL)
-        keep_proxy_network(held, spec);
     if (keep_image(api, at(held, "TaskTemplate"), spec_at(spec, "TaskTemplate")))
         spec_put(spec, PLATFORMS, json_incref(spec_at(held, PLATFORMS)));
     EACH_ITEM (sidecar, sidecars) {
@@ -270,6 +266,29 @@ static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
     }
     stack_put_sidecars(spec, sidecars);
     json_decref(held_sidecars);
+}
+
+/* Keeps what the cluster has added to a spec, so that it does not count as a change. */
+static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
+{
+    spec_put(spec, FORCE, json_integer(number_at(held, FORCE)));
+    if (stack_get(spec, "Labels", LABEL_HTTPS_HOSTS) != NULL)
+        keep_proxy_network(held, spec);
+    keep_images(api, held, spec);
+}
+
+/* A new service may be a renamed one. Nodes have its image only by its digest, so without that it
+ * could not start while the registry is away. */
+static void inherit_images(struct stack_api *api, const struct stack_plan *plan)
+{
+    EACH_FIELD (left, at(plan->current, "services")) {
+        if (stack_get(plan->wanted, "services", left.key) != NULL)
+            continue;
+        EACH_FIELD (s, at(plan->wanted, "services")) {
+            if (stack_get(plan->current, "services", s.key) == NULL)
+                keep_images(api, left.value, s.value);
+        }
+    }
 }
 
 static bool plan_service(struct stack_api *api, struct stack_plan *plan, const char *name,
@@ -340,6 +359,8 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
     for (size_t i = 0; i < STACK_DATA_KINDS && is_good; i++)
         is_good = choose_versions(api, plan, &stack_data_kinds[i]) &&
                   plan_objects(api, plan, stack_data_kinds[i].collection);
+    if (is_good)
+        inherit_images(api, plan);
     EACH_FIELD (s, at(plan->wanted, "services"))
         is_good = is_good && stack_complete(&cluster, plan, s.key, done) &&
                   plan_service(api, plan, s.key, s.value);

@@ -102,13 +102,22 @@ static bool has_mount_at(const struct task_container *c, const char *path)
  * mount. The paths come from a task's status, because only the task's node knows them. */
 static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
 {
-    const struct str_map *paths = NULL;
+    const struct container_status *status = NULL;
+    const struct str_map *paths;
     struct store_iter it;
 
     STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
         if (task_is_live(t) && t->status.container != NULL)
-            paths = &t->status.container->volumes;
-    for (size_t i = 0; paths != NULL && i < paths->count; i++)
+            status = t->status.container;
+    if (status == NULL)
+        return 0;
+    if (status->sidecar_has_volumes &&
+        omit(&s->spec, "the anonymous volumes of a sidecar",
+             "they have no name; mount named volumes where the sidecar's image declares them",
+             out) < 0)
+        return -ENOMEM;
+    paths = &status->volumes;
+    for (size_t i = 0; i < paths->count; i++)
         if (!has_mount_at(s->spec.task.container, paths->items[i].key) &&
             omit(&s->spec, paths->items[i].key,
                  "it is an anonymous volume that the image declares; mount a named "

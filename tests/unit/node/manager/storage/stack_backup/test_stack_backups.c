@@ -594,6 +594,26 @@ TEST(test_a_volume_is_named_whatever_keeps_it_out_of_the_backup)
     }
 }
 
+TEST(test_the_volumes_that_a_sidecars_image_declares_are_named)
+{
+    const struct id b = store_find_name(site.w.store, OBJECT_SERVICE, "s_b")->id;
+    const struct task *t = world_task(&site.w, &b, 1);
+    struct reported row = { .task_id = t->id, .status = t->status }; /* borrows */
+    struct str_list named = { 0 };
+
+    row.status.container = &(struct container_status){ .sidecar_has_volumes = true };
+    assert_int_equal(control_reported(site.w.control, &t->node_id,
+                                      &(struct report){ .sequence = 1, .tasks = { &row, 1 } },
+                                      site.w.now),
+                     0);
+    (void)world_settle(&site.w);
+    assert_int_equal(
+        stack_backup_omissions(site.w.store, &store_service(site.w.store, &b)->spec, &named), 0);
+    assert_int_equal(named.count, 1);
+    assert_non_null(strstr(named.items[0], "sidecar"));
+    str_list_clear(&named);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -621,6 +641,7 @@ int main(void)
         CASE(test_a_backup_stays_proven_when_the_services_are_removed),
         CASE(test_a_failed_trial_proves_nothing_and_is_repeated_with_the_next_backup),
         CASE(test_each_mount_whose_data_is_not_saved_is_named),
+        CASE(test_the_volumes_that_a_sidecars_image_declares_are_named),
         CASE(test_a_volume_is_named_whatever_keeps_it_out_of_the_backup),
     };
 

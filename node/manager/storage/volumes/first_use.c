@@ -13,6 +13,7 @@
 #include "node/manager/storage/claims/stray.h"
 #include "node/manager/storage/volumes/findings.h"
 #include "node/shared/object/deletion.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define SLOTS_MAX        FIRST_USES_MAX
 #define WARNINGS_MAX     32
@@ -127,6 +128,15 @@ static bool may_have_data(const struct node_volume *copy, const struct volume *v
     return copy != NULL && (copy->size > 0 || v == NULL || copy->made_at > v->created_at);
 }
 
+/* The former holder of a volume lists its name for a while, as its mirror or as a leftover. Adopting that
+ * would go back to older data. */
+static bool is_own_copy(const struct volume *v, const struct node *n)
+{
+    return v != NULL &&
+           (id_equal(volume_mirror_node(v), &n->id) || volume_has_leftover_on(v, &n->id) ||
+            (volume_is_mirrored(v) && id_equal(&v->mirror->former.node_id, &n->id)));
+}
+
 static void warn_of_copy(struct search *f, const struct first_use *use, const struct node *n,
                          const struct node_volume *copy)
 {
@@ -175,7 +185,7 @@ static void warn_of_others(struct search *f, const struct first_use *use, const 
     STORE_EACH (&it, f->p.store, OBJECT_NODE, struct node, n) {
         const struct node_volume *copy = node_copy(n, use->name);
 
-        if (n != source && may_have_data(copy, v))
+        if (n != source && may_have_data(copy, v) && !is_own_copy(v, n))
             warn_of_copy(f, use, n, copy);
         if (first_use_is_new(use))
             warn_of_kept(f, use, n);

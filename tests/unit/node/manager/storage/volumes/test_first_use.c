@@ -78,6 +78,8 @@ TEST(test_data_of_that_name_that_the_task_will_not_get_is_named)
           "volume v1 has its data on h1 (2.0 kB, created 1 hour ago), but h2 has another volume of "
           "that name (empty or not measured yet, created 5 seconds ago);" },
         { "an older empty one is a leftover", CLAIMED LARGE(h2) ".size=0", "" },
+        { "a former holder has become the mirror",
+          CLAIMED LARGE(h2) "v1.mirror.size=1 v1.set.mirror.node_id=h2", "" },
         { "a running task has its data already", CLAIMED LARGE(h2) "s1 t1" CLAIMS(t1, v1), "" },
         { "the largest wins", SMALL(h1) LARGE(h2),
           "volume v1 has its data on h2 (3.0 MB, created 3 days ago), but h1 has another volume of "

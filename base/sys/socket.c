@@ -4,10 +4,8 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/err.h"
-#include "base/text/endpoint.h"
 #include "base/unconst.h"
 
 int socket_connect(const char *path)
@@ -84,18 +82,3 @@ int socket_receive_fd(int socket, void *out, size_t cap, int *out_fd)
 }
 
 #endif
-
-int socket_address_parse(const char *text, uint16_t port, struct sockaddr_storage *out)
-{
-    struct endpoint_text e;
-    char host[256];
-
-    if (!endpoint_split(text, &e) || !endpoint_host(&e, host, sizeof(host)) ||
-        (e.port != NULL && !endpoint_port(&e, &port)))
-        return ERR_INVALID;
-    memset(out, 0, sizeof(*out));
-    if (uv_ip4_addr(host, port, (struct sockaddr_in *)out) == 0 ||
-        uv_ip6_addr(host, port, (struct sockaddr_in6 *)out) == 0)
-        return 0;
-    return ERR_INVALID;
-}

@@ -43,7 +43,7 @@ mutate control-keeps-tasks-of-dead-nodes node/manager/plan/leave.c \
 mutate agent-misses-exits-while-away node/worker/agent/runner.c \
     'if (o->started && !o->running)' 'if (o->started && !o->running && o->exit_code == 0)' nodes-without-power
 mutate overlay-sends-to-tasks-that-are-not-ready overlaynet/names/services_table.c \
-    'return b->ready && !b->gateway' 'return !b->gateway' service-updated
+    'return b->ready && is_in_reach(t, b);' 'return is_in_reach(t, b);' service-updated
 mutate runtime-leaks-a-descriptor runtime/container/container_end.c \
     'close_fd(&c->conmon_fd);' 'c->conmon_fd = -1;' service-updated
 mutate mirror-never-flushes mirror/protocol/mirror.c \

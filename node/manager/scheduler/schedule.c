@@ -10,7 +10,7 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
-#include "node/manager/scheduler/pair.h"
+#include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/fixed_texts.h"

@@ -31,13 +31,13 @@ struct clone_source {
 NODISCARD int request_begin(struct admit *a, const char *name, const struct stack_request *r,
                             const struct clone_source *source, uint64_t *out_revision);
 
-/* --- clone.c */
+/* --- storage/deploys/clone.c */
 
 /* Checks that a clone or restore may use the stack name. Fails with ERR_CONFLICT if that stack is
  * being deployed, or if it has services other than those left by a failed clone or restore. */
 NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 
-/* --- data.c: the part of a rollback or clone that concerns volumes */
+/* --- storage/deploys/data.c: the part of a rollback or clone that concerns volumes */
 
 /* These two functions begin to rewind or fill the volumes for the stack's newest revision. They
  * also protect the required rewind points from deletion. */
@@ -59,7 +59,7 @@ NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_si
  * again, and stops any copying into their volumes. */
 NODISCARD int data_release(struct admit *a);
 
-/* --- past.c: the services that a stack had at a time, also after its removal */
+/* --- storage/deploys/past.c: the services that a stack had at a time, also after its removal */
 
 /* Reads the services that the stack had at `time` into *out, which is empty if nothing is known of
  * the stack. `warnings` gets a sentence for each service whose spec at that time is unknown. The
@@ -175,7 +175,7 @@ NODISCARD int clean_obsolete(struct admit *a, const struct stack *st,
 /* --- rehearse.c: as admit_stack_specs() */
 NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_request *request);
 
-/* --- protect.c: the copies of volumes that labels ask for */
+/* --- storage/deploys/protect.c: the copies of volumes that labels ask for */
 
 /* Both let failed attempts be repeated: the first when a spec is sent, the second for the other services
  * when all are done. The second also begins the wait, if a label asks for anything. */

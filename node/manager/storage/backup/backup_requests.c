@@ -1,5 +1,5 @@
 /* Checks users' requests to back up, list and restore a volume, and chooses the node for each job.
- * backups.c runs the jobs, and defines job, set and companion.
+ * backup_jobs.c runs the jobs, and defines job, set and companion.
  *
  * A listing or a restore may name a volume that has no claim, as on a rebuilt cluster. The job is
  * then stored in a temporary claim, which has no holder and is marked by `backup.drop_at`.
@@ -342,7 +342,7 @@ static void cancel_saving(struct plan *p, struct volume *v)
 }
 
 /* Adds the other volumes of the task to the restore of `v`. Only the repository knows which volumes
- * a backup includes, so every volume that has settings gets a job, and backups.c drops the needless
+ * a backup includes, so every volume that has settings gets a job, and backup_jobs.c drops the needless
  * jobs after the fetch.
  *
  * If the request names another repository than that of `v`, the other volumes are fetched from that

@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "base/time/time_text.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/scheduler/pair.h"
+#include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/storage/claims/activity.h"
 #include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/claims/recovery.h"

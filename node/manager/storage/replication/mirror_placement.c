@@ -1,5 +1,5 @@
 /* Chooses the node for a volume's mirror, replaces a mirror that is unfit, and moves a volume to its
- * mirror when the holder cannot run its tasks or has no room. scheduler/pair.h rates the nodes.
+ * mirror when the holder cannot run its tasks or has no room. scheduler/mirror_pair.h rates the nodes.
  * mirror_failover.c defines holder, in-sync list, whole, doubt and group.
  *
  * Terms:
@@ -26,7 +26,7 @@
 #include <stdlib.h>
 
 #include "node/manager/plan/invariants.h"
-#include "node/manager/scheduler/pair.h"
+#include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/protection/protection.h"

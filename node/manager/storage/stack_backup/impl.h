@@ -20,7 +20,7 @@ struct backup_pass {
     wall_ns due; /* when the next pass must run */
 };
 
-/* --- backups.c */
+/* --- stack_backup.c */
 
 /* Returns true if `when` has been reached. Otherwise schedules a pass for that time. */
 bool backups_are_due(struct backup_pass *b, wall_ns when);

@@ -7,6 +7,7 @@
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/requests.h"
+#include "node/manager/storage/volumes/impl.h"
 
 int admit_volume_unbind(struct admit *a, const char *name)
 {
@@ -84,90 +85,6 @@ int check_size_spellings(struct admit *a, const struct service_spec *spec)
     return rc < 0 ? rc : volumes_each_mount(&spec->task, check_spelling_of_mount, a);
 }
 
-/* Refuses the mirror label on a mount that cannot be mirrored, such as an anonymous volume. A
- * volume can be mirrored only if the managers track which node has its data. */
-int check_mirror_labels(struct admit *a, const struct service_spec *spec)
-{
-    const struct task_container *c = spec->task.container;
-    struct plan p;
-    int rc = 0;
-
-    plan_init(&p, a->store, (struct control_time){ 0 }, NULL);
-    for (size_t i = 0; c != NULL && i < c->mounts.count && rc == 0; i++) {
-        struct service alone = { .spec = *spec }; /* borrows */
-        struct wanted_volumes w;
-
-        if (mount_mirror_size(&c->mounts.items[i]) == 0)
-            continue;
-        alone.spec.task.container =
-            &(struct task_container){ .mounts = { &c->mounts.items[i], 1 } };
-        w = volumes_of_slot(&p, &alone, 1);
-        if (w.count > 0 && !w.items[0].is_cache && w.items[0].is_of_replicas)
-            rc = check_managers_have(a, CAPABILITY_ONLINE_MIRRORS,
-                                     "mirrored volumes with several replicas");
-        else if (w.count > 0 && !w.items[0].is_cache)
-            rc = check_managers_have(a, CAPABILITY_MIRRORS, "mirrored volumes");
-        else
-            rc = p.err < 0 ? p.err
-                           : refuse(a, ERR_INVALID,
-                                    "ContainerSpec.Mounts: %.100s: " LABEL_VOLUME_MIRROR
-                                    " needs a service that is not global, and a named volume "
-                                    "that is not a cache and has no mount options",
-                                    str_or_empty(c->mounts.items[i].target));
-    }
-    plan_deinit(&p);
-    return rc;
-}
-
-static int check_some_node_mounts_mirrors(struct admit *a)
-{
-    struct errmsg why = { "" };
-    struct store_iter it;
-
-    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
-        if (check_converts_to_mirror(n, &why) == 0)
-            return 0;
-    return why.text[0] == '\0' ? 0 : refuse(a, ERR_CONFLICT, "%s", why.text);
-}
-
-/* A task with a volume is replaced on its own node, so that node must be able to mount the mirror. */
-static int check_holders_mount_mirrors(struct admit *a, const struct id *service)
-{
-    struct store_iter it;
-
-    STORE_EACH_OF_SERVICE (&it, a->store, service, t)
-        if (task_is_live(t) && t->volumes.count > 0 &&
-            check_converts_to_mirror(store_node(a->store, &t->node_id), a->err) < 0)
-            return ERR_CONFLICT;
-    return 0;
-}
-
-static bool asks_for_mirror(struct plan *p, const struct service *s)
-{
-    const struct wanted_volumes wanted = volumes_of_slot(p, s, 1);
-
-    return wanted_has_mirror(&wanted);
-}
-
-/* A service that has asked before is not refused: it must stay possible to change it. */
-int check_mirror_nodes(struct admit *a, const struct service_spec *spec, const struct id *self)
-{
-    const struct service *before = store_service(a->store, self);
-    const struct service after = { .spec = *spec }; /* borrows */
-    bool begins;
-    struct plan p;
-    int rc;
-
-    plan_init(&p, a->store, (struct control_time){ 0 }, NULL);
-    begins = asks_for_mirror(&p, &after) && (before == NULL || !asks_for_mirror(&p, before));
-    rc = p.err;
-    plan_deinit(&p);
-    if (rc < 0 || !begins)
-        return rc;
-    rc = check_some_node_mounts_mirrors(a);
-    return rc < 0 ? rc : check_holders_mount_mirrors(a, self);
-}
-
 /* A stack that shares such a volume already keeps it, and gets a warning. */
 int check_volume_owners(struct admit *a, const struct service_spec *spec)
 {
@@ -180,4 +97,41 @@ int check_volume_owners(struct admit *a, const struct service_spec *spec)
                   "volume %s exists, and belongs to stack %s; give yours another name, or call it "
                   "`external` to share it",
                   m.name, m.owner);
+}
+
+int admit_on_volume(struct admit *a, const char *name, const char *node, volume_request ask,
+                    const void *ctx)
+{
+    const struct volume *v = object_volume(store_find_name(a->store, OBJECT_VOLUME, name));
+    const struct object *n = NULL;
+    struct plan p;
+    int rc;
+
+    if (v == NULL)
+        return refuse(a, ERR_NOT_FOUND,
+                      "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
+                      name);
+    rc = str_is_empty(node) ? 0 : admit_resolve(a->store, OBJECT_NODE, node, &n, a->err);
+    if (rc < 0)
+        return rc;
+    admit_plan_begin(a, &p);
+    rc = ask(&p, v, object_node(n), ctx, a->err);
+    rc = admit_plan_end(a, &p, rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : 0);
+    /* A transaction has at least one change. */
+    return rc == 0 && a->out->changes.count == 0
+               ? transaction_update(a->out, OBJECT_VOLUME,
+                                    store_find_name(a->store, OBJECT_VOLUME, name))
+               : rc;
+}
+
+int admit_volume_name(struct admit *a, const char *name)
+{
+    int rc = check_name_up_to(a, "volume", name, VOLUME_NAME_LEN_MAX);
+    struct plan p;
+
+    admit_plan_begin(a, &p);
+    if (rc == 0)
+        rc = volume_check_name_is_free(&p, name, a->err);
+    plan_deinit(&p);
+    return rc;
 }

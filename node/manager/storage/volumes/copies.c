@@ -1,5 +1,5 @@
 /* Drives the state machines that copy volumes: moves (move.c), standby copies (standby.c), backups
- * (backups.c) and trials (trial.c), and passes the nodes' reports to them. In each reconcile pass, a
+ * (backup_jobs.c) and trials (trial.c), and passes the nodes' reports to them. In each reconcile pass, a
  * machine decides whether its volumes stay in their phase, enter another phase or fail. The nodes'
  * commands follow from the stored phase, so entering a phase is what issues its commands.
  *

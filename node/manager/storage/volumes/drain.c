@@ -22,7 +22,7 @@
 #include <string.h>
 
 #include "base/time/backoff.h"
-#include "node/manager/scheduler/pair.h"
+#include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/storage/replication/mirror.h"
 
 /* --- Volumes that the node holds */

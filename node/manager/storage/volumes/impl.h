@@ -38,6 +38,12 @@ struct machine {
 
 extern const struct machine move_machine, standby_machine, backup_machine, trial_machine;
 
+/* admission.c: finds the volume and the node, which may be "", and makes a transaction of what `ask` plans. */
+typedef int (*volume_request)(struct plan *p, const struct volume *v, const struct node *n,
+                              const void *ctx, struct errmsg *why);
+NODISCARD int admit_on_volume(struct admit *a, const char *name, const char *node,
+                              volume_request ask, const void *ctx);
+
 /* copies.c */
 void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 /* Call it before a restore or adoption fails, whose node is `node`. If that was removed while it rewrote the
@@ -148,7 +154,7 @@ void earlier_backups_drop_listing(struct volume *v);
 void backup_keys_follow(struct plan *p, struct volume *v, struct backup_settings *wanted);
 void backup_keys_forget(struct volume *v);
 
-/* backups.c */
+/* backup_jobs.c */
 /* Whether the volume's data has been lost or replaced since its backups were made. */
 bool backup_has_other_data(const struct volume *v);
 /* Returns the volumes to back up together, starting with `v`. Another volume is included if it

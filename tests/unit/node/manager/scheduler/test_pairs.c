@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "base/err.h"
-#include "node/manager/scheduler/pair.h"
+#include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/scheduler/schedule.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/replication/mirror.h"

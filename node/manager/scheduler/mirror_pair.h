@@ -1,11 +1,11 @@
-/* node/manager/scheduler/pair.h - Rates two nodes as the holder and the mirror of a group of
+/* node/manager/scheduler/mirror_pair.h - Rates two nodes as the holder and the mirror of a group of
  * volumes. Pure.
  *
  * Every choice of a holder or a mirror uses this rating: the first placement, a drain, the
  * replacement of a copy, and rebalancing. A node rates worse if its free space is unknown. Other
  * missing information does not count against a node. */
-#ifndef NODE_MANAGER_SCHEDULER_PAIR_H
-#define NODE_MANAGER_SCHEDULER_PAIR_H
+#ifndef NODE_MANAGER_SCHEDULER_MIRROR_PAIR_H
+#define NODE_MANAGER_SCHEDULER_MIRROR_PAIR_H
 
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/storage.h"
@@ -80,4 +80,4 @@ size_t pairs_held_by(const struct pairs *all, const struct node *n);
 /* Returns the name of the stack whose service mounts the volume, or "". The string is borrowed. */
 const char *volume_stack(struct plan *p, const struct volume *v);
 
-#endif /* NODE_MANAGER_SCHEDULER_PAIR_H */
+#endif /* NODE_MANAGER_SCHEDULER_MIRROR_PAIR_H */

@@ -5,7 +5,7 @@
  *     occupy. Identical machines thus have the same capacity, however many such volumes they have.
  *   - The typical value of a measure, such as memory, is the median over the nodes that accept
  *     tasks. With only two nodes it is the smaller value, because a volume needs both nodes. */
-#include "node/manager/scheduler/pair.h"
+#include "node/manager/scheduler/mirror_pair.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -19,6 +19,7 @@ struct change_of {
     const struct service *old;
     struct change_outcome before;
     struct service next; /* a copy; end() frees it */
+    bool stays_paused;
 };
 
 int service_find(struct admit *a, const struct id *id, uint64_t version, const struct service **out)
@@ -86,7 +87,7 @@ static int begin(struct admit *a, struct change_of *c, enum revision_cause cause
     *s->previous_spec = s->spec;
     s->spec = (struct service_spec){ 0 };
     s->skips_run = s->skips_run && is_automatic;
-    if (!is_automatic || !keeps_pause(c->old, cause))
+    if (!c->stays_paused && (!is_automatic || !keeps_pause(c->old, cause)))
         forget_update(s);
     if (s->canary != NULL) {
         s->canary->is_proven = false;
@@ -142,6 +143,22 @@ static bool only_scales(const struct service_spec *old, const struct service_spe
            !update_specs_differ(&old->task, &spec->task);
 }
 
+/* Without its pause, such an update would go on to the replicas that still work. */
+static bool shrinks_while_failing(const struct admit *a, const struct service *old,
+                                  const struct service_spec *spec)
+{
+    struct store_iter it;
+
+    if ((state_of(old) != UPDATE_PAUSED && state_of(old) != UPDATE_ROLLBACK_PAUSED) ||
+        old->canary != NULL || !only_scales(&old->spec, spec) || service_replicas(spec) == 0 ||
+        service_replicas(spec) >= service_replicas(&old->spec))
+        return false;
+    STORE_EACH_OF_SERVICE (&it, a->store, &old->id, t)
+        if (task_is_live(t) && task_is_ready(t) && !update_specs_differ(&t->spec, &spec->task))
+            return false;
+    return true;
+}
+
 static int update(struct admit *a, const struct id *id, uint64_t version,
                   const struct service_spec *spec, enum revision_cause cause)
 {
@@ -154,6 +171,7 @@ static int update(struct admit *a, const struct id *id, uint64_t version,
         rc = refuse(a, ERR_INVALID, "renaming services is not supported");
     if (rc == 0 && !same_mode(&spec->mode, &c.old->spec.mode))
         rc = refuse(a, ERR_INVALID, "service mode change is not allowed");
+    c.stays_paused = rc == 0 && shrinks_while_failing(a, c.old, spec);
     if (rc == 0)
         rc = begin(a, &c,
                    cause == REVISION_UPDATE && only_scales(&c.old->spec, spec) ? REVISION_SCALE

@@ -377,6 +377,10 @@ static enum replace_outcome outcome_of(struct plan *p, const struct service *s,
 {
     const struct task *old = plan_get_task(p, &slot->older), *t = plan_get_task(p, &slot->live);
 
+    /* The new spec does not work, so the old task is repaired instead. */
+    if (r->cause == REPLACE_UPDATE && update_is_halted(s) && task_is_dead(p, old) &&
+        old->spec_version < t->spec_version && !task_is_ready(t))
+        return REPLACE_UNDONE;
     if (r->cause == REPLACE_LOST || is_on_down_node(p, old))
         return outcome_of_loss(p, old, t, r->proven_at);
     /* There is nothing to return to: the old task has ended, or must stop for its volume to

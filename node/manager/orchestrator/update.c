@@ -637,7 +637,8 @@ static enum rank rank_of(struct plan *p, const struct slot *slot)
 }
 
 /* Whether replacing the slot's task would give up one that can work for one that cannot. A task that
- * has found no node is no loss, unless it only waits for its volume or its predecessor. */
+ * has found no node is no loss, unless it is a repair during the hold, or its predecessor may return.
+ * Start-first gives up nothing, so it begins; the obstacle still keeps its spec from other slots. */
 static bool must_hold(struct plan *p, const struct service *s, const struct slot *slot,
                       struct errmsg *why)
 {
@@ -646,10 +647,23 @@ static bool must_hold(struct plan *p, const struct service *s, const struct slot
 
     if (task_is_dead(p, old)) /* on a lost node */
         old = plan_get_task(p, &slot->live);
-    if (schedule_found_no_node(old) || task_state_is_terminal(old->status.state) ||
-        (update_starts_first(s) && old->status.state == TASK_RUNNING && !task_is_dead(p, old)))
+    if ((schedule_found_no_node(old) && id_is_none(&slot->older) && update_obstacle(s) == NULL) ||
+        task_state_is_terminal(old->status.state) || schedule_fits_successor(p, s, old, why))
         return false;
-    return !schedule_fits_successor(p, s, old, why);
+    return !update_starts_first(s) || old->status.state != TASK_RUNNING || task_is_dead(p, old);
+}
+
+/* Whether a start-first update has begun a task that has no node yet. */
+static bool has_unplaced_successor(struct plan *p, const struct service *s,
+                                   const struct slots *slots)
+{
+    for (size_t i = 0; i < slots->count; i++) {
+        const struct task *t = plan_get_task(p, &slots->items[i].live);
+
+        if (t != NULL && t->spec_version == s->spec_version && t->status.state < TASK_ASSIGNED)
+            return true;
+    }
+    return false;
 }
 
 /* Puts the obstacle at the end of the update's message, or removes it if it is "". */
@@ -678,7 +692,7 @@ static void note_obstacle(struct plan *p, const struct service *s, const char *o
 static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
                         const struct prepull *prepull, size_t busy, size_t limit)
 {
-    struct errmsg obstacle = { "" };
+    struct errmsg obstacle = { "" }, of_unplaced = { "" };
     bool has_begun = false;
 
     for (int rank = RANK_UNREADY; rank <= RANK_PRIMARY; rank++)
@@ -694,6 +708,10 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
             if (p->focus != NULL && rank == RANK_READY &&
                 busy + p->focus->others->facts[slot->number].held_before >= limit)
                 break;
+            /* A slot without a node may wait for its own reasons, so it holds up no other. */
+            if (schedule_found_no_node(plan_get_task(p, &slot->live)) &&
+                must_hold(p, s, slot, &of_unplaced))
+                continue;
             busy++;
             if (prepull_holds(p, s, prepull, slot) || must_hold(p, s, slot, &obstacle) ||
                 !plan_step(p))
@@ -701,7 +719,7 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
             replace_begin(p, s, slot, REPLACE_UPDATE);
             has_begun = true;
         }
-    note_obstacle(p, s, obstacle.text);
+    note_obstacle(p, s, busy == 0 ? of_unplaced.text : obstacle.text);
     return has_begun;
 }
 
@@ -804,6 +822,11 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
                        now.total);
         update_fail(p, s, c->failure_action, cause);
         return;
+    }
+    if (update_obstacle(s) != NULL && (now.dirty == 0 || now.busy >= parallelism) && now.busy > 0 &&
+        !has_unplaced_successor(p, s, slots)) {
+        note_obstacle(p, s, "");
+        s = plan_get_service(p, id);
     }
     if (now.dirty == 0 && now.busy == 0)
         complete(p, s, &now);

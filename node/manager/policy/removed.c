@@ -7,6 +7,7 @@
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/policy/data_versions.h"
+#include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/storage.h"
 
 static bool uses(const struct service_spec *spec, unsigned kind, const struct id *id)
@@ -121,6 +122,19 @@ static bool may_roll_back(const struct plan *p, const struct service *s)
            (s->update_status != NULL && now != NULL && now->outcome != OUTCOME_DONE);
 }
 
+/* Returns whether a task of an earlier spec uses the object. A repair may keep that spec. */
+static bool repair_needs(const struct store *store, const struct service *s, unsigned kind,
+                         const struct id *id)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
+        if (task_is_live(t) && t->spec_version < s->spec_version &&
+            uses(&(struct service_spec){ .task = t->spec }, kind, id))
+            return true;
+    return false;
+}
+
 bool rollback_needs(const struct store *store, unsigned kind, const struct id *id)
 {
     const struct object *o = store_get(store, kind, id);
@@ -130,7 +144,10 @@ bool rollback_needs(const struct store *store, unsigned kind, const struct id *i
 
     plan_init(&p, store, (struct control_time){ 0 }, NULL); /* only for reading */
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
-        if (s->previous_spec != NULL && uses(s->previous_spec, kind, id) && may_roll_back(&p, s))
+        if (s->previous_spec != NULL &&
+            (uses(s->previous_spec, kind, id)
+                 ? may_roll_back(&p, s)
+                 : update_is_halted(s) && repair_needs(store, s, kind, id)))
             is_needed = true;
     plan_deinit(&p);
     return is_needed;

@@ -4,9 +4,12 @@
 
 #include <string.h>
 
+#include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/storage.h"
+
+#define PARTNERS_MAX 32 /* held updates that are tried for an exchange of places */
 
 /* --- Which spec */
 
@@ -162,8 +165,8 @@ static bool volume_may_follow(const struct question *q)
                                 q->refused[FILTER_READY] > 0);
 }
 
-bool schedule_fits_successor(struct plan *p, const struct service *s, const struct task *old,
-                             struct errmsg *why)
+static bool fits_alone(struct plan *p, const struct service *s, const struct task *old,
+                       struct errmsg *why)
 {
     /* With the old task's ID, the probe does not clash with that task's ports. */
     struct question q = { .p = p,
@@ -188,6 +191,109 @@ bool schedule_fits_successor(struct plan *p, const struct service *s, const stru
     return false;
 }
 
+/* --- Services that exchange their places, such as two host ports. Each is held by the other's old task. */
+
+static bool is_outdated(const struct service *s, const struct task *t)
+{
+    return task_is_live(t) && task_holds_resources(t) && t->spec_version < s->spec_version;
+}
+
+static void assume_stopped(struct plan *what_if, const struct task *t)
+{
+    struct task *edited = plan_edit_task(what_if, &t->id);
+
+    if (edited != NULL)
+        edited->desired_state = TASK_SHUTDOWN;
+}
+
+static bool could_begin(struct plan *what_if, const struct service *s)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, what_if->store, &s->id, t)
+        if (is_outdated(s, t))
+            return fits_alone(what_if, s, t, &(struct errmsg){ "" });
+    return false;
+}
+
+/* Assumes that `old` and the outdated tasks of the partners have stopped. Returns the index of a
+ * partner that would still be held, or `count`. */
+static size_t try_exchange(struct plan *what_if, const struct task *old,
+                           const struct service *const *partners, size_t count)
+{
+    struct store_iter it;
+    size_t held = 0;
+
+    assume_stopped(what_if, old);
+    for (size_t i = 0; i < count; i++)
+        STORE_EACH_OF_SERVICE (&it, what_if->store, &partners[i]->id, t)
+            if (is_outdated(partners[i], t))
+                assume_stopped(what_if, t);
+    while (held < count && could_begin(what_if, partners[held]))
+        held++;
+    return held;
+}
+
+static bool fits_by_exchange(struct plan *p, const struct service *s, const struct task *old)
+{
+    const struct service *partners[PARTNERS_MAX];
+    struct store_iter it;
+    size_t count = 0;
+    bool fits = false;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, other)
+        if (count < PARTNERS_MAX && update_obstacle(other) != NULL &&
+            !id_equal(&other->id, &s->id) && other->update_status->state != UPDATE_PAUSED &&
+            other->update_status->state != UPDATE_ROLLBACK_PAUSED)
+            partners[count++] = other;
+    while (count > 0 && p->err == 0 && store_task(p->store, &old->id) != NULL) {
+        struct plan what_if; /* never stored */
+        size_t held;
+
+        plan_init(&what_if, p->store, p->now, NULL);
+        held = try_exchange(&what_if, old, partners, count);
+        fits = held == count && fits_alone(&what_if, s, old, &(struct errmsg){ "" });
+        p->err = what_if.err;
+        plan_deinit(&what_if);
+        if (held == count)
+            break;
+        partners[held] = partners[--count];
+    }
+    return fits;
+}
+
+bool schedule_fits_successor(struct plan *p, const struct service *s, const struct task *old,
+                             struct errmsg *why)
+{
+    struct errmsg obstacle = { "" };
+
+    if (fits_alone(p, s, old, &obstacle) || fits_by_exchange(p, s, old))
+        return true;
+    *why = obstacle;
+    return false;
+}
+
+/* --- Before a deploy */
+
+/* That is how users stop a global service, so it is not held. */
+static int warn_of_global(const struct store *store, const struct service *live,
+                          const struct service_spec *spec, struct str_list *out)
+{
+    struct store_iter it;
+    bool runs = false;
+
+    if (spec->task.placement == NULL)
+        return 0;
+    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
+        if (constraints_hold(&spec->task.placement->constraints, n))
+            return 0;
+    STORE_EACH_OF_SERVICE (&it, store, &live->id, t)
+        runs = runs || task_is_live(t);
+    return runs ? str_list_append(out, "no node meets its constraints, so all its tasks will stop; "
+                                       "correct its constraints, or the nodes' labels")
+                : 0;
+}
+
 int successor_warn(const struct store *store, const struct service_spec *spec, struct str_list *out)
 {
     const struct service *live = object_service(store_find_name(store, OBJECT_SERVICE, spec->name));
@@ -197,6 +303,8 @@ int successor_warn(const struct store *store, const struct service_spec *spec, s
     struct plan p;
     int rc;
 
+    if (live != NULL && spec->mode.global != NULL)
+        return warn_of_global(store, live, spec, out);
     if (live == NULL || spec->mode.replicated == NULL ||
         service_replicas(spec) < service_replicas(&live->spec) ||
         fields_equal(&task_spec_type, &spec->task, &live->spec.task))

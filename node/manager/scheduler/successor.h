@@ -20,12 +20,13 @@ bool update_is_halted(const struct service *s);
  * that task's spec. The result borrows from both. `old` may be NULL. */
 struct service service_for_repair(const struct service *s, const struct task *old);
 
-/* Whether a node could take a task of the service's spec once `old` has stopped. If not, `why` names
+/* Whether a node could take a task of the service's spec once `old` has stopped, if need be in
+ * exchange with other held updates. If not, `why` names
  * the obstacle and the way out. */
 bool schedule_fits_successor(struct plan *p, const struct service *s, const struct task *old,
                              struct errmsg *why);
 
-/* Appends a warning if an update to `spec` would be held.  -ENOMEM */
+/* Appends a warning if an update to `spec` would be held, or stop a global service everywhere.  -ENOMEM */
 NODISCARD int successor_warn(const struct store *store, const struct service_spec *spec,
                              struct str_list *out);
 

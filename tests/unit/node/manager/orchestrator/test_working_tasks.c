@@ -2,6 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/unconst.h"
+#include "node/manager/policy/removed.h"
 #include "node/manager/scheduler/successor.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_change.h"
@@ -128,6 +130,132 @@ TEST(test_a_slot_that_a_halted_update_has_not_reached_keeps_its_spec)
     }
 }
 
+static void set_away(size_t node, enum control_hearing what)
+{
+    control_heard(w.control, &w.nodes[node], what, w.now);
+    (void)world_settle(&w);
+    change_run(&w, 30);
+}
+
+TEST(test_a_held_update_spares_a_slot_whose_only_node_is_away_for_a_while)
+{
+    for (int is_drained = 0; is_drained < 2; is_drained++) {
+        start(2, "'TaskTemplate':{'Placement':{'Constraints':['node.hostname==h2']}},"
+                 "'UpdateConfig':{'Parallelism':1}");
+        update(TOO_LARGE);
+        if (is_drained) {
+            set_node(&w, 1, AVAILABILITY_DRAIN);
+            change_run(&w, 30);
+            set_node(&w, 1, AVAILABILITY_ACTIVE);
+        } else {
+            set_away(1, CONTROL_UNREACHABLE);
+        }
+        set_away(1, CONTROL_ALIVE);
+        assert_int_equal(change_running(&w, &web, "web:1"), 1);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_start_first_update_that_cannot_work_costs_no_task_that_crashes)
+{
+    static const char *const updates[] = { TOO_LARGE,
+                                           "'TaskTemplate':{'ContainerSpec':{'Image':'bad'}}" };
+
+    for (size_t i = 0; i < ARRAY_LEN(updates); i++) {
+        start(1, TWO_REPLICAS ",'UpdateConfig':{'Parallelism':1,'Order':'start-first'}");
+        update(updates[i]);
+        for (int crashes = 0; crashes < 2; crashes++) {
+            const struct task *old = NULL;
+
+            (void)find_old(&old);
+            world_report(&w, old, TASK_FAILED, 1);
+            (void)world_settle(&w);
+        }
+        change_run(&w, 40);
+        assert_int_equal(change_running(&w, &web, "web:1"), 2);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_start_first_update_forgets_an_obstacle_that_is_gone)
+{
+    start(1, "'UpdateConfig':{'Parallelism':1,'Order':'start-first','Monitor':60000000000}");
+    set_node(&w, 0, AVAILABILITY_PAUSE);
+    update(NEXT("'ForceUpdate':1"));
+    assert_non_null(update_obstacle(store_service(w.store, &web)));
+    set_node(&w, 0, AVAILABILITY_ACTIVE);
+    change_run(&w, 10);
+    assert_outcome(&w, &web, "in_progress");
+    assert_null(update_obstacle(store_service(w.store, &web)));
+    world_deinit(&w);
+}
+
+#define PORT(n) \
+    "'EndpointSpec':{'Ports':[{'TargetPort':80,'PublishedPort':" #n ",'PublishMode':'host'}]}"
+
+TEST(test_services_may_exchange_their_host_ports_unless_one_fits_nowhere)
+{
+    for (int fits = 0; fits < 2; fits++) {
+        struct id other;
+
+        start(1, PORT(81));
+        assert_int_equal(create_from(&w, "'Name':'other'," PORT(82), &other), 0);
+        change_run(&w, 10);
+        update(fits ? NEXT("'ForceUpdate':1") "," PORT(82) : TOO_LARGE "," PORT(82));
+        assert_int_equal(update_from(&w, &other, NEXT("'ForceUpdate':1") "," PORT(81)), 0);
+        change_run(&w, 30);
+        assert_int_equal(change_running(&w, &web, fits ? "web:2" : "web:1"), 1);
+        assert_int_equal(change_running(&w, &other, fits ? "web:2" : "web:1"), 1);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_scaling_down_does_not_take_a_failed_update_to_the_last_good_replica)
+{
+    start(1, TWO_REPLICAS);
+    update(BROKEN);
+    update("'Mode':{'Replicated':{'Replicas':1}}");
+    assert_int_equal(change_running(&w, &web, "web:1"), 1);
+    world_deinit(&w);
+}
+
+TEST(test_a_network_is_kept_for_the_repairs_of_a_held_update)
+{
+    struct id net;
+
+    world_init(&w, 1);
+    world_upgrade(&w);
+    assert_int_equal(world_apply(&w, admit_network_create(
+                                         world_admit(&w),
+                                         &(struct network_spec){ .name = (char[]){ "back" },
+                                                                 .driver = (char[]){ "overlay" } },
+                                         &net)),
+                     0);
+    assert_int_equal(create_from(&w, "'TaskTemplate':{'Networks':[{'Target':'back'}]}", &web), 0);
+    change_run(&w, 10);
+    update(NEXT("'Networks':[],'Placement':{'Constraints':['node.hostname==h8']}"));
+    update(NEXT("'Placement':{'Constraints':['node.hostname==h9']}"));
+    assert_true(rollback_needs(w.store, OBJECT_NETWORK, &net));
+    world_deinit(&w);
+}
+
+TEST(test_a_deploy_warns_of_constraints_that_stop_a_global_service_everywhere)
+{
+    static const char *const constraints[] = { "node.hostname==h1", "node.hostname==h9" };
+
+    start(2, "'Mode':{'Global':{}}");
+    for (size_t i = 0; i < ARRAY_LEN(constraints); i++) {
+        struct service_spec spec = store_service(w.store, &web)->spec; /* borrows */
+        struct str_list warnings = { 0 };
+
+        spec.task.placement = &(struct placement){ .constraints = { unconst(&constraints[i]), 1 } };
+        assert_int_equal(successor_warn(w.store, &spec, &warnings), 0);
+        assert_int_equal(warnings.count, i);
+        str_list_clear(&warnings);
+    }
+    world_deinit(&w);
+}
+
 TEST(test_a_drain_stops_global_tasks_last)
 {
     const struct task *old = NULL;
@@ -153,6 +281,13 @@ int main(void)
             test_a_task_may_take_the_room_of_its_predecessor_but_two_may_not_take_the_same),
         cmocka_unit_test(test_a_held_update_continues_when_its_obstacle_is_gone),
         cmocka_unit_test(test_a_slot_that_a_halted_update_has_not_reached_keeps_its_spec),
+        cmocka_unit_test(test_a_held_update_spares_a_slot_whose_only_node_is_away_for_a_while),
+        cmocka_unit_test(test_a_start_first_update_that_cannot_work_costs_no_task_that_crashes),
+        cmocka_unit_test(test_a_start_first_update_forgets_an_obstacle_that_is_gone),
+        cmocka_unit_test(test_services_may_exchange_their_host_ports_unless_one_fits_nowhere),
+        cmocka_unit_test(test_scaling_down_does_not_take_a_failed_update_to_the_last_good_replica),
+        cmocka_unit_test(test_a_network_is_kept_for_the_repairs_of_a_held_update),
+        cmocka_unit_test(test_a_deploy_warns_of_constraints_that_stop_a_global_service_everywhere),
         cmocka_unit_test(test_a_drain_stops_global_tasks_last),
     };
 

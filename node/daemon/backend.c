@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/daemon/member/leave/member_last_copies.h"
+#include "node/daemon/member/leave/member_hand_over.h"
 #include "node/daemon/member/member_grants.h"
 #include "node/daemon/member/member_report.h"
 #include "node/manager/allocator/claims.h"

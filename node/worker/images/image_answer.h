@@ -1,7 +1,7 @@
-/* node/worker/peer/image_answer.h - Finds the digest and the platforms that an image's name means on this
+/* node/worker/images/image_answer.h - Finds the digest and the platforms that an image's name means on this
  * node, as its answer to another node's request "resolve". */
-#ifndef NODE_WORKER_PEER_IMAGE_ANSWER_H
-#define NODE_WORKER_PEER_IMAGE_ANSWER_H
+#ifndef NODE_WORKER_IMAGES_IMAGE_ANSWER_H
+#define NODE_WORKER_IMAGES_IMAGE_ANSWER_H
 
 #include "base/fields/fields.h"
 #include "runtime/runtime.h"
@@ -26,4 +26,4 @@ typedef void (*image_answer_done)(void *owner, int err, const struct image_answe
 NODISCARD int image_answer_find(struct runtime *rt, const char *reference, image_answer_done done,
                                 void *owner);
 
-#endif /* NODE_WORKER_PEER_IMAGE_ANSWER_H */
+#endif /* NODE_WORKER_IMAGES_IMAGE_ANSWER_H */

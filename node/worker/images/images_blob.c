@@ -1,4 +1,4 @@
-/* node/worker/peer/images_blob.c - Fetches one blob of an image from another node.
+/* node/worker/images/images_blob.c - Fetches one blob of an image from another node.
  *
  * Bytes arrive in pieces of at most a window's size. They are written one piece at a time, and the
  * next one waits in the stream.
@@ -13,7 +13,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/worker/peer/images_impl.h"
+#include "node/worker/images/images_impl.h"
 
 /* The manifest has the sizes of all other blobs; its own is unknown. */
 #define MANIFEST_LEN_MAX (4 * MIB)

@@ -1,6 +1,6 @@
-/* node/worker/peer/image_search.c - Chooses the nodes to ask for an image, and the one to fetch it
+/* node/worker/images/image_search.c - Chooses the nodes to ask for an image, and the one to fetch it
  * from. */
-#include "node/worker/peer/image_search.h"
+#include "node/worker/images/image_search.h"
 
 #include <errno.h>
 #include <stdlib.h>

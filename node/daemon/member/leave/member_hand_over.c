@@ -1,8 +1,8 @@
-/* node/daemon/member/leave/member_last_copies.c - Hands over a worker's last copies of volumes and images
+/* node/daemon/member/leave/member_hand_over.c - Hands over a worker's last copies of volumes and images
  * before it leaves the cluster. The worker asks the leader at each tick, until it may leave or is
  * refused. Without a first answer it leaves with a warning, because its cluster may be gone. Once it
  * has been told to wait, it never leaves without permission. */
-#include "node/daemon/member/leave/member_last_copies.h"
+#include "node/daemon/member/leave/member_hand_over.h"
 
 #include "base/err.h"
 #include "base/log.h"

@@ -1,4 +1,4 @@
-/* node/worker/peer/images_keep.c - Copies a built image to the nodes that the caller has chosen, so
+/* node/worker/images/images_keep.c - Copies a built image to the nodes that the caller has chosen, so
  * that it outlives the node that has built it. Each fetches it and gives it its tag, which also
  * keeps it from being removed as an unused copy. */
 #include <errno.h>
@@ -10,7 +10,7 @@
 #include "base/text/cluster_registry.h"
 #include "base/text/reference.h"
 #include "base/unconst.h"
-#include "node/worker/peer/images_impl.h"
+#include "node/worker/images/images_impl.h"
 
 static bool is_built_image(const char *text)
 {

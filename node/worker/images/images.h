@@ -1,12 +1,12 @@
-/* node/worker/peer/images.h - Fetches images from the other nodes and serves images to them, by digest.
+/* node/worker/images/images.h - Fetches images from the other nodes and serves images to them, by digest.
  *
  * A node that lacks an image asks all others, nearest first (image_search.h), and fetches the missing
  * blobs from those that have it, one blob from each at a time. Every blob is verified by its digest. A reference with a digest means
  * that digest and nothing else, whatever the other node answers; for a tag, the first node that has
  * it decides. If that node's image is for another platform or fetching fails, the next one is
  * tried, then a registry. Fetches of the same reference share one search. */
-#ifndef NODE_WORKER_PEER_IMAGES_H
-#define NODE_WORKER_PEER_IMAGES_H
+#ifndef NODE_WORKER_IMAGES_IMAGES_H
+#define NODE_WORKER_IMAGES_IMAGES_H
 
 #include <uv.h>
 
@@ -89,4 +89,4 @@ NODISCARD int images_serve_resolve(const struct peer_call *call);
 NODISCARD int images_serve_source(const struct peer_call *call);
 NODISCARD int images_serve_blob(const struct peer_call *call);
 
-#endif /* NODE_WORKER_PEER_IMAGES_H */
+#endif /* NODE_WORKER_IMAGES_IMAGES_H */

@@ -1,11 +1,11 @@
-/* node/worker/peer/registry_silence.h - Remembers for a minute which registries were slow or
+/* node/worker/images/registry_silence.h - Remembers for a minute which registries were slow or
  * silent, and decides how long to wait for them. Pure.
  *
  * Clusters without access to the internet use images whose names mean a public registry, and must
  * not wait for it each time. But a registry that was only slow, as behind a dead name server, keeps
  * its full time when no node can answer in its place. */
-#ifndef NODE_WORKER_PEER_REGISTRY_SILENCE_H
-#define NODE_WORKER_PEER_REGISTRY_SILENCE_H
+#ifndef NODE_WORKER_IMAGES_REGISTRY_SILENCE_H
+#define NODE_WORKER_IMAGES_REGISTRY_SILENCE_H
 
 #include <stddef.h>
 
@@ -41,4 +41,4 @@ struct registry_wait {
 struct registry_wait registry_silence_wait(const struct registry_silence *s, const char *registry,
                                            mono_ns now);
 
-#endif /* NODE_WORKER_PEER_REGISTRY_SILENCE_H */
+#endif /* NODE_WORKER_IMAGES_REGISTRY_SILENCE_H */

@@ -1,6 +1,6 @@
-/* node/worker/peer/image_fallback.c - Decides whether nodes may resolve a tag that its registry did
+/* node/worker/images/image_fallback.c - Decides whether nodes may resolve a tag that its registry did
  * not. */
-#include "node/worker/peer/image_fallback.h"
+#include "node/worker/images/image_fallback.h"
 
 #include "base/err.h"
 

@@ -1,4 +1,4 @@
-/* node/worker/peer/images_resolve.c - Finds the digest that an image's reference means, by asking its
+/* node/worker/images/images_resolve.c - Finds the digest that an image's reference means, by asking its
  * registry and, at the same time, all nodes.
  *
  *     the registry answers             its answer counts
@@ -22,9 +22,9 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/text/reference.h"
-#include "node/worker/peer/image_answer.h"
-#include "node/worker/peer/image_fallback.h"
-#include "node/worker/peer/images_impl.h"
+#include "node/worker/images/image_answer.h"
+#include "node/worker/images/image_fallback.h"
+#include "node/worker/images/images_impl.h"
 
 struct resolution {
     struct list link;

@@ -1,4 +1,4 @@
-/* node/worker/peer/images_serve.c - Answers other nodes' requests about images: for the digest of an image
+/* node/worker/images/images_serve.c - Answers other nodes' requests about images: for the digest of an image
  * that is here, for what a reference means, for the node that relays a blob, or for a blob's bytes. */
 #include <errno.h>
 #include <stdlib.h>
@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/worker/peer/image_answer.h"
-#include "node/worker/peer/images_impl.h"
+#include "node/worker/images/image_answer.h"
+#include "node/worker/images/images_impl.h"
 
 #define PIECE_LEN (64 * KIB)
 

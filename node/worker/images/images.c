@@ -1,13 +1,13 @@
-/* node/worker/peer/images.c - Keeps what all fetches of images from other nodes and all lookups of their
+/* node/worker/images/images.c - Keeps what all fetches of images from other nodes and all lookups of their
  * names share: the list of peers and the timer. */
-#include "node/worker/peer/images.h"
+#include "node/worker/images/images.h"
 
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 
 #include "base/collections/array.h"
-#include "node/worker/peer/images_impl.h"
+#include "node/worker/images/images_impl.h"
 
 #define TICK_MS    200
 #define RELAYED_NS (10 * NS_PER_S) /* farther than any direct link */

@@ -1,11 +1,11 @@
-/* node/worker/peer/image_fallback.h - Decides whether the cluster's nodes may say which image a tag means
+/* node/worker/images/image_fallback.h - Decides whether the cluster's nodes may say which image a tag means
  * after its registry did not. Pure.
  *
  * They may if nothing shows that the tag is one of that registry. Clusters without a registry use names
  * that mean Docker Hub, which they cannot reach, or which wants a login for what it does not have.
  * While a registry cannot be reached, this node and the managers may say it in any case. */
-#ifndef NODE_WORKER_PEER_IMAGE_FALLBACK_H
-#define NODE_WORKER_PEER_IMAGE_FALLBACK_H
+#ifndef NODE_WORKER_IMAGES_IMAGE_FALLBACK_H
+#define NODE_WORKER_IMAGES_IMAGE_FALLBACK_H
 
 #include <stdbool.h>
 
@@ -21,4 +21,4 @@ bool image_fallback_is_allowed(const struct image_fallback *f);
 /* Whether the registry's error is what a name that is only local gets, and so not worth a warning. */
 bool image_fallback_is_usual(const struct image_fallback *f);
 
-#endif /* NODE_WORKER_PEER_IMAGE_FALLBACK_H */
+#endif /* NODE_WORKER_IMAGES_IMAGE_FALLBACK_H */

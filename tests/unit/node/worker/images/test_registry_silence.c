@@ -1,5 +1,5 @@
 /* How long a node waits for a registry that was slow or silent before. */
-#include "node/worker/peer/registry_silence.h"
+#include "node/worker/images/registry_silence.h"
 #include "tests/support/unit.h"
 
 #define PATIENCE REGISTRY_PATIENCE_NS

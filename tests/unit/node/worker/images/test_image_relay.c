@@ -1,7 +1,7 @@
 /* Chains of nodes that want the same blob. */
 #include <stdio.h>
 
-#include "node/worker/peer/image_relay.h"
+#include "node/worker/images/image_relay.h"
 #include "tests/support/unit.h"
 
 /* Nodes are letters; 0 is the source. */

@@ -1,5 +1,5 @@
 /* The search for a node that has an image. */
-#include "node/worker/peer/image_search.h"
+#include "node/worker/images/image_search.h"
 
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-/* node/worker/peer/images_fetch.c - Fetches an image from other nodes, or else from its registry, in these
+/* node/worker/images/images_fetch.c - Fetches an image from other nodes, or else from its registry, in these
  * steps:
  *
  *     search    which node has the reference?                          image_search.h
@@ -17,8 +17,8 @@
 #include "base/log.h"
 #include "base/text/digest.h"
 #include "node/worker/agent/login.h"
-#include "node/worker/peer/image_search.h"
-#include "node/worker/peer/images_impl.h"
+#include "node/worker/images/image_search.h"
+#include "node/worker/images/images_impl.h"
 
 #define FAR_NS      (50 * NS_PER_MS)
 #define FAR_FACTOR  4

@@ -1,4 +1,4 @@
-/* node/worker/peer/image_search.h - Decides which node to ask for an image next, and which to fetch it
+/* node/worker/images/image_search.h - Decides which node to ask for an image next, and which to fetch it
  * from. Pure.
  *
  * All other nodes are candidates, in the order given: nearest first. They are asked in rounds. A round
@@ -17,8 +17,8 @@
  *         SEARCH_PULL     begin a pull; then image_search_pull_progressed(), image_search_pull_ended()
  *         SEARCH_WAIT     call again after an answer, at c->deadline or at c->paused_until
  *         SEARCH_NONE     no node has it, as far as they have answered */
-#ifndef NODE_WORKER_PEER_IMAGE_SEARCH_H
-#define NODE_WORKER_PEER_IMAGE_SEARCH_H
+#ifndef NODE_WORKER_IMAGES_IMAGE_SEARCH_H
+#define NODE_WORKER_IMAGES_IMAGE_SEARCH_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -79,4 +79,4 @@ void image_search_pull_ended(struct image_search *c);
 /* How many have not answered. */
 size_t image_search_silent_count(const struct image_search *c);
 
-#endif /* NODE_WORKER_PEER_IMAGE_SEARCH_H */
+#endif /* NODE_WORKER_IMAGES_IMAGE_SEARCH_H */

@@ -1,7 +1,7 @@
-/* node/daemon/member/leave/member_last_copies.h - Keeps a worker from leaving with the last copy of a volume or an
+/* node/daemon/member/leave/member_hand_over.h - Keeps a worker from leaving with the last copy of a volume or an
  * image. */
-#ifndef NODE_DAEMON_MEMBER_LEAVE_MEMBER_LAST_COPIES_H
-#define NODE_DAEMON_MEMBER_LEAVE_MEMBER_LAST_COPIES_H
+#ifndef NODE_DAEMON_MEMBER_LEAVE_MEMBER_HAND_OVER_H
+#define NODE_DAEMON_MEMBER_LEAVE_MEMBER_HAND_OVER_H
 
 #include "node/daemon/member/member.h"
 
@@ -10,4 +10,4 @@
  * receives ERR_IN_USE. */
 void member_leave_unless_needed(struct member *m, member_done done, void *owner);
 
-#endif /* NODE_DAEMON_MEMBER_LEAVE_MEMBER_LAST_COPIES_H */
+#endif /* NODE_DAEMON_MEMBER_LEAVE_MEMBER_HAND_OVER_H */

@@ -1,6 +1,6 @@
-/* node/worker/peer/image_answer.c - Finds the digest and platforms that an image's name has on this
+/* node/worker/images/image_answer.c - Finds the digest and platforms that an image's name has on this
  * node. */
-#include "node/worker/peer/image_answer.h"
+#include "node/worker/images/image_answer.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,13 +1,13 @@
-/* node/worker/peer/images_impl.h - Declares the state of the exchange of images between nodes, and the
+/* node/worker/images/images_impl.h - Declares the state of the exchange of images between nodes, and the
  * functions that images*.c share. Private to those files. */
-#ifndef NODE_WORKER_PEER_IMAGES_IMPL_H
-#define NODE_WORKER_PEER_IMAGES_IMPL_H
+#ifndef NODE_WORKER_IMAGES_IMAGES_IMPL_H
+#define NODE_WORKER_IMAGES_IMAGES_IMPL_H
 
 #include "base/collections/list.h"
-#include "node/worker/peer/image_relay.h"
-#include "node/worker/peer/image_search.h"
-#include "node/worker/peer/images.h"
-#include "node/worker/peer/registry_silence.h"
+#include "node/worker/images/image_relay.h"
+#include "node/worker/images/image_search.h"
+#include "node/worker/images/images.h"
+#include "node/worker/images/registry_silence.h"
 #include "node/worker/peer/service_images.h"
 #include "runtime/arrival.h"
 
@@ -67,4 +67,4 @@ struct blob_follower {
 bool blob_follow(struct images *im, const char *digest, const struct id *reader,
                  struct blob_follower *follower);
 
-#endif /* NODE_WORKER_PEER_IMAGES_IMPL_H */
+#endif /* NODE_WORKER_IMAGES_IMAGES_IMPL_H */

@@ -1,11 +1,11 @@
-/* node/worker/peer/image_relay.h - Lines up the nodes that want the same large blob of an image, so that
+/* node/worker/images/image_relay.h - Lines up the nodes that want the same large blob of an image, so that
  * each passes it on to the next. Pure.
  *
  * A node that has the blob sends it to the first node that asks, and refers each further one to the
  * node that asked before it. Nodes pass bytes on as they arrive, so every node of the chain sends
  * one copy, and the last one finishes shortly after the first. */
-#ifndef NODE_WORKER_PEER_IMAGE_RELAY_H
-#define NODE_WORKER_PEER_IMAGE_RELAY_H
+#ifndef NODE_WORKER_IMAGES_IMAGE_RELAY_H
+#define NODE_WORKER_IMAGES_IMAGE_RELAY_H
 
 #include "base/id.h"
 #include "base/text/digest.h"
@@ -30,4 +30,4 @@ struct image_relay { /* zeroed: empty */
 struct id image_relay_join(struct image_relay *r, const char *digest, const struct id *node,
                            mono_ns now);
 
-#endif /* NODE_WORKER_PEER_IMAGE_RELAY_H */
+#endif /* NODE_WORKER_IMAGES_IMAGE_RELAY_H */

@@ -1,5 +1,5 @@
-/* node/worker/peer/image_relay.c - Lines up the nodes that want one blob, so that each serves the next. */
-#include "node/worker/peer/image_relay.h"
+/* node/worker/images/image_relay.c - Lines up the nodes that want one blob, so that each serves the next. */
+#include "node/worker/images/image_relay.h"
 
 #include <stdio.h>
 

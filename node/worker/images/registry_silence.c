@@ -1,4 +1,4 @@
-#include "node/worker/peer/registry_silence.h"
+#include "node/worker/images/registry_silence.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* When the nodes may say what a tag means. */
 #include "base/err.h"
-#include "node/worker/peer/image_fallback.h"
+#include "node/worker/images/image_fallback.h"
 #include "tests/support/unit.h"
 
 #define ALLOWED(...) image_fallback_is_allowed(&(struct image_fallback){ __VA_ARGS__ })

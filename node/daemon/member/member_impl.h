@@ -151,7 +151,7 @@ struct observations {
     bool is_of_manager; /* this node was a manager when `ways` was recorded */
 };
 
-/* member_last_copies.c: on a worker that waits for the leader's permission to leave */
+/* member_hand_over.c: on a worker that waits for the leader's permission to leave */
 struct hand_over {
     member_done done; /* NULL: none is in progress */
     void *owner;
@@ -160,7 +160,7 @@ struct hand_over {
     bool is_asking;
 };
 
-/* member_last_copies.c: on the leader, nodes that have recently asked to leave */
+/* member_hand_over.c: on the leader, nodes that have recently asked to leave */
 struct leaving_nodes {
     struct id nodes[64]; /* a ring buffer */
     size_t count;
@@ -360,7 +360,7 @@ bool own_images_take_tags(struct member *m);
 void own_images_on_registry_answer(void *member, const char *image);
 void own_images_close(struct member *m);
 
-/* member_last_copies.c: the handler of PEER_HAND_OVER and PEER_LAST_COPIES, and the worker's side */
+/* member_hand_over.c: the handler of PEER_HAND_OVER and PEER_LAST_COPIES, and the worker's side */
 NODISCARD int member_serve_last_copies(const struct peer_call *call);
 void hand_over_tick(struct member *m);
 void hand_over_close(struct member *m);

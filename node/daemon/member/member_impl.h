@@ -355,7 +355,7 @@ void volumes_close(struct member *m);
  * in m->record.kept_images, which the leader wants this node to keep. */
 void own_images_open(struct member *m);
 void own_images_turn(struct member *m); /* call at each tick, and when m->record changes */
-/* Gives the images that this node keeps their tags, where those are free. Call it until it returns true. */
+/* Tags the images that takeover_choose_tags() chooses. Call it until it returns true. */
 bool own_images_take_tags(struct member *m);
 void own_images_on_registry_answer(void *member, const char *image);
 void own_images_close(struct member *m);

@@ -18,6 +18,7 @@
 #include "base/time/backoff.h"
 #include "base/utf8.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/manager/storage/takeover/takeover.h"
 #include "node/worker/agent/image_report.h"
 
 #define RESOLVED_MAX 256
@@ -244,15 +245,13 @@ static void fetch_next(struct member *m)
 
 bool own_images_take_tags(struct member *m)
 {
+    enum takeover_tag tags[NODE_IMAGES_MAX];
     bool has_all = true;
 
+    takeover_choose_tags(&m->record.kept_images, &m->description.images, tags);
     for (size_t i = 0; i < m->record.kept_images.count; i++) {
-        struct kept_image *kept = &m->record.kept_images.items[i];
-
-        if (!lists(m, image_key(kept->reference)) || image_tag_key(kept->reference) == 0)
-            continue;
-        kept->takes_tag = true;
-        has_all = has_all && !is_lacking(m, kept);
+        m->record.kept_images.items[i].takes_tag = tags[i] == TAKEOVER_TAG_GIVEN;
+        has_all = has_all && tags[i] != TAKEOVER_TAG_GIVEN;
     }
     own_images_turn(m);
     return has_all && m->own_images.listing == NULL;

@@ -212,7 +212,8 @@ static void add_keeper(struct pass *w, const struct node *n, struct needed_image
     else
         *added = (struct kept_image){ .reference = need->reference,
                                       .takes_tag = takes_tag,
-                                      .base_of = need->base_of };
+                                      .base_of = need->base_of,
+                                      .use = need->use };
 }
 
 /* Chooses the nodes that must keep the image, and records them in `w`. Node `source` already has

@@ -28,30 +28,35 @@ int image_needs_of_task(const struct task_spec *task, struct str_list *out)
     return rc;
 }
 
-static int add(struct omap *all, const char *reference, const char *service, uint64_t base_of)
+static int add(struct omap *all, const char *reference, const char *service, uint64_t base_of,
+               enum kept_use use)
 {
     const size_t len = strlen(reference);
-    struct needed_image *need;
+    struct needed_image *need = omap_get(all, slice_of(reference, len));
 
-    if (len == 0 || len > KEPT_IMAGE_LEN_MAX || omap_get(all, slice_of(reference, len)) != NULL)
+    if (need != NULL && use == KEPT_USE_CURRENT)
+        need->use = use;
+    if (len == 0 || len > KEPT_IMAGE_LEN_MAX || need != NULL)
         return 0;
     need = omap_add_record(all, slice_of(reference, len), sizeof(*need) + len + 1);
     if (need == NULL)
         return -ENOMEM;
     need->key = image_key(reference);
     need->base_of = base_of;
+    need->use = use;
     (void)snprintf(need->service, sizeof(need->service), "%s", service);
     memcpy(need->reference, reference, len + 1);
     return 0;
 }
 
-static int add_spec(struct omap *all, const struct service_spec *spec, const char *service)
+static int add_spec(struct omap *all, const struct service_spec *spec, const char *service,
+                    enum kept_use use)
 {
     struct str_list images = { 0 };
     int rc = spec == NULL ? 0 : image_needs_of_task(&spec->task, &images);
 
     for (size_t i = 0; rc == 0 && i < images.count; i++)
-        rc = add(all, images.items[i], service, 0);
+        rc = add(all, images.items[i], service, 0, use);
     str_list_clear(&images);
     return rc;
 }
@@ -65,7 +70,7 @@ static int add_revision(struct omap *all, const struct revision *revision, const
         return 0;
     rc = fields_decode(&service_spec_type, bytes_slice(&revision->spec), &spec, NULL);
     if (rc == 0)
-        rc = add_spec(all, &spec, service);
+        rc = add_spec(all, &spec, service, KEPT_USE_FORMER);
     fields_deinit(&service_spec_type, &spec);
     return rc == -ENOMEM ? rc : 0;
 }
@@ -73,10 +78,10 @@ static int add_revision(struct omap *all, const struct revision *revision, const
 static int add_service(struct omap *all, const struct service *s)
 {
     const char *name = str_or_empty(s->spec.name);
-    int rc = add_spec(all, &s->spec, name);
+    int rc = add_spec(all, &s->spec, name, KEPT_USE_CURRENT);
 
     if (rc == 0)
-        rc = add_spec(all, s->previous_spec, name);
+        rc = add_spec(all, s->previous_spec, name, KEPT_USE_FORMER);
     for (size_t i = 0; rc == 0 && i < s->revisions.count; i++)
         rc = add_revision(all, &s->revisions.items[i], name);
     return rc;
@@ -112,7 +117,7 @@ static int add_bases(struct omap *all, const struct store *s, const struct neede
     int rc = image_needs_bases(s, built->reference, &bases);
 
     for (size_t i = 0; rc == 0 && i < bases.count; i++)
-        rc = add(all, bases.items[i], built->service, built->key);
+        rc = add(all, bases.items[i], built->service, built->key, built->use);
     str_list_clear(&bases);
     return rc;
 }
@@ -127,7 +132,8 @@ int image_needs_read(const struct store *s, struct omap *out)
             rc = add_service(out, service);
     STORE_EACH (&it, s, OBJECT_STACK_CONTENT, struct stack_content, c)
         for (size_t i = 0; rc == 0 && i < c->services.count; i++)
-            rc = add_spec(out, c->services.items[i].spec, c->services.items[i].name);
+            rc = add_spec(out, c->services.items[i].spec, c->services.items[i].name,
+                          KEPT_USE_FORMER);
     for (const struct omap_node *e = omap_first(out); e != NULL; e = omap_next(e)) {
         const struct needed_image *need = omap_value(e);
 

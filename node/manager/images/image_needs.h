@@ -18,6 +18,7 @@ struct needed_image {
     uint64_t key; /* image_key() of `reference` */
     /* If this image is needed only as a base, the key of an image built from it; otherwise 0. */
     uint64_t base_of;
+    enum kept_use use;                     /* a base is current if an image built from it is */
     char service[OBJECT_NAME_LEN_MAX + 1]; /* a service that needs the image */
     char reference[];
 };

@@ -9,6 +9,7 @@
 #include "base/text/reference.h"
 
 FIELDS_ENUM_DEFINE(image_listing, IMAGE_LISTING_LIST);
+FIELDS_ENUM_DEFINE(kept_use, KEPT_USE_LIST);
 FIELDS_DEFINE(node_image, NODE_IMAGE_FIELDS);
 FIELDS_DEFINE(image_failure, IMAGE_FAILURE_FIELDS);
 FIELDS_DEFINE(node_images, NODE_IMAGES_FIELDS);

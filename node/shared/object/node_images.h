@@ -79,6 +79,12 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 
 /* --- What the leader decides */
 
+#define KEPT_USE_LIST(E)                                                                  \
+    E(KEPT_USE_UNKNOWN, 0, "unknown") /* the leader runs a version before 0.16 */         \
+    E(KEPT_USE_CURRENT, 1, "current") /* the present spec of a service needs the image */ \
+    E(KEPT_USE_FORMER, 2, "former")   /* only earlier revisions do */
+FIELDS_ENUM(kept_use, KEPT_USE_LIST);
+
 #define KEPT_IMAGE_FIELDS(X, S)                                                                  \
     X(S, 1, STR, LEN(1, KEPT_IMAGE_LEN_MAX), reference, NULL, REQUIRED)                          \
     /* If true, the node also applies the tag in `reference` to this image, unless the tag is */ \
@@ -86,7 +92,8 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
     /* that the tag is not lost if the drained node is removed from the cluster. */              \
     X(S, 2, BOOL, ANY, takes_tag, NULL, OPTIONAL)                                                \
     /* For a base (FROM) image, this is the image_key() of the image built on top of it. */      \
-    X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)
+    X(S, 3, U64, ANY, base_of, NULL, OPTIONAL)                                                   \
+    X(S, 4, ENUM, kept_use, use, NULL, OPTIONAL)
 FIELDS_STRUCT(kept_image, KEPT_IMAGE_FIELDS);
 
 /* Borrows; NULL: none. */

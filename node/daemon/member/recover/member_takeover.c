@@ -321,6 +321,9 @@ static int choose(struct inquiry *q, bool lacks_quorum, struct errmsg *why)
         rc = copier_each_copy(m->cfg.options->state_dir, add_copy, q);
     if (rc == 0)
         rc = takeover_choose(&q->choice, &q->survivor);
+    if (rc == 0 && s == NULL)
+        rc = takeover_warn_of_tags(&m->record.kept_images, &m->description.images,
+                                   &q->choice.warnings);
     for (size_t i = 0; i < q->choice.copies.count && s != NULL && rc == 0; i++) {
         const struct takeover_copy *c = &q->choice.copies.items[i];
 

@@ -1,10 +1,11 @@
 /* node/manager/storage/takeover/takeover.h - Decides whether the survivor of two machines may take over, with
  * which copies, and what it requests next. Pure. node/daemon/member/recover/member_takeover.c carries it out.
  *
- *     takeover_check      may it begin?
- *     takeover_add_copy   for each copy on the survivor's disk
- *     takeover_choose     one copy for each volume
- *     takeover_next       again and again, once the survivor is the only manager */
+ *     takeover_check        may it begin?
+ *     takeover_add_copy     for each copy on the survivor's disk
+ *     takeover_choose       one copy for each volume
+ *     takeover_choose_tags  which of a worker's images get their tags
+ *     takeover_next         again and again, once the survivor is the only manager */
 #ifndef NODE_MANAGER_STORAGE_TAKEOVER_TAKEOVER_H
 #define NODE_MANAGER_STORAGE_TAKEOVER_TAKEOVER_H
 
@@ -41,6 +42,23 @@ NODISCARD int takeover_add_copy(struct takeover *t, const struct survivor *s,
 /* Completes `t`. The cluster's own copy of a volume is chosen before any leftover, and the newest of
  * several. Between leftovers only a user can choose.  -ENOMEM */
 NODISCARD int takeover_choose(struct takeover *t, const struct survivor *s);
+
+/* What becomes of the tag in the reference of an image that a worker keeps. */
+enum takeover_tag {
+    TAKEOVER_TAG_STAYS, /* the image has it already, has none, or is of an earlier revision */
+    TAKEOVER_TAG_GIVEN,
+    TAKEOVER_TAG_AMBIGUOUS, /* the services may have run another image under that tag */
+    TAKEOVER_TAG_IN_USE,    /* another image on this machine has it, and keeps it */
+    TAKEOVER_TAG_NO_IMAGE,  /* the worker has not fetched the image */
+};
+
+/* Decides for each of `kept`. `images` are those on the worker's disk. */
+void takeover_choose_tags(const struct kept_image_list *kept, const struct node_images *images,
+                          enum takeover_tag out[static NODE_IMAGES_MAX]);
+
+/* Appends a warning for each image that the services may have run, and that its tag will not name.  -ENOMEM */
+NODISCARD int takeover_warn_of_tags(const struct kept_image_list *kept,
+                                    const struct node_images *images, struct str_list *out);
 
 enum takeover_step {
     TAKEOVER_WAITS,

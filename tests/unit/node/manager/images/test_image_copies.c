@@ -251,6 +251,41 @@ TEST(test_a_tag_is_copied_only_from_a_drained_node)
     check_rows(BASELINE, cases, ARRAY_LEN(cases), say_keepers);
 }
 
+/* "a current": h1 keeps that image, with that use. */
+static bool say_current(const struct store *s)
+{
+    const struct id id = sketch_id("h1");
+    const struct node *n;
+    struct plan p;
+    bool is_whole;
+
+    plan_init(&p, s, (struct control_time){ .wall = STATE_NOW }, NULL);
+    (void)image_keepers_reconcile(&p);
+    n = plan_get_node(&p, &id);
+    for (size_t i = 0; n != NULL && i < n->kept_images.count; i++)
+        say("%c %s ", letter_of(n->kept_images.items[i].reference),
+            enum_text(&kept_use_names, (int)n->kept_images.items[i].use));
+    is_whole = p.err == 0;
+    plan_deinit(&p);
+    return is_whole;
+}
+
+TEST(test_a_keeper_is_told_which_images_are_current)
+{
+    static const struct sketch_case cases[] = {
+        { "the spec", "", "a current " },
+        { "a previous spec", "s1.image=" OLD " s1.previous_spec.image=" APP, "a former " },
+        { "that another service still has",
+          "s1.image=" OLD " s1.previous_spec.image=" APP " s2.image=" APP, "a current " },
+        { "a stack's revision", "-s1 r1.services.0.name=a .spec.image=" APP, "a former " },
+        { "that is the present one", "r1.services.0.name=a .spec.image=" APP, "a current " },
+        { "a base", "s1.image=" BUILT HAS(h3, IS_BUILT) "h3.images.list.0.bases.0=" APP,
+          "a current c current " },
+    };
+
+    check_rows(BASELINE, cases, ARRAY_LEN(cases), say_current);
+}
+
 /* --- The outlook */
 
 static bool has_no_label(UNUSED void *ctx, UNUSED const struct node *from, const struct node *to)
@@ -587,6 +622,7 @@ int main(void)
         cmocka_unit_test(test_a_new_image_goes_to_two_managers_that_are_not_drained),
         cmocka_unit_test(test_only_needed_images_without_a_registry_are_kept),
         cmocka_unit_test(test_a_tag_is_copied_only_from_a_drained_node),
+        cmocka_unit_test(test_a_keeper_is_told_which_images_are_current),
         cmocka_unit_test(test_an_image_is_available_only_on_evidence),
         cmocka_unit_test(test_the_last_copy_of_an_image_is_found),
         cmocka_unit_test(test_the_last_copy_of_a_volume_is_found),

@@ -5,12 +5,12 @@
 void lookup_init(struct lookup *l, const struct resolv_conf *conf, const bool *is_silent,
                  mono_ns now)
 {
-    const mono_ns patience = conf->timeout / 4 * 3;
+    const mono_ns patience = conf->timeout - MIN(LOOKUP_MARGIN_NS, conf->timeout / 4);
 
     CHECK(conf->server_count > 0);
     *l = (struct lookup){ .server_count = conf->server_count,
                           .head_start = MIN(LOOKUP_HEAD_START_NS, patience / conf->server_count),
-                          .denial_due = now + patience,
+                          .reply_due = now + patience,
                           .deadline = now + MAX(conf->timeout * conf->attempts, LOOKUP_NS_MIN) };
     for (size_t i = 0; i < l->server_count; i++)
         l->servers[i].is_silent = is_silent[i];
@@ -37,9 +37,9 @@ static size_t first_with(const struct lookup *l, enum dns_outcome outcome)
     return i;
 }
 
-static bool may_be_overruled(const struct lookup *l, size_t denier, mono_ns now)
+static bool may_be_overruled(const struct lookup *l, size_t replier, mono_ns now)
 {
-    for (size_t i = 0; i < denier && now < l->denial_due; i++)
+    for (size_t i = 0; i < replier && now < l->reply_due; i++)
         if (lookup_awaits(l, i) && !l->servers[i].is_silent)
             return true;
     return false;
@@ -59,16 +59,14 @@ static mono_ns next_send(const struct lookup *l, size_t server, mono_ns now)
 
 struct lookup_step lookup_next(struct lookup *l, mono_ns now)
 {
-    const size_t finder = first_with(l, DNS_FOUND), denier = first_with(l, DNS_DENIED);
-    mono_ns until = denier < l->server_count ? l->denial_due : l->deadline;
+    const size_t replier = MIN(first_with(l, DNS_FOUND), first_with(l, DNS_DENIED));
+    mono_ns until = replier < l->server_count ? l->reply_due : l->deadline;
 
-    if (finder < l->server_count)
-        return (struct lookup_step){ .action = LOOKUP_ANSWER, .server = finder };
-    if (denier < l->server_count && !may_be_overruled(l, denier, now))
-        return (struct lookup_step){ .action = LOOKUP_ANSWER, .server = denier };
+    if (replier < l->server_count && !may_be_overruled(l, replier, now))
+        return (struct lookup_step){ .action = LOOKUP_ANSWER, .server = replier };
     if (now >= l->deadline || first_with(l, DNS_NO_REPLY) == l->server_count)
         return (struct lookup_step){ .action = LOOKUP_FAIL };
-    for (size_t i = 0; i < denier; i++) {
+    for (size_t i = 0; i < replier; i++) {
         const mono_ns due = next_send(l, i, now);
 
         if (due <= now) {

@@ -6,10 +6,9 @@
  *
  *   - Servers are asked in their order. The next one is asked as soon as the last has failed, or
  *     after a head start. Those that were asked before may still reply.
- *   - The first reply with records wins.
- *   - A denial waits for the servers before it, because a company's slow server knows names that a
- *     public one denies. It does not wait for a server that is known to be silent, and it reaches
- *     the container before the container's timeout. */
+ *   - A reply waits for the servers before it, as the host would: a company's slow server knows names
+ *     that a public one denies, or has other addresses for. It does not wait for a server that is
+ *     known to be silent, and it reaches the container just before the container's timeout. */
 #ifndef OVERLAYNET_NAMES_LOOKUP_H
 #define OVERLAYNET_NAMES_LOOKUP_H
 
@@ -18,6 +17,7 @@
 
 #define LOOKUP_HEAD_START_NS (400 * NS_PER_MS) /* less if there are many servers */
 #define LOOKUP_REPEAT_NS     (2 * NS_PER_S)    /* then a server is asked a second time */
+#define LOOKUP_MARGIN_NS     (500 * NS_PER_MS) /* before the timeout; less if that is short */
 #define LOOKUP_NS_MIN        (6 * NS_PER_S)    /* a container may wait longer than its host */
 
 struct lookup {
@@ -29,7 +29,7 @@ struct lookup {
     } servers[NAME_SERVERS_MAX];
     size_t server_count;
     mono_ns head_start;
-    mono_ns denial_due, deadline;
+    mono_ns reply_due, deadline;
 };
 
 /* `is_silent` says for each server whether it has lately left a query without a reply. */

@@ -1,9 +1,9 @@
 /* A question has a connected socket for each server that it awaits. So its source port is as hard
  * to guess as its id, and the kernel reports at once that a server's port is closed.
  *
- * A question that a later server has answered does not show whether the earlier ones are slow or
- * silent. One such question at a time therefore stays open, as the "probe", until they have replied
- * or a denial would have stopped waiting for them. */
+ * A question that is answered without waiting for a silent server does not show whether that one is
+ * back. One such question at a time therefore stays open, as the "probe", until all have replied or
+ * their time is over. */
 #include "overlaynet/services/resolver_upstream.h"
 
 #include <errno.h>
@@ -266,7 +266,7 @@ static void wait_until(struct question *q, mono_ns now, mono_ns until)
 static void settle(struct question *q, mono_ns now)
 {
     struct upstream *u = q->upstream;
-    const bool is_over = now >= q->lookup.denial_due;
+    const bool is_over = now >= q->lookup.reply_due;
     bool awaits = false;
 
     for (size_t i = 0; i < q->lookup.server_count; i++) {
@@ -279,7 +279,7 @@ static void settle(struct question *q, mono_ns now)
         return;
     }
     u->probe = q;
-    wait_until(q, now, q->lookup.denial_due);
+    wait_until(q, now, q->lookup.reply_due);
 }
 
 static void advance(struct question *q)

@@ -1,9 +1,34 @@
 #include "overlaynet/names/lookup.h"
 
+#include <string.h>
+
 #include "base/check.h"
 
-void lookup_init(struct lookup *l, const struct resolv_conf *conf, const bool *is_silent,
-                 mono_ns now)
+void server_silence_note_reply(struct server_silence *s, mono_ns now)
+{
+    s->misses = 0;
+    s->since = now;
+}
+
+void server_silence_note_miss(struct server_silence *s, const struct dns_query *query,
+                              mono_ns asked_at, mono_ns now)
+{
+    const bool is_repeated = s->misses > 0 && strcmp(s->name, query->name) == 0;
+
+    if (server_silence_is_known(s) || asked_at < s->since + (is_repeated ? SILENCE_REPEAT_NS : 0))
+        return;
+    s->misses++;
+    s->since = now;
+    memcpy(s->name, query->name, sizeof(s->name));
+}
+
+bool server_silence_is_known(const struct server_silence *s)
+{
+    return s->misses >= SILENCE_MISSES;
+}
+
+void lookup_init(struct lookup *l, const struct resolv_conf *conf,
+                 const struct server_silence *silences, mono_ns now)
 {
     const mono_ns patience = conf->timeout - MIN(LOOKUP_MARGIN_NS, conf->timeout / 4);
 
@@ -13,7 +38,7 @@ void lookup_init(struct lookup *l, const struct resolv_conf *conf, const bool *i
                           .reply_due = now + patience,
                           .deadline = now + MAX(conf->timeout * conf->attempts, LOOKUP_NS_MIN) };
     for (size_t i = 0; i < l->server_count; i++)
-        l->servers[i].is_silent = is_silent[i];
+        l->servers[i].is_silent = server_silence_is_known(&silences[i]);
 }
 
 void lookup_note(struct lookup *l, size_t server, enum dns_outcome outcome)

@@ -20,6 +20,23 @@
 #define LOOKUP_MARGIN_NS     (500 * NS_PER_MS) /* before the timeout; less if that is short */
 #define LOOKUP_NS_MIN        (6 * NS_PER_S)    /* a container may wait longer than its host */
 
+#define SILENCE_MISSES    3
+#define SILENCE_REPEAT_NS (30 * NS_PER_S) /* then the same name counts as a further miss */
+
+/* What earlier lookups have shown of a server; zeroed at first. A sound server leaves some names
+ * unanswered, and clients ask for such a name several times at once and in a row. So a server is
+ * silent only after SILENCE_MISSES, each of a lookup that began after the previous miss or reply. */
+struct server_silence {
+    unsigned misses;
+    mono_ns since;                /* the last reply, or the last miss that counted */
+    char name[DNS_NAME_TEXT_MAX]; /* of that miss */
+};
+
+void server_silence_note_reply(struct server_silence *s, mono_ns now);
+void server_silence_note_miss(struct server_silence *s, const struct dns_query *query,
+                              mono_ns asked_at, mono_ns now);
+bool server_silence_is_known(const struct server_silence *s);
+
 struct lookup {
     struct {
         unsigned sends;
@@ -32,9 +49,9 @@ struct lookup {
     mono_ns reply_due, deadline;
 };
 
-/* `is_silent` says for each server whether it has lately left a query without a reply. */
-void lookup_init(struct lookup *l, const struct resolv_conf *conf, const bool *is_silent,
-                 mono_ns now);
+/* `silences` has an entry for each server of `conf`. */
+void lookup_init(struct lookup *l, const struct resolv_conf *conf,
+                 const struct server_silence *silences, mono_ns now);
 
 /* Notes what a server has replied; DNS_FAILED also if it cannot be reached. */
 void lookup_note(struct lookup *l, size_t server, enum dns_outcome outcome);

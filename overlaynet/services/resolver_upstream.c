@@ -37,7 +37,7 @@ struct upstream {
     uv_loop_t *loop;
     uv_timer_t closer; /* only to call `closed` from the loop */
     struct resolv_conf conf;
-    bool is_silent[NAME_SERVERS_MAX];
+    struct server_silence silences[NAME_SERVERS_MAX];
     bool has_own_servers, is_closing;
     int netns;           /* where sockets are opened; -1: where the thread is */
     uint64_t checked_at; /* ms of the loop */
@@ -187,7 +187,7 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     if (outcome == DNS_NO_REPLY)
         return;
     (void)uv_poll_stop(poll); /* cannot fail */
-    q->upstream->is_silent[x->server] = false;
+    server_silence_note_reply(&q->upstream->silences[x->server], uv_hrtime());
     lookup_note(&q->lookup, x->server, outcome);
     advance(q);
 }
@@ -272,7 +272,8 @@ static void settle(struct question *q, mono_ns now)
     for (size_t i = 0; i < q->lookup.server_count; i++) {
         awaits = awaits || lookup_awaits(&q->lookup, i);
         if (is_over && lookup_awaits(&q->lookup, i))
-            u->is_silent[i] = true;
+            server_silence_note_miss(&u->silences[i], &q->query, q->lookup.servers[i].asked_at,
+                                     now);
     }
     if (is_over || !awaits || (u->probe != NULL && u->probe != q)) {
         question_close(q);
@@ -332,7 +333,7 @@ static void read_settings(struct upstream *u)
         return;
     }
     if (memcmp(conf.servers, u->conf.servers, sizeof(conf.servers)) != 0)
-        memset(u->is_silent, 0, sizeof(u->is_silent));
+        memset(u->silences, 0, sizeof(u->silences));
     u->conf = conf;
 }
 
@@ -408,7 +409,7 @@ void upstream_ask(struct upstream *u, enum dns_transport transport, struct slice
     memcpy(q->bytes + DNS_TCP_PREFIX, query.ptr, query.len);
     dns_set_id(q->bytes + DNS_TCP_PREFIX, (uint16_t)randombytes_uniform(65536));
     CHECK(dns_query_read(query_of(q), &q->query) == 0);
-    lookup_init(&q->lookup, &u->conf, u->is_silent, uv_hrtime());
+    lookup_init(&q->lookup, &u->conf, u->silences, uv_hrtime());
     (void)uv_timer_init(u->loop, &q->timer); /* cannot fail */
     list_push_back(&u->questions, &q->link);
     u->open_handles++;

@@ -120,12 +120,12 @@ struct server {
 /* Describes each step but the waits, with its time in ms. */
 static void play(const struct resolv_conf *conf, const struct server *servers, char *out)
 {
-    bool is_silent[NAME_SERVERS_MAX];
+    struct server_silence silences[NAME_SERVERS_MAX] = { 0 };
     struct lookup l;
 
     for (size_t i = 0; i < conf->server_count; i++)
-        is_silent[i] = servers[i].is_known_silent;
-    lookup_init(&l, conf, is_silent, 0);
+        silences[i].misses = servers[i].is_known_silent ? SILENCE_MISSES : 0;
+    lookup_init(&l, conf, silences, 0);
     for (mono_ns now = 0;;) {
         const struct lookup_step step = lookup_next(&l, now);
         size_t replier = NAME_SERVERS_MAX;
@@ -206,6 +206,42 @@ TEST(test_a_container_resolves_what_its_host_resolves_and_no_later)
     }
 }
 
+TEST(test_a_server_is_silent_only_after_several_misses_in_a_row)
+{
+    /* clang-format off */
+    const struct {
+        const char *why;
+        struct { char name; unsigned at_s; } events[5]; /* a miss after 4 s, or '+': a reply */
+        bool expected;
+    } cases[] = {
+        { "one miss", { { 'a', 0 } }, false },
+        { "three", { { 'a', 0 }, { 'b', 5 }, { 'c', 10 } }, true },
+        { "at once", { { 'a', 0 }, { 'b', 0 }, { 'c', 1 } }, false },
+        { "a client's attempts", { { 'a', 0 }, { 'a', 5 }, { 'a', 10 }, { 'a', 15 } }, false },
+        { "a node's only name", { { 'a', 0 }, { 'a', 40 }, { 'a', 80 } }, true },
+        { "a reply between", { { 'a', 0 }, { 'b', 5 }, { '+', 10 }, { 'c', 11 } }, false },
+        { "a reply during the first", { { '+', 1 }, { 'a', 0 }, { 'b', 5 }, { 'c', 10 } }, false },
+        { "it is back", { { 'a', 0 }, { 'b', 5 }, { 'c', 10 }, { '+', 15 } }, false },
+    };
+    /* clang-format on */
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct server_silence s = { 0 };
+
+        print_message("  %s\n", cases[i].why);
+        for (size_t k = 0; cases[i].events[k].name != '\0'; k++) {
+            const struct dns_query query = { .name = { cases[i].events[k].name } };
+            const mono_ns at = cases[i].events[k].at_s * NS_PER_S;
+
+            if (query.name[0] == '+')
+                server_silence_note_reply(&s, at);
+            else
+                server_silence_note_miss(&s, &query, at, at + 4 * NS_PER_S);
+        }
+        assert_int_equal(server_silence_is_known(&s), cases[i].expected);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -213,6 +249,7 @@ int main(void)
         cmocka_unit_test(test_only_a_reply_to_the_query_has_an_outcome),
         cmocka_unit_test(test_a_name_without_an_ipv6_address_is_found),
         cmocka_unit_test(test_a_container_resolves_what_its_host_resolves_and_no_later),
+        cmocka_unit_test(test_a_server_is_silent_only_after_several_misses_in_a_row),
     };
 
     return cmocka_run_group_tests_name("lookup", tests, NULL, NULL);

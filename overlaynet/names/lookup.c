@@ -28,7 +28,7 @@ bool server_silence_is_known(const struct server_silence *s)
 }
 
 void lookup_init(struct lookup *l, const struct resolv_conf *conf,
-                 const struct server_silence *silences, mono_ns now)
+                 const struct server_silence *silences, size_t number, mono_ns now)
 {
     const mono_ns patience = conf->timeout - MIN(LOOKUP_MARGIN_NS, conf->timeout / 4);
 
@@ -37,8 +37,10 @@ void lookup_init(struct lookup *l, const struct resolv_conf *conf,
                           .head_start = MIN(LOOKUP_HEAD_START_NS, patience / conf->server_count),
                           .reply_due = now + patience,
                           .deadline = now + MAX(conf->timeout * conf->attempts, LOOKUP_NS_MIN) };
-    for (size_t i = 0; i < l->server_count; i++)
-        l->servers[i].is_silent = server_silence_is_known(&silences[i]);
+    for (size_t i = 0; i < l->server_count; i++) {
+        l->servers[i].index = conf->rotates ? (number + i) % l->server_count : i;
+        l->servers[i].is_silent = server_silence_is_known(&silences[l->servers[i].index]);
+    }
 }
 
 void lookup_note(struct lookup *l, size_t server, enum dns_outcome outcome)

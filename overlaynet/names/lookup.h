@@ -39,19 +39,20 @@ bool server_silence_is_known(const struct server_silence *s);
 
 struct lookup {
     struct {
+        size_t index; /* in the resolv_conf */
         unsigned sends;
         mono_ns asked_at;
         enum dns_outcome outcome;
         bool is_silent;
-    } servers[NAME_SERVERS_MAX];
+    } servers[NAME_SERVERS_MAX]; /* in the order of asking; `server` below is a place here */
     size_t server_count;
     mono_ns head_start;
     mono_ns reply_due, deadline;
 };
 
-/* `silences` has an entry for each server of `conf`. */
+/* `silences` has an entry for each server of `conf`. `number` counts the lookups. */
 void lookup_init(struct lookup *l, const struct resolv_conf *conf,
-                 const struct server_silence *silences, mono_ns now);
+                 const struct server_silence *silences, size_t number, mono_ns now);
 
 /* Notes what a server has replied; DNS_FAILED also if it cannot be reached. */
 void lookup_note(struct lookup *l, size_t server, enum dns_outcome outcome);

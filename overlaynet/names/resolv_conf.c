@@ -59,6 +59,8 @@ static void set_option(struct resolv_conf *conf, struct slice word)
             conf->attempts = (unsigned)MAX(MIN(n, ATTEMPTS_MAX), 1);
     } else if (slice_is(word, "use-vc")) {
         conf->uses_tcp = true;
+    } else if (slice_is(word, "rotate")) {
+        conf->rotates = true;
     }
 }
 

@@ -20,6 +20,7 @@ struct resolv_conf {
     mono_ns timeout;     /* of one attempt at one server; at least a second */
     unsigned attempts;   /* at least 1 */
     bool uses_tcp;
+    bool rotates; /* each lookup begins with the next server */
 };
 
 /* Skips what it does not understand. Defaults and limits are those of glibc, but further servers

@@ -42,6 +42,7 @@ struct upstream {
     int netns;           /* where sockets are opened; -1: where the thread is */
     uint64_t checked_at; /* ms of the loop */
     struct list questions;
+    size_t asked;   /* questions so far */
     size_t pending; /* questions that are not answered */
     struct question *probe;
     unsigned open_handles;
@@ -187,7 +188,8 @@ static void on_ready(uv_poll_t *poll, int status, int events)
     if (outcome == DNS_NO_REPLY)
         return;
     (void)uv_poll_stop(poll); /* cannot fail */
-    server_silence_note_reply(&q->upstream->silences[x->server], uv_hrtime());
+    server_silence_note_reply(&q->upstream->silences[q->lookup.servers[x->server].index],
+                              uv_hrtime());
     lookup_note(&q->lookup, x->server, outcome);
     advance(q);
 }
@@ -229,15 +231,16 @@ static int open_socket(const struct upstream *u, const struct name_server *serve
 static bool ask_server(struct question *q, size_t server)
 {
     const struct upstream *u = q->upstream;
+    const size_t index = q->lookup.servers[server].index;
     struct exchange *x = q->exchanges[server];
 
     if (x != NULL)
         return q->uses_tcp || send_query(x);
     /* resolv.conf may have lost servers since the question began. */
-    if (server >= u->conf.server_count || (x = malloc(sizeof(*x))) == NULL)
+    if (index >= u->conf.server_count || (x = malloc(sizeof(*x))) == NULL)
         return false;
     *x = (struct exchange){ .question = q, .server = server };
-    x->fd = open_socket(u, &u->conf.servers[server], q->uses_tcp ? SOCK_STREAM : SOCK_DGRAM);
+    x->fd = open_socket(u, &u->conf.servers[index], q->uses_tcp ? SOCK_STREAM : SOCK_DGRAM);
     if (x->fd < 0 || uv_poll_init(u->loop, &x->poll, x->fd) < 0) {
         fd_close(x->fd);
         free(x);
@@ -272,8 +275,8 @@ static void settle(struct question *q, mono_ns now)
     for (size_t i = 0; i < q->lookup.server_count; i++) {
         awaits = awaits || lookup_awaits(&q->lookup, i);
         if (is_over && lookup_awaits(&q->lookup, i))
-            server_silence_note_miss(&u->silences[i], &q->query, q->lookup.servers[i].asked_at,
-                                     now);
+            server_silence_note_miss(&u->silences[q->lookup.servers[i].index], &q->query,
+                                     q->lookup.servers[i].asked_at, now);
     }
     if (is_over || !awaits || (u->probe != NULL && u->probe != q)) {
         question_close(q);
@@ -409,7 +412,7 @@ void upstream_ask(struct upstream *u, enum dns_transport transport, struct slice
     memcpy(q->bytes + DNS_TCP_PREFIX, query.ptr, query.len);
     dns_set_id(q->bytes + DNS_TCP_PREFIX, (uint16_t)randombytes_uniform(65536));
     CHECK(dns_query_read(query_of(q), &q->query) == 0);
-    lookup_init(&q->lookup, &u->conf, u->silences, uv_hrtime());
+    lookup_init(&q->lookup, &u->conf, u->silences, u->asked++, uv_hrtime());
     (void)uv_timer_init(u->loop, &q->timer); /* cannot fail */
     list_push_back(&u->questions, &q->link);
     u->open_handles++;

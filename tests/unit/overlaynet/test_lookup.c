@@ -125,7 +125,7 @@ static void play(const struct resolv_conf *conf, const struct server *servers, c
 
     for (size_t i = 0; i < conf->server_count; i++)
         silences[i].misses = servers[i].is_known_silent ? SILENCE_MISSES : 0;
-    lookup_init(&l, conf, silences, 0);
+    lookup_init(&l, conf, silences, 1, 0);
     for (mono_ns now = 0;;) {
         const struct lookup_step step = lookup_next(&l, now);
         size_t replier = NAME_SERVERS_MAX;
@@ -242,6 +242,23 @@ TEST(test_a_server_is_silent_only_after_several_misses_in_a_row)
     }
 }
 
+TEST(test_with_rotate_each_lookup_begins_with_the_next_server)
+{
+    const struct resolv_conf conf = resolv_conf_read(
+        slice_of_str("nameserver ::1\nnameserver ::2\nnameserver ::3\noptions rotate"));
+    const struct server_silence silences[] = { { .misses = SILENCE_MISSES }, { 0 }, { 0 } };
+    static const size_t orders[][3] = { { 0, 1, 2 }, { 1, 2, 0 }, { 2, 0, 1 }, { 0, 1, 2 } };
+    struct lookup l;
+
+    for (size_t number = 0; number < ARRAY_LEN(orders); number++) {
+        lookup_init(&l, &conf, silences, number, 0);
+        for (size_t i = 0; i < conf.server_count; i++) {
+            assert_int_equal(l.servers[i].index, orders[number][i]);
+            assert_int_equal(l.servers[i].is_silent, orders[number][i] == 0);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +267,7 @@ int main(void)
         cmocka_unit_test(test_a_name_without_an_ipv6_address_is_found),
         cmocka_unit_test(test_a_container_resolves_what_its_host_resolves_and_no_later),
         cmocka_unit_test(test_a_server_is_silent_only_after_several_misses_in_a_row),
+        cmocka_unit_test(test_with_rotate_each_lookup_begins_with_the_next_server),
     };
 
     return cmocka_run_group_tests_name("lookup", tests, NULL, NULL);

@@ -59,7 +59,8 @@ FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
     X(S, 3, BOOL, ANY, awaits_init, NULL, OPTIONAL) /* a client sends the steps; no choice */ \
     /* a worker's struct node_keys, and its addresses */                                      \
     X(S, 4, FIXED, SIZE(4 * CLUSTER_KEY_LEN), keys, NULL, SECRET(OPTIONAL))                   \
-    X(S, 5, STRUCT, member_file, former, NULL, OPTIONAL)
+    X(S, 5, STRUCT, member_file, former, NULL, OPTIONAL)                                      \
+    X(S, 6, BOOL, ANY, lost_was_manager, NULL, OPTIONAL) /* at the choice of a manager */
 FIELDS_STRUCT(takeover_file, TAKEOVER_FILE_FIELDS);
 _Static_assert(sizeof(struct node_keys) == 4 * CLUSTER_KEY_LEN,
                "the file has the keys as they are");
@@ -68,6 +69,8 @@ struct takeover_run {
     struct takeover_file file; /* without a cluster: there is none */
     uv_timer_t timer;
     mono_ns patient_until;
+    mono_ns listens_until;  /* after a start, for the other machine */
+    bool is_checked;        /* a manager has passed takeover_check() since its start */
     bool is_busy;           /* a step will call back */
     member_taken_over done; /* NULL: no request waits */
     void *owner;

@@ -6,6 +6,8 @@
  * Invariants:
  *   - Nothing changes before the file "<state_dir>/takeover" is on disk. Each step follows from that
  *     file, the membership and the store, so the next start continues wherever a crash has come.
+ *   - Until the first change to the cluster, the reasons for the takeover must still hold. If they do not,
+ *     or if that step fails, the file is removed: it must not act in a cluster that works again.
  *   - A worker's new cluster has the worker's keys and addresses. By them a former manager that returns
  *     finds the survivor, and learns of the takeover: node/manager/storage/claims/two_machines.h.
  *   - The file counts only in the cluster where it was written, and in the one that has its keys.
@@ -30,6 +32,7 @@
 #define FILE_LEN_MAX (16 * MIB)
 #define STEP_MS      200
 #define PATIENCE_NS  (30 * NS_PER_S) /* for a leader, or a report of this node; from the last step */
+#define LISTEN_NS    (10 * NS_PER_S) /* after a start, the other machine has this long to answer */
 
 FIELDS_DEFINE(takeover_file, TAKEOVER_FILE_FIELDS);
 
@@ -56,16 +59,22 @@ static int store_choice(struct member *m, struct takeover *choice, struct errmsg
 {
     struct takeover_file *f = &m->takeover.file;
     const char *dir = m->cfg.options->state_dir;
+    const struct node *lost = NULL;
     struct buf bytes;
     int rc = 0;
 
     clear(m);
+    m->takeover.is_checked = true;
+    m->takeover.listens_until = 0;
     f->cluster = m->identity.cert.cluster;
     f->awaits_init = choice == NULL;
     if (choice != NULL) {
         f->choice = *choice;
         *choice = (struct takeover){ 0 };
     }
+    if (f->choice.keeps_cluster)
+        lost = store_node(manager_store(m->manager), &f->choice.lost);
+    f->lost_was_manager = lost != NULL && lost->spec.role == ROLE_MANAGER;
     if (!f->choice.keeps_cluster) {
         memcpy(f->keys, &m->identity.keys, sizeof(f->keys));
         rc = fields_copy(&member_file_type, &m->file, &f->former);
@@ -156,16 +165,81 @@ static void finish(struct member *m)
     clear(m);
 }
 
+/* Whether the node is known to be in its cluster as it was at the choice. */
+static bool is_unchanged(const struct member *m)
+{
+    const struct takeover_file *f = &m->takeover.file;
+
+    if (m->state != MEMBER_ACTIVE || !is_in_former_cluster(m) || m->file.recovers)
+        return false;
+    return !f->choice.keeps_cluster ||
+           (member_manager(m) != NULL &&
+            !takeover_has_begun(&f->choice, f->lost_was_manager, manager_store(m->manager)));
+}
+
+static void give_up(struct member *m, int err, const char *why)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0, "the takeover has ended, and this node stays in its cluster: %.400s",
+               str_or(why, err_text(err)));
+    log_warn("member", "%s", text.text);
+    remove_file(m);
+    stop(m, err, text.text);
+    clear(m);
+}
+
 static void interrupt(struct member *m, int err, const char *why)
 {
     struct errmsg text;
 
+    if (err != ERR_CLOSED && !m->is_closing && is_unchanged(m)) {
+        give_up(m, err, why);
+        return;
+    }
     errmsg_set(&text, 0,
                "the takeover is not complete: %.400s. It continues when the daemon starts, or when "
                "you repeat `shoal recover --take-over`",
                str_or(why, err_text(err)));
     log_warn("member", "%s", text.text);
     stop(m, err, text.text);
+}
+
+static struct survivor survivor_of(const struct member *m, bool lacks_leader)
+{
+    const struct manager *manager = member_manager(m);
+
+    return (struct survivor){
+        .id = m->identity.cert.node,
+        .store = manager == NULL ? NULL : manager_store(manager),
+        .volumes = &m->description.volumes,
+        .others = member_list_count_others(&m->members, &m->identity.cert.node),
+        .has_lost_log = m->manager != NULL || m->file.raft_id != 0 ||
+                        (m->file.lost_raft_id != 0 && m->record.role == ROLE_MANAGER),
+        .lacks_leader = lacks_leader,
+        .meets_refusals = refusals_are_met(m),
+    };
+}
+
+/* Gives the takeover up if it would now be refused. */
+static bool check_again(struct member *m, bool lacks_leader)
+{
+    const struct survivor s = survivor_of(m, lacks_leader);
+    struct errmsg why = { "" };
+    const int rc = takeover_check(&s, &why);
+
+    if (rc < 0)
+        give_up(m, rc, why.text);
+    return rc == 0;
+}
+
+static void on_read_again(void *member, int err, UNUSED const struct errmsg *unread)
+{
+    struct member *m = member;
+
+    m->takeover.is_busy = false;
+    if (err != ERR_CLOSED && !m->is_closing && is_unchanged(m))
+        m->takeover.is_checked = check_again(m, err < 0);
 }
 
 static void on_step(void *owner, int err, const char *why)
@@ -208,8 +282,11 @@ static void turn_as_manager(struct member *m)
     const struct node *lost = store_node(manager_store(m->manager), &m->takeover.file.choice.lost);
     const bool is_patient = uv_hrtime() < m->takeover.patient_until;
 
-    if (!m->file.recovers && lost != NULL &&
-        (lost->spec.role == ROLE_MANAGER || manager_voter_count(m->manager) != 1)) {
+    if (!m->takeover.is_checked && is_unchanged(m)) {
+        m->takeover.is_busy = true;
+        manager_read(m->manager, on_read_again, m);
+    } else if (!m->file.recovers && lost != NULL &&
+               (lost->spec.role == ROLE_MANAGER || manager_voter_count(m->manager) != 1)) {
         m->takeover.is_busy = true;
         member_recover(m, &(struct init_params){ 0 }, on_step, m);
     } else if (!m->file.recovers && manager_leader(m->manager) != NULL &&
@@ -223,6 +300,8 @@ static void turn_as_manager(struct member *m)
 /* The services that know images by their digests end with the cluster. New ones will ask for the tags. */
 static void leave(struct member *m)
 {
+    if (!check_again(m, m->finder.state != FINDER_SERVED))
+        return;
     if (!own_images_take_tags(m) && uv_hrtime() < m->takeover.patient_until)
         return;
     m->takeover.is_busy = true;
@@ -255,6 +334,8 @@ static void on_turn(uv_timer_t *timer)
         takeover_forget(m);
     } else if (f->awaits_init) {
         stop(m, 0, "");
+    } else if (is_unchanged(m) && uv_hrtime() < m->takeover.listens_until) {
+        return;
     } else if (m->state == MEMBER_NONE) {
         m->takeover.is_busy = true;
         member_init(m, &(struct init_params){ .spec = &(struct cluster_spec){ 0 } }, on_step, m);
@@ -265,12 +346,20 @@ static void on_turn(uv_timer_t *timer)
     }
 }
 
+static void start_turns(struct member *m)
+{
+    m->takeover.patient_until =
+        mono_after(MAX(uv_hrtime(), m->takeover.listens_until), PATIENCE_NS);
+    (void)uv_timer_start(&m->takeover.timer, on_turn, 0, STEP_MS); /* an open handle */
+}
+
 void takeover_resume(struct member *m)
 {
     if (!is_stored(m))
         return;
-    m->takeover.patient_until = mono_after(uv_hrtime(), PATIENCE_NS);
-    (void)uv_timer_start(&m->takeover.timer, on_turn, 0, STEP_MS); /* an open handle */
+    m->takeover.is_checked = false;
+    m->takeover.listens_until = mono_after(uv_hrtime(), LISTEN_NS);
+    start_turns(m);
 }
 
 void takeover_close(struct member *m)
@@ -306,16 +395,7 @@ static int choose(struct inquiry *q, bool lacks_quorum, struct errmsg *why)
     const struct store *s = manager == NULL ? NULL : manager_store(manager);
     int rc;
 
-    q->survivor = (struct survivor){
-        .id = m->identity.cert.node,
-        .store = s,
-        .volumes = &m->description.volumes,
-        .others = member_list_count_others(&m->members, &m->identity.cert.node),
-        .has_lost_log = m->manager != NULL || m->file.raft_id != 0 ||
-                        (m->file.lost_raft_id != 0 && m->record.role == ROLE_MANAGER),
-        .lacks_leader = s == NULL ? m->is_searching : lacks_quorum,
-        .meets_refusals = refusals_are_met(m),
-    };
+    q->survivor = survivor_of(m, s == NULL ? m->is_searching : lacks_quorum);
     rc = takeover_check(&q->survivor, why);
     if (rc == 0)
         rc = copier_each_copy(m->cfg.options->state_dir, add_copy, q);
@@ -374,7 +454,7 @@ static void on_read(void *inquiry, int err, UNUSED const struct errmsg *unread)
         stop(m, ERR_CONFLICT, "another request now waits for this takeover");
         m->takeover.done = q->done;
         m->takeover.owner = q->owner;
-        takeover_resume(m);
+        start_turns(m);
     }
     fields_deinit(&takeover_type, &q->choice);
     free(q);

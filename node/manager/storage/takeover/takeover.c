@@ -61,6 +61,15 @@ int takeover_check(const struct survivor *s, struct errmsg *why)
                       "--availability drain NODE`");
 }
 
+bool takeover_has_begun(const struct takeover *t, bool lost_was_manager, const struct store *s)
+{
+    const struct node *lost = store_node(s, &t->lost);
+
+    if (lost == NULL)
+        return !id_is_none(&t->lost);
+    return lost_was_manager && lost->spec.role != ROLE_MANAGER;
+}
+
 /* --- The choice */
 
 /* NULL also for a claim without a holder, as a failed adoption leaves one. */

@@ -1,7 +1,7 @@
 /* node/manager/storage/takeover/takeover.h - Decides whether the survivor of two machines may take over, with
  * which copies, and what it requests next. Pure. node/daemon/member/recover/member_takeover.c carries it out.
  *
- *     takeover_check        may it begin?
+ *     takeover_check        may it begin? Again, while takeover_has_begun() is false
  *     takeover_add_copy     for each copy on the survivor's disk
  *     takeover_choose       one copy for each volume
  *     takeover_choose_tags  which of a worker's images get their tags
@@ -33,6 +33,10 @@ struct survivor {
 
 /* ERR_INVALID: there are more than two machines.  ERR_CONFLICT: the other one is not lost */
 NODISCARD int takeover_check(const struct survivor *s, struct errmsg *why);
+
+/* Whether the store of a surviving manager shows a step of `t`. From then on the takeover is completed,
+ * whatever the other machine does. `lost_was_manager` is as it was at the choice. */
+bool takeover_has_begun(const struct takeover *t, bool lost_was_manager, const struct store *s);
 
 /* `commands` are those of the survivor's last assignment.  -ENOMEM */
 NODISCARD int takeover_add_copy(struct takeover *t, const struct survivor *s,

@@ -57,6 +57,26 @@ TEST(test_a_worker_takes_over_only_from_a_silent_only_manager)
         assert_true(takeover_check(&refused[i], &why) < 0);
 }
 
+static void say_begun(struct plan *p)
+{
+    const struct takeover t = { .lost = sketch_id("h2") };
+
+    say("%d%d%d", takeover_has_begun(&t, true, p->store), takeover_has_begun(&t, false, p->store),
+        takeover_has_begun(&(struct takeover){ 0 }, false, p->store));
+}
+
+/* The digits: from a manager, from a worker, and from a node that was removed before. */
+TEST(test_a_takeover_has_begun_once_the_lost_node_is_demoted_or_removed)
+{
+    static const struct sketch_case cases[] = {
+        { "a manager", "h2.spec.role=manager", "000" },
+        { "a worker", "h2", "100" },
+        { "removed", "", "110" },
+    };
+
+    check_answers("h1.spec.role=manager", cases, say_begun);
+}
+
 static void say_copies(const struct takeover *t)
 {
     for (size_t i = 0; i < t->copies.count; i++) {
@@ -213,6 +233,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_manager_with_a_leader_takes_over_only_from_a_worker_that_is_down),
         cmocka_unit_test(test_a_worker_takes_over_only_from_a_silent_only_manager),
+        cmocka_unit_test(test_a_takeover_has_begun_once_the_lost_node_is_demoted_or_removed),
         cmocka_unit_test(test_a_manager_lists_the_copy_that_each_volume_would_get),
         cmocka_unit_test(test_a_worker_chooses_the_newest_copy_that_its_cluster_has_kept),
         cmocka_unit_test(test_each_step_of_a_manager_follows_from_the_store),

@@ -95,7 +95,8 @@ static void on_granted(void *ctx, const struct enroll_result *result)
 /* A recovery is the only other request that waits while the node is active. */
 static bool is_joining(const struct member *m)
 {
-    return m->done != NULL && m->state == MEMBER_ACTIVE && !m->file.recovers;
+    return m->done != NULL && m->state == MEMBER_ACTIVE && !m->recovery.is_demoting &&
+           !m->file.recovers;
 }
 
 void join_on_contact(struct member *m)

@@ -34,7 +34,7 @@ static void on_taken_over(UNUSED void *owner, int err, const char *why,
         fail_msg("the takeover was not interrupted: %s", why);
 }
 
-static void interrupt_takeover(enum node_role role)
+static void begin_takeover(enum node_role role)
 {
     assert_int_equal(host_init(lost), 0);
     assert_int_equal(host_join(survivor, lost, role), 0);
@@ -47,6 +47,11 @@ static void interrupt_takeover(enum node_role role)
                                             : manager_leader(host_manager(survivor)) == NULL);
     member_take_over(survivor->member, false, on_taken_over, NULL);
     HOSTS_UNTIL(&hosts, has_choice());
+}
+
+static void interrupt_takeover(enum node_role role)
+{
+    begin_takeover(role);
     host_node_stop(survivor);
     assert_true(has_choice());
 }
@@ -80,6 +85,15 @@ TEST(test_a_manager_that_is_still_alone_continues)
     assert_int_equal(store_count(manager_store(host_manager(survivor)), OBJECT_NODE), 1);
 }
 
+TEST(test_the_time_limit_of_a_recent_join_does_not_end_it)
+{
+    begin_takeover(ROLE_MANAGER);
+    HOSTS_UNTIL(&hosts, survivor->member->recovery.is_demoting);
+    join_is_late(survivor->member);
+    assert_true(has_choice());
+    assert_non_null(survivor->member->done);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -89,6 +103,8 @@ int main(void)
                                         close_hosts),
         cmocka_unit_test_setup_teardown(test_a_manager_that_is_still_alone_continues, open_two,
                                         close_hosts),
+        cmocka_unit_test_setup_teardown(test_the_time_limit_of_a_recent_join_does_not_end_it,
+                                        open_two, close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

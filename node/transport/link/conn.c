@@ -344,7 +344,7 @@ void conn_on_bytes(struct conn *c, uint8_t *bytes, size_t len)
 
     if (is_over(c))
         return;
-    c->last_received = uv_hrtime();
+    c->heard_at = c->last_received = uv_hrtime();
     c->bytes_in += len;
     rc = take_bytes(c, bytes, len);
     if (rc < 0)

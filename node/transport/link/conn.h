@@ -109,6 +109,7 @@ struct conn {
 
     mono_ns last_received, last_ping; /* a ping carries the time at which it was sent */
     mono_ns answered_ping;
+    mono_ns heard_at; /* as last_received, but a stall of this process does not advance it */
     struct round_trip round_trip;
     bool takes_more_credit; /* by its hello */
     mono_ns rekeyed;

@@ -578,6 +578,13 @@ bool link_is_up(const struct links *l, const struct id *node)
     return p != NULL && (p->conn != NULL || p == l->self);
 }
 
+bool link_was_heard(const struct links *l, const struct id *node, mono_ns since)
+{
+    const struct peer *p = peer_find(l, node);
+
+    return p != NULL && (p == l->self || (p->conn != NULL && p->conn->heard_at >= since));
+}
+
 static struct link_info info_of(const struct peer *p)
 {
     const struct conn *c = p->conn;

@@ -189,6 +189,10 @@ void link_check(struct links *l, const struct id *node);
 /* Whether a link is usable now. This node's own always is. */
 bool link_is_up(const struct links *l, const struct id *node);
 
+/* Whether the node's present link has received anything since that time. A live peer is never silent
+ * for much longer than a second, because it gets pings. True for this node itself. */
+bool link_was_heard(const struct links *l, const struct id *node, mono_ns since);
+
 /* Whether, since the last link, that node has answered a dial by saying that this one was removed or
  * has a certificate that it does not trust. A hint for people: whoever has its address can say so. */
 bool link_is_refused(const struct links *l, const struct id *node);

@@ -4,6 +4,9 @@
  * has been told to wait, it never leaves without permission. */
 #include "node/daemon/member/leave/member_hand_over.h"
 
+#include <errno.h>
+#include <stdlib.h>
+
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
@@ -44,10 +47,31 @@ static void on_moves_begun(UNUSED void *owner, int err, UNUSED const struct errm
         log_info("member", "cannot move the volumes of a leaving node yet: %s", err_text(err));
 }
 
+/* The caller owns *out, also after an error. -ENOMEM */
+static int list_silent(const struct member *m, const struct store *s, mono_ns waited,
+                       struct id_list *out)
+{
+    const mono_ns now = uv_hrtime(), since = now - MIN(waited, now);
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        struct id *added;
+
+        if (link_was_heard(m->links, &n->id, since))
+            continue;
+        if ((added = LIST_ADD(out)) == NULL)
+            return -ENOMEM;
+        *added = n->id;
+    }
+    return 0;
+}
+
 /* Returns as last_copies_hand_over(). */
-static int begin_moves(struct manager *manager, struct leave_wish wish,
+static int begin_moves(struct member *m, struct leave_wish wish,
                        const struct hand_over_request *request, struct errmsg *why)
 {
+    struct manager *manager = member_manager(m);
+    struct id_list silent = { 0 };
     struct transaction t = { 0 };
     struct admit a;
     struct plan p;
@@ -56,7 +80,11 @@ static int begin_moves(struct manager *manager, struct leave_wish wish,
     manager_admit(manager, &a, &t, why);
     wish.since = a.wall - request->waited_ms * (int64_t)NS_PER_MS;
     plan_init(&p, a.store, (struct control_time){ .wall = a.wall }, a.ids);
-    rc = last_copies_hand_over(&p, &wish, why);
+    wish.silent = &silent;
+    rc = list_silent(m, a.store, request->waited_ms * NS_PER_MS, &silent);
+    if (rc == 0)
+        rc = last_copies_hand_over(&p, &wish, why);
+    free(silent.items);
     if (rc == LEAVE_MUST_WAIT && plan_finish(&p, &t) < 0)
         rc = errmsg_set(why, ERR_IN_USE, "the leader cannot move this node's volumes; see its log");
     plan_deinit(&p);
@@ -80,7 +108,7 @@ int member_serve_last_copies(const struct peer_call *call)
     if (n == NULL)
         return ERR_UNAVAILABLE;
     rc = call->kind == PEER_HAND_OVER
-             ? begin_moves(manager, wish, call->request, &why)
+             ? begin_moves(m, wish, call->request, &why)
              : last_copies_check(manager_store(manager), n, &permitted, "leave", &why);
     if (rc < 0 && rc != ERR_IN_USE)
         return rc;

@@ -8,6 +8,9 @@
  * - for a standby copy, the volume's holder or its mirror's node is up;
  * - for an image, another live node has a suitable copy and is not drained.
  *
+ * A lost node looks live until it is declared down. So a node that leaves relies only on nodes that
+ * the leader has heard after its request.
+ *
  * Once the node is down, nothing can be copied from it, so less is required:
  * - For a volume, a backup or any other copy is enough, even an outdated one.
  * - For an image, a suitable copy on any live node is enough. */
@@ -30,16 +33,23 @@ struct search {
     const struct id_list *leaving; /* may be NULL */
     last_copy_found on_copy;
     void *ctx;
+    const struct id_list *silent; /* may be NULL */
 };
+
+static bool is_among(const struct id_list *ids, const struct id *id)
+{
+    for (size_t i = 0; ids != NULL && i < ids->count; i++)
+        if (id_equal(&ids->items[i], id))
+            return true;
+    return false;
+}
 
 static bool stays_up(const struct search *q, const struct id *node)
 {
     const struct node *n = store_node(q->store, node);
 
-    for (size_t i = 0; q->leaving != NULL && i < q->leaving->count; i++)
-        if (id_equal(&q->leaving->items[i], node))
-            return false;
-    return n != NULL && !node_is_down(n);
+    return n != NULL && !node_is_down(n) && !is_among(q->leaving, node) &&
+           !is_among(q->silent, node);
 }
 
 /* --- Volumes */
@@ -286,7 +296,7 @@ static int find(const struct search *q)
 int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
                      void *ctx)
 {
-    return find(&(struct search){ s, n, NULL, on_copy, ctx });
+    return find(&(struct search){ s, n, .on_copy = on_copy, .ctx = ctx });
 }
 
 struct tally {
@@ -317,7 +327,7 @@ int last_copies_check(const struct store *s, const struct node *n, const struct 
                       const char *action, struct errmsg *why)
 {
     struct tally t = { .count = 0 };
-    int rc = find(&(struct search){ s, n, leaving, count_copy, &t });
+    int rc = find(&(struct search){ s, n, leaving, .on_copy = count_copy, .ctx = &t });
 
     return rc < 0 || t.count == 0 ? rc : refuse_for(&t, action, why);
 }
@@ -325,6 +335,7 @@ int last_copies_check(const struct store *s, const struct node *n, const struct 
 /* --- Handing over */
 
 #define FAILOVER_WAIT_NS (60 * (int64_t)NS_PER_S)
+#define ANSWER_WAIT_NS   (60 * (int64_t)NS_PER_S) /* for another node to be heard, or to be down */
 #define RENAME_WAIT_NS   (10 * (int64_t)NS_PER_S)
 
 struct handing {
@@ -400,11 +411,22 @@ static bool takes_part_in_move(const struct plan *p, const struct node *n)
 int last_copies_hand_over(struct plan *p, const struct leave_wish *wish, struct errmsg *why)
 {
     struct handing h = { .plan = p, .wish = wish, .must_wait = takes_part_in_move(p, wish->node) };
-    int rc = find(&(struct search){ p->store, wish->node, wish->permitted, hand_over_copy, &h });
+    const bool is_patient = p->now.wall - wish->since < ANSWER_WAIT_NS;
+    struct search q = { p->store,       wish->node, wish->permitted,
+                        hand_over_copy, &h,         .silent = is_patient ? NULL : wish->silent };
+    struct tally unconfirmed = { .count = 0 };
+    int rc = find(&q);
 
+    /* Most silent nodes are about to be heard, so nothing is moved or refused for them yet. */
+    if (rc == 0 && !h.must_wait) {
+        q.silent = wish->silent;
+        q.on_copy = count_copy;
+        q.ctx = &unconfirmed;
+        rc = find(&q);
+    }
     if (rc < 0 || p->err < 0)
         return rc < 0 ? rc : p->err;
     if (h.stuck.count > 0)
         return refuse_for(&h.stuck, "leave", why);
-    return h.must_wait ? LEAVE_MUST_WAIT : 0;
+    return h.must_wait || unconfirmed.count > 0 ? LEAVE_MUST_WAIT : 0;
 }

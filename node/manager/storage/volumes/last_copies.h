@@ -32,12 +32,13 @@ typedef void (*last_copy_found)(void *ctx, const struct last_copy *copy);
 NODISCARD int last_copies_find(const struct store *s, const struct node *n, last_copy_found on_copy,
                                void *ctx);
 
-/* A worker's wish to leave the cluster. Either list may be NULL. */
+/* A worker's wish to leave the cluster. Each list may be NULL. */
 struct leave_wish {
     const struct node *node;
     wall_ns since;
     const struct id_list *permitted; /* nodes that may leave: their copies do not count */
     const struct id_list *asking; /* those, and the nodes that wait to leave: they get no volume */
+    const struct id_list *silent; /* nodes that the leader has not heard after `since` */
 };
 
 #define LEAVE_MUST_WAIT 1

@@ -455,6 +455,45 @@ TEST(test_two_nodes_cannot_leave_on_each_others_copy)
     store_free(s);
 }
 
+/* h1 has asked to leave so many seconds ago, and nothing has been heard of h3 since. */
+static bool say_leave_after(const struct store *s, int64_t seconds)
+{
+    struct id h2 = sketch_id("h2"), h3 = sketch_id("h3");
+    const struct leave_wish wish = { .node = node_of(s, "h1"),
+                                     .since = STATE_NOW - seconds * (int64_t)NS_PER_S,
+                                     .silent = &(struct id_list){ &h3, 1 } };
+    const struct kept_image *kept;
+    struct plan p;
+    int rc;
+
+    plan_init(&p, s, (struct control_time){ .wall = STATE_NOW }, NULL);
+    rc = last_copies_hand_over(&p, &wish, &(struct errmsg){ "" });
+    kept = rc < 0 ? NULL : kept_image_find(&plan_get_node(&p, &h2)->kept_images, APP);
+    say("%s%s",
+        rc == 0                 ? "leaves"
+        : rc == LEAVE_MUST_WAIT ? "waits"
+                                : "stays",
+        kept != NULL && kept->takes_tag ? " h2+" : "");
+    plan_deinit(&p);
+    return rc != -ENOMEM;
+}
+
+static bool say_leave(const struct store *s)
+{
+    return say_leave_after(s, 2);
+}
+
+TEST(test_a_node_leaves_only_on_an_image_of_a_node_that_was_heard)
+{
+    static const struct sketch_case cases[] = {
+        { "that node was heard", HAS(h2, IS_APP), "leaves" },
+        { "it is silent", HAS(h3, IS_APP), "waits" },
+        { "one of two is enough", HAS(h2, IS_APP) HAS(h3, IS_APP), "leaves" },
+    };
+
+    check_rows(BASELINE, cases, ARRAY_LEN(cases), say_leave);
+}
+
 /* --- A cluster that changes at random */
 
 enum { MACHINES = 5, SEEDS = 50, ACTS = 40 };
@@ -627,6 +666,7 @@ int main(void)
         cmocka_unit_test(test_the_last_copy_of_an_image_is_found),
         cmocka_unit_test(test_the_last_copy_of_a_volume_is_found),
         cmocka_unit_test(test_two_nodes_cannot_leave_on_each_others_copy),
+        cmocka_unit_test(test_a_node_leaves_only_on_an_image_of_a_node_that_was_heard),
         cmocka_unit_test(test_a_refusal_names_the_copy_and_the_way_out),
         cmocka_unit_test(test_any_series_of_events_ends_with_two_copies),
     };

@@ -4,13 +4,14 @@
 #include "node/manager/storage/volumes/last_copies.h"
 #include "tests/unit/node/manager/support_sketch.h"
 
-/* h1 has waited for 90 s, and h3 waits too. */
-static void ask_to_leave(struct plan *p)
+/* h1 asks, h3 waits too, and nothing has been heard of h4 since. */
+static void ask_after(struct plan *p, int64_t seconds)
 {
-    struct id h3 = sketch_id("h3");
+    struct id h3 = sketch_id("h3"), h4 = sketch_id("h4");
     const struct leave_wish wish = { .node = object_node(sketch_get(p, "h1")),
-                                     .since = STATE_NOW - 90 * (int64_t)NS_PER_S,
-                                     .asking = &(struct id_list){ &h3, 1 } };
+                                     .since = STATE_NOW - seconds * (int64_t)NS_PER_S,
+                                     .asking = &(struct id_list){ &h3, 1 },
+                                     .silent = &(struct id_list){ &h4, 1 } };
     struct errmsg why = { "" };
     const int rc = last_copies_hand_over(p, &wish, &why);
     const struct volume_move *m = object_volume(sketch_get(p, "v1"))->move;
@@ -20,6 +21,16 @@ static void ask_to_leave(struct plan *p)
     say("%s", rc == 0 ? "leaves" : rc == LEAVE_MUST_WAIT ? "waits" : "stays");
     if (rc == LEAVE_MUST_WAIT && m != NULL && m->copy.max_pause == 0)
         say(" for %s", node_name(plan_get_node(p, &m->copy.node_id)));
+}
+
+static void ask_to_leave(struct plan *p)
+{
+    ask_after(p, 90);
+}
+
+static void begin_to_ask(struct plan *p)
+{
+    ask_after(p, 2);
 }
 
 TEST(test_a_last_copy_moves_before_its_node_leaves)
@@ -45,10 +56,32 @@ TEST(test_a_last_copy_moves_before_its_node_leaves)
     check_answers("h1 h2 s1 v1.services.0=s1", cases, ask_to_leave);
 }
 
+#define MIRRORED(holder, mirror)                                             \
+    " v1.node_id=" #holder " v1.mirror.set.epoch=1 .holder.node_id=" #holder \
+    " v1.mirror.set.mirror.node_id=" #mirror " v1.mirror.set.is_in_sync "
+
+TEST(test_another_copy_counts_only_if_its_node_was_heard_after_the_request)
+{
+    static const struct sketch_case at_first[] = {
+        { "the mirror was heard", MIRRORED(h1, h2), "leaves" },
+        { "the mirror is silent", MIRRORED(h1, h4), "waits" },
+        { "the holder was heard", MIRRORED(h2, h1), "leaves" },
+        { "the holder is silent", MIRRORED(h4, h1), "waits" },
+        { "the silent node has no copy", "v1.node_id=h2", "leaves" },
+    };
+    static const struct sketch_case at_last[] = {
+        { "the holder is silent, but never down", MIRRORED(h4, h1), "stays" },
+    };
+
+    check_answers("h1 h2 h4 s1 v1.services.0=s1", at_first, begin_to_ask);
+    check_answers("h1 h2 h4 s1 v1.services.0=s1", at_last, ask_to_leave);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_last_copy_moves_before_its_node_leaves),
+        cmocka_unit_test(test_another_copy_counts_only_if_its_node_was_heard_after_the_request),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

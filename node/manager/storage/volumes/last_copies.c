@@ -345,10 +345,24 @@ struct handing {
     bool must_wait;
 };
 
+/* Whether the node is silent, and may yet be heard or be declared down. */
+static bool awaits_answer(const struct handing *h, const struct id *node, wall_ns since)
+{
+    return is_among(h->wish->silent, node) && h->plan->now.wall - since < ANSWER_WAIT_NS;
+}
+
+static bool has_lost_target(const struct plan *p, const struct move_outcome *last)
+{
+    const struct node *target = plan_get_node(p, &last->node_id);
+
+    return target == NULL ? !id_is_none(&last->node_id) : node_is_down(target);
+}
+
 /* Unlike the move of a drain, this one accepts any pause: leaving stops the tasks anyway. */
 static int move_away(const struct handing *h, const struct volume *v, struct errmsg *why)
 {
     struct plan *p = h->plan;
+    const struct move_outcome *last = &v->last_move;
     const struct node *target;
     struct group g;
     struct id move;
@@ -357,13 +371,17 @@ static int move_away(const struct handing *h, const struct volume *v, struct err
         target = plan_get_node(p, &v->move->copy.node_id);
         return target == NULL || !v->move->is_drain ? 0 : move_request(p, v, target, &move, why);
     }
-    /* One attempt only, because each may interrupt the service. */
-    if (!str_is_empty(v->last_move.error) && v->last_move.ended_at >= h->wish->since)
-        return errmsg_set(why, ERR_CONFLICT, "its move has failed: %.300s", v->last_move.error);
+    /* Each attempt may interrupt the service, so only the loss of the target leads to another. */
+    if (!str_is_empty(last->error) && last->ended_at >= h->wish->since && !has_lost_target(p, last))
+        return awaits_answer(h, &last->node_id, last->ended_at)
+                   ? 0
+                   : errmsg_set(why, ERR_CONFLICT, "its move has failed: %.300s", last->error);
     g = group_by_tasks(p, v);
     target = drain_choose_target(p, &g, v, h->wish->asking, why);
-    return target == NULL ? errmsg_prefix(why, ERR_CONFLICT, "no node can take it")
-                          : move_request(p, v, target, &move, why);
+    if (target == NULL)
+        return errmsg_prefix(why, ERR_CONFLICT, "no node can take it");
+    return awaits_answer(h, &target->id, h->wish->since) ? 0
+                                                         : move_request(p, v, target, &move, why);
 }
 
 /* The holder has just gone, so this node may become the holder, and can then pass the volume on. */

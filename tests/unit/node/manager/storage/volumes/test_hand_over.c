@@ -77,11 +77,29 @@ TEST(test_another_copy_counts_only_if_its_node_was_heard_after_the_request)
     check_answers("h1 h2 h4 s1 v1.services.0=s1", at_last, ask_to_leave);
 }
 
+TEST(test_a_lost_target_does_not_end_the_handover)
+{
+    static const struct sketch_case cases[] = {
+        { "a silent target gets nothing yet", "-h2", "waits" },
+        { "it is down", "h4.state=down", "waits for h2" },
+        { "it was lost during the move",
+          "h4.state=down v1.last_move.ended_at=-1s .error=a .node_id=h4", "waits for h2" },
+        { "and no other is left",
+          "-h2 h4.state=down v1.last_move.ended_at=-1s .error=a .node_id=h4", "stays" },
+        { "it is not down yet", "v1.last_move.ended_at=-1s .error=a .node_id=h4", "waits" },
+        { "a target that is up has failed", "v1.last_move.ended_at=-1s .error=a .node_id=h2",
+          "stays" },
+    };
+
+    check_answers("h1 h2 h4 s1 v1.services.0=s1", cases, begin_to_ask);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_last_copy_moves_before_its_node_leaves),
         cmocka_unit_test(test_another_copy_counts_only_if_its_node_was_heard_after_the_request),
+        cmocka_unit_test(test_a_lost_target_does_not_end_the_handover),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

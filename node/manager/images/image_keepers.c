@@ -10,8 +10,8 @@
  *   - Until two keepers have the image, no live node may prune it.
  *   - A node is told to fetch an image only if another node can send it.
  *   - A keeper does not tag the image that it fetches, because that tag would become stale when the
- *     user tags a newer image. The exception is a tag that only drained nodes have, and that would
- *     be lost if they left. */
+ *     user tags a newer image. The exception is a tag that only drained or leaving nodes have, and
+ *     that would be lost with them. */
 #include "node/manager/images/image_keepers.h"
 
 #include <errno.h>
@@ -163,23 +163,60 @@ size_t image_first_keepers(const struct store *s, const char *reference, const s
     return count;
 }
 
-bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
+bool image_tag_is_only_on(const struct store *s, const struct needed_image *need,
                           const struct node *n)
 {
     const struct node_image *listed;
     struct store_iter it;
     uint64_t tag;
 
-    if (!node_serves_images(n) || !drain_moves_copies(s, n))
+    if (!node_serves_images(n))
         return false;
     listed = node_image_find(&n->description.images, need->key);
     tag = image_tag_key(need->reference);
     if (listed == NULL || tag == 0 || !image_keys_have(&listed->keys, tag))
         return false;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, other)
-        if (node_may_keep_images(other) && lists(other, tag))
+        if (!id_equal(&other->id, &n->id) && node_may_keep_images(other) && lists(other, tag))
             return false;
     return true;
+}
+
+bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
+                          const struct node *n)
+{
+    return drain_moves_copies(s, n) && image_tag_is_only_on(s, need, n);
+}
+
+void image_tag_pass_on(struct plan *p, const struct needed_image *need, const struct node *from)
+{
+    struct store_iter it;
+
+    if (!image_tag_is_only_on(p->store, need, from))
+        return;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
+        const struct kept_image *kept = kept_image_find(&n->kept_images, need->reference);
+        struct node *keeper = kept == NULL || kept->takes_tag || id_equal(&n->id, &from->id)
+                                  ? NULL
+                                  : plan_edit_node(p, &n->id);
+
+        if (keeper != NULL)
+            keeper->kept_images.items[kept - n->kept_images.items].takes_tag = true;
+    }
+}
+
+/* The store does not say that a node is leaving, so an order to take a tag stands until it is met. */
+static bool is_tag_awaited(const struct store *s, const struct needed_image *need)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct kept_image *kept = kept_image_find(&n->kept_images, need->reference);
+
+        if (kept != NULL && kept->takes_tag && !lists(n, image_tag_key(need->reference)))
+            return true;
+    }
+    return false;
 }
 
 /* --- A pass */
@@ -257,7 +294,7 @@ static bool is_first_of_architecture(const struct store *s, const struct node *s
 static void keep_image(struct pass *w, struct needed_image *need)
 {
     const struct store *s = w->plan->store;
-    bool takes_tag = false;
+    bool takes_tag = false, is_awaited;
     struct store_iter it;
 
     if (image_is_in_registry(s, need->reference)) {
@@ -270,8 +307,10 @@ static void keep_image(struct pass *w, struct needed_image *need)
      * image automatically. */
     if (store_count(s, OBJECT_NODE) == 1)
         return;
+    is_awaited = is_tag_awaited(s, need);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        takes_tag = takes_tag || image_tag_is_leaving(s, need, n);
+        takes_tag = takes_tag || (is_awaited ? image_tag_is_only_on(s, need, n)
+                                             : image_tag_is_leaving(s, need, n));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         if (is_source(n, need) && is_first_of_architecture(s, n, need))
             add_keepers(w, need, n, takes_tag);

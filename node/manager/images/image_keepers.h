@@ -23,11 +23,15 @@ bool node_changed_only_images(const struct node *before, const struct node *afte
  * its images to the managers. */
 bool node_may_keep_images(const struct node *n);
 
-/* Whether the image's tag would be lost if the drained nodes left the cluster. This is true if all
- * of these hold:
- * - Node `n` is up and drained, and the drain is not just for a reboot.
- * - Node `n` has the image under that tag.
- * - The tag is missing on every node that passes node_may_keep_images(). */
+/* Whether node `n` is up and has the image under its tag, and the tag is missing on every other node
+ * that passes node_may_keep_images(). */
+bool image_tag_is_only_on(const struct store *s, const struct needed_image *need,
+                          const struct node *n);
+
+/* Tells the image's other keepers to take its tag, if that is only on `from`, which is about to leave. */
+void image_tag_pass_on(struct plan *p, const struct needed_image *need, const struct node *from);
+
+/* Whether the image's tag is only on `n`, which is drained, and not just for a reboot. */
 bool image_tag_is_leaving(const struct store *s, const struct needed_image *need,
                           const struct node *n);
 

@@ -34,6 +34,7 @@ struct search {
     last_copy_found on_copy;
     void *ctx;
     const struct id_list *silent; /* may be NULL */
+    bool counts_tags;             /* also without a drain */
 };
 
 static bool is_among(const struct id_list *ids, const struct id *id)
@@ -247,13 +248,14 @@ static void examine_image(const struct search *q, const struct needed_image *nee
 {
     const struct store *s = q->store;
     const struct node *n = q->node;
-    struct last_copy copy = { .name = need->reference, .service = need->service };
+    struct last_copy copy = { .name = need->reference, .service = need->service, .image = need };
 
     if (node_image_find(&n->description.images, need->key) == NULL ||
         image_is_in_registry(s, need->reference))
         return;
     copy.kind = has_other_copy(q, need->key) ? LAST_COPY_OF_TAG : LAST_COPY_OF_IMAGE;
-    if (copy.kind == LAST_COPY_OF_TAG && !image_tag_is_leaving(s, need, n))
+    if (copy.kind == LAST_COPY_OF_TAG &&
+        !(q->counts_tags ? image_tag_is_only_on(s, need, n) : image_tag_is_leaving(s, need, n)))
         return;
     describe_image(s, n, need, &copy);
     /* Reporting a last copy blocks the node's drain or removal. The last copy of an image is always
@@ -399,6 +401,8 @@ static void hand_over_copy(void *ctx, const struct last_copy *copy)
     struct errmsg why = { "" };
 
     h->must_wait = true;
+    if (copy->image != NULL)
+        image_tag_pass_on(h->plan, copy->image, h->wish->node);
     if (v == NULL || !id_equal(&v->node_id, &h->wish->node->id)) {
         /* An image needs no request: image_keepers.c always wants a second copy. */
         if (!copy->is_being_copied && (v == NULL || !awaits_failover(h, v)))
@@ -430,8 +434,13 @@ int last_copies_hand_over(struct plan *p, const struct leave_wish *wish, struct 
 {
     struct handing h = { .plan = p, .wish = wish, .must_wait = takes_part_in_move(p, wish->node) };
     const bool is_patient = p->now.wall - wish->since < ANSWER_WAIT_NS;
-    struct search q = { p->store,       wish->node, wish->permitted,
-                        hand_over_copy, &h,         .silent = is_patient ? NULL : wish->silent };
+    struct search q = { p->store,
+                        wish->node,
+                        wish->permitted,
+                        hand_over_copy,
+                        &h,
+                        .silent = is_patient ? NULL : wish->silent,
+                        .counts_tags = is_patient };
     struct tally unconfirmed = { .count = 0 };
     int rc = find(&q);
 

@@ -8,10 +8,12 @@
 #include "node/manager/storage/requests.h"
 #include "node/shared/store/store.h"
 
+struct needed_image;
+
 enum last_copy_kind {
     LAST_COPY_OF_VOLUME,
     LAST_COPY_OF_IMAGE,
-    LAST_COPY_OF_TAG, /* the tag is only on a drained node, but its image has another copy */
+    LAST_COPY_OF_TAG, /* only a drained or leaving node has the tag; the image has a copy */
 };
 
 struct last_copy {
@@ -19,8 +21,9 @@ struct last_copy {
     /* The name of a volume, the mount path of an anonymous volume, or a container image as the
      * service's spec names it. */
     const char *name;
-    const char *service;         /* a service that needs the volume or image */
-    const struct volume *volume; /* NULL for an image or an anonymous volume */
+    const char *service;              /* a service that needs the volume or image */
+    const struct volume *volume;      /* NULL for an image or an anonymous volume */
+    const struct needed_image *image; /* NULL for a volume */
     bool is_being_copied;
     struct errmsg text; /* names the copy, and says what happens next or what a user can do */
 };

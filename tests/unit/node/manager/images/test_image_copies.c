@@ -483,6 +483,11 @@ static bool say_leave(const struct store *s)
     return say_leave_after(s, 2);
 }
 
+static bool say_late_leave(const struct store *s)
+{
+    return say_leave_after(s, 90);
+}
+
 TEST(test_a_node_leaves_only_on_an_image_of_a_node_that_was_heard)
 {
     static const struct sketch_case cases[] = {
@@ -492,6 +497,30 @@ TEST(test_a_node_leaves_only_on_an_image_of_a_node_that_was_heard)
     };
 
     check_rows(BASELINE, cases, ARRAY_LEN(cases), say_leave);
+}
+
+#define TAKES_TAG(h) " " #h ".kept_images.0.takes_tag "
+
+TEST(test_a_node_that_leaves_passes_its_tag_on)
+{
+    static const struct sketch_case at_first[] = {
+        { "the keeper is told", TAGGED(h1), "waits h2+" },
+        { "it has the tag", TAGGED(h1) TAGGED(h2), "leaves" },
+        { "there is no tag", "", "leaves" },
+    };
+    static const struct sketch_case at_last[] = {
+        { "a tag is no reason to stay", TAGGED(h1) TAKES_TAG(h2), "leaves h2+" },
+    };
+    static const struct sketch_case keepers[] = {
+        { "the order stands", TAGGED(h1) TAKES_TAG(h2), "h1a+ h2a+ " },
+        { "until it is carried out", TAGGED(h1) TAKES_TAG(h2) TAGGED(h2), "h1a h2a " },
+        { "or the tag names another image", TAKES_TAG(h2), "h1a h2a " },
+    };
+    static const char baseline[] = BASELINE HAS(h2, IS_APP) KEEPS(h2, APP);
+
+    check_rows(baseline, at_first, ARRAY_LEN(at_first), say_leave);
+    check_rows(baseline, at_last, ARRAY_LEN(at_last), say_late_leave);
+    check_rows(baseline, keepers, ARRAY_LEN(keepers), say_keepers);
 }
 
 /* --- A cluster that changes at random */
@@ -667,6 +696,7 @@ int main(void)
         cmocka_unit_test(test_the_last_copy_of_a_volume_is_found),
         cmocka_unit_test(test_two_nodes_cannot_leave_on_each_others_copy),
         cmocka_unit_test(test_a_node_leaves_only_on_an_image_of_a_node_that_was_heard),
+        cmocka_unit_test(test_a_node_that_leaves_passes_its_tag_on),
         cmocka_unit_test(test_a_refusal_names_the_copy_and_the_way_out),
         cmocka_unit_test(test_any_series_of_events_ends_with_two_copies),
     };

@@ -97,6 +97,23 @@ const char *data_stack(unsigned kind, const struct object *o)
                                     STACK_LABEL));
 }
 
+/* A record may also be kept without any point, only for the reading of the stack's files. */
+static bool can_be_cloned(const struct store *store, const struct stack_content *record)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_VOLUME, struct volume, v) {
+        if (!volume_keeps_points(v))
+            continue;
+        if (strcmp(str_or_empty(v->stack), record->removed_stack) == 0)
+            return true;
+        for (size_t i = 0; i < record->services.count; i++)
+            if (volume_serves(v, record->services.items[i].name))
+                return true;
+    }
+    return false;
+}
+
 bool clone_needs(const struct store *store, unsigned kind, const struct object *o)
 {
     const char *stack = data_stack(kind, o);
@@ -107,7 +124,7 @@ bool clone_needs(const struct store *store, unsigned kind, const struct object *
         return false;
     STORE_EACH (&it, store, OBJECT_STACK_CONTENT, struct stack_content, record)
         if (strcmp(str_or_empty(record->removed_stack), stack) == 0 &&
-            o->created_at <= record->created_at)
+            o->created_at <= record->created_at && can_be_cloned(store, record))
             return true;
     return awaits_record(store, stack);
 }

@@ -10,7 +10,7 @@
  *
  * When a stack is removed, a "record" preserves its last services and the specs of its revisions.
  * The record is kept as long as one of the stack's volumes has a rewind point to clone from, or a
- * new deploy over those volumes needs it to read the files as before; see past_sweep(). */
+ * new deploy over its volumes or binds needs it to read the files as before; see past_sweep(). */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -266,7 +266,16 @@ int stack_former_services(const struct store *s, const char *name, struct str_li
     return rc;
 }
 
-/* How the last services of a stack were deployed. Both are false once their volumes are gone. */
+static bool has_writable_bind(const struct task_container *c)
+{
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
+        if (c->mounts.items[i].type == MOUNT_BIND && !c->mounts.items[i].read_only)
+            return true;
+    return false;
+}
+
+/* How the last services of a stack were deployed. Both are false once their data is gone. The managers
+ * cannot see that of a bind, so it counts for good. */
 struct last_reading {
     bool is_compose, survives;
 };
@@ -275,6 +284,7 @@ static struct last_reading last_reading_of(const struct store *s, const struct s
 {
     const struct stack_content *last = all->count == 0 ? NULL : all->items[all->count - 1].content;
     struct last_reading found = { 0 };
+    bool has_bind = false;
     struct store_iter it;
 
     if (last == NULL)
@@ -284,7 +294,10 @@ static struct last_reading last_reading_of(const struct store *s, const struct s
 
         found.is_compose |= spec != NULL && service_is_read_as_compose(spec);
         found.survives |= spec != NULL && service_is_to_survive(spec);
+        has_bind |= spec != NULL && has_writable_bind(spec->task.container);
     }
+    if (has_bind)
+        return found;
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->state != VOLUME_UNBOUND && content_has_used(last, v))
             return found;
@@ -409,8 +422,7 @@ int past_keep(struct admit *a, const struct stack *st)
     struct states all = { 0 };
     int rc;
 
-    if (store_count(a->store, OBJECT_VOLUME) == 0 ||
-        manager_lacking(a->store, CAPABILITY_PINS) != NULL)
+    if (manager_lacking(a->store, CAPABILITY_PINS) != NULL)
         return 0;
     rc = capture_present(a->store, st->name, st, &present);
     add_revisions(a->store, st, &all);

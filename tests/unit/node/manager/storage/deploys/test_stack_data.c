@@ -447,6 +447,46 @@ TEST(test_the_secret_of_a_removed_stack_goes_with_its_points)
     assert_int_equal(store_count(t.l.w.store, OBJECT_SECRET), 0);
 }
 
+static int set_up_without_stack(UNUSED void **state)
+{
+    stack_begin();
+    return 0;
+}
+
+/* The stack has got `survive` later, and has no volume. */
+static void deploy_with_bind(bool is_read_only)
+{
+    char task[256];
+
+    (void)snprintf(task, sizeof(task),
+                   "'ContainerSpec':{'Mounts':[{'Type':'bind','Source':'/srv/blog/pages',"
+                   "'Target':'/pages','ReadOnly':%s}]}",
+                   is_read_only ? "true" : "false");
+    db = stack_add((struct part){ "blog_db", ",'" LABEL_SURVIVE "':'true'", .task = task });
+    deploy();
+    assert_int_equal(store_count(t.l.w.store, OBJECT_VOLUME), 0);
+}
+
+TEST(test_a_removed_stack_with_a_writable_bind_keeps_its_reading_but_no_secret)
+{
+    const struct id secret = add_own_secret("a");
+
+    deploy_with_bind(/*is_read_only=*/false);
+    remove_stack();
+    assert_int_equal(
+        world_apply(&t.l.w, admit_data_remove(world_admit(&t.l.w), OBJECT_SECRET, &secret)), 0);
+    stack_run(70);
+    assert_string_equal(stack_former_reading(t.l.w.store, "blog"), "swarm");
+    assert_int_equal(store_count(t.l.w.store, OBJECT_SECRET), 0);
+}
+
+TEST(test_a_removed_stack_without_data_leaves_nothing)
+{
+    deploy_with_bind(/*is_read_only=*/true);
+    remove_stack();
+    assert_int_equal(store_count(t.l.w.store, OBJECT_STACK_CONTENT), 0);
+}
+
 TEST(test_a_secret_of_a_running_stack_is_deleted_at_once)
 {
     const struct id id = add_own_secret("a");
@@ -623,6 +663,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_pin_ends_with_its_stack, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_clone_has_the_spec_of_its_time_and_starts_on_its_copy, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_removed_stack_with_a_writable_bind_keeps_its_reading_but_no_secret,
+            set_up_without_stack, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_removed_stack_without_data_leaves_nothing,
+                                        set_up_without_stack, tear_down),
         cmocka_unit_test_setup_teardown(test_the_specs_of_a_removed_stack_go_with_its_points,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_missing_secret_is_refused_before_anything_is_copied,

@@ -314,6 +314,7 @@ static void *watch_tasks(void *ctx)
     struct lab *lab = ctx;
 
     while (!lab->stopping) {
+        const mono_ns asked_at = clock_mono();
         json_t *cluster = cluster_get(lab, "/swarm");
         json_t *services = cluster_get(lab, "/services"), *tasks = cluster_get(lab, "/tasks");
         json_t *nodes = cluster_get(lab, "/nodes"); /* after the tasks: as new as their reasons */
@@ -323,6 +324,8 @@ static void *watch_tasks(void *ctx)
         if (services != NULL && tasks != NULL && nodes != NULL) {
             note_drained(lab, nodes);
             take_tasks(lab, services, tasks);
+        } else {
+            record_replicas_unknown(lab->record, asked_at);
         }
         (void)pthread_mutex_unlock(&lab->lock);
         json_decref(cluster);

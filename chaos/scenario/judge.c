@@ -423,24 +423,48 @@ static void judge_gap(struct record *r, size_t service, mono_ns from, mono_ns to
                    service_title(r, r->services[service]), took, limit);
 }
 
+/* Replicas that nobody could count may well have run, so the limit has neither held nor broken. */
+static void judge_doubt(struct record *r, size_t service, mono_ns from, mono_ns to)
+{
+    char took[24];
+
+    if (to <= from + r->scenario->replicas)
+        return;
+    r->incomplete = true;
+    record_checked(r, RULE_RECOVERY, "not the replicas of %s for %s, as no manager answered",
+                   service_title(r, r->services[service]), time_text(to - from, took));
+}
+
+/* Calls `judge` for each period in which replicas were missing, or with `doubts` may have been. */
+static void find_gaps(struct record *r, size_t service, bool doubts,
+                      void (*judge)(struct record *r, size_t service, mono_ns from, mono_ns to))
+{
+    mono_ns missing = 0; /* since then; 0: none are */
+
+    for (size_t i = 0; i < r->replicas_count; i++) {
+        const struct record_replicas *c = &r->replicas[i];
+        const bool is_whole = c->running >= c->wanted && !(doubts && c->is_unknown);
+
+        if (c->service != service)
+            continue;
+        if (is_whole && missing != 0)
+            judge(r, service, missing, c->at);
+        missing = is_whole ? 0 : missing == 0 ? c->at : missing;
+    }
+    if (missing != 0)
+        judge(r, service, missing, r->ended);
+}
+
 void judge_replicas(struct record *r)
 {
     for (size_t s = 0; s < r->service_count && r->scenario->replicas > 0; s++) {
-        mono_ns missing = 0; /* since then; 0: none are */
+        const size_t findings = r->finding_count;
 
         if (data_is_client(r->services[s]))
             continue;
-        for (size_t i = 0; i < r->replicas_count; i++) {
-            const struct record_replicas *c = &r->replicas[i];
-
-            if (c->service != s)
-                continue;
-            if (c->running >= c->wanted && missing != 0)
-                judge_gap(r, s, missing, c->at);
-            missing = c->running >= c->wanted ? 0 : missing == 0 ? c->at : missing;
-        }
-        if (missing != 0)
-            judge_gap(r, s, missing, r->ended);
+        find_gaps(r, s, /*doubts=*/false, judge_gap);
+        if (r->finding_count == findings)
+            find_gaps(r, s, /*doubts=*/true, judge_doubt);
     }
 }
 

@@ -30,7 +30,8 @@ void judge_owner(struct record *r);
 /* Lost requests and outages against what the scenario allows. */
 void judge_requests(struct record *r);
 
-/* How long services had fewer running tasks than they should, against what the scenario allows. */
+/* How long services had fewer running tasks than they should, against what the scenario allows. The
+ * run is incomplete if that depends on a time in which no manager answered. */
 void judge_replicas(struct record *r);
 
 /* How often something happened, such as "elections", against what the scenario allows; -1: any. */

@@ -125,19 +125,36 @@ void record_op(struct record *r, const struct record_op *op)
         *added = *op;
 }
 
+static const struct record_replicas *last_replicas(const struct record *r, size_t service)
+{
+    for (size_t i = r->replicas_count; i-- > 0;)
+        if (r->replicas[i].service == service)
+            return &r->replicas[i];
+    return NULL;
+}
+
 void record_replicas(struct record *r, const struct record_replicas *c)
 {
+    const struct record_replicas *last = last_replicas(r, c->service);
     struct record_replicas *added;
 
-    for (size_t i = r->replicas_count; i-- > 0;)
-        if (r->replicas[i].service == c->service) {
-            if (r->replicas[i].running == c->running && r->replicas[i].wanted == c->wanted)
-                return;
-            break;
-        }
+    if (last != NULL && last->running == c->running && last->wanted == c->wanted &&
+        last->is_unknown == c->is_unknown)
+        return;
     added = extend(r, (void **)&r->replicas, &r->replicas_count, &r->replicas_cap, sizeof(*added));
     if (added != NULL)
         *added = *c;
+}
+
+void record_replicas_unknown(struct record *r, mono_ns at)
+{
+    for (size_t s = 0; s < r->service_count; s++) {
+        const struct record_replicas *last = last_replicas(r, s);
+
+        if (last != NULL)
+            record_replicas(r, &(struct record_replicas){ at, last->service, last->running,
+                                                          last->wanted, .is_unknown = true });
+    }
 }
 
 size_t record_fault(struct record *r, const struct record_fault *f)

@@ -97,6 +97,7 @@ struct record_replicas {
     mono_ns at;
     uint16_t service;
     uint32_t running, wanted;
+    bool is_unknown; /* no manager answers; the numbers are the last that were known */
 };
 
 enum { RECORD_SERVICES_MAX = 64, RUN_VOLUMES_MAX = 8, RECORD_COMMAND_MAX = 2048 };
@@ -188,6 +189,7 @@ void record_deinit(struct record *r);
 void record_state(struct record *r, const struct record_state *s); /* only changes are kept */
 void record_op(struct record *r, const struct record_op *op);
 void record_replicas(struct record *r, const struct record_replicas *c);
+void record_replicas_unknown(struct record *r, mono_ns at); /* of all services, from then on */
 size_t record_fault(struct record *r, const struct record_fault *f); /* its number */
 void record_finding(struct record *r, enum rule rule, mono_ns at, const char *format, ...)
     PRINTF_LIKE(4, 5);

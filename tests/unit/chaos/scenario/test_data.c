@@ -491,8 +491,8 @@ TEST(test_the_labs_clients_are_no_missing_replicas)
     r.service_count = 2;
     (void)snprintf(r.services[0], sizeof(r.services[0]), DATA_CLIENT_PREFIX "db");
     (void)snprintf(r.services[1], sizeof(r.services[1]), "db");
-    record_replicas(&r, &(struct record_replicas){ at(5), 0, 2, 3 });
-    record_replicas(&r, &(struct record_replicas){ at(5), 1, 0, 1 });
+    record_replicas(&r, &(struct record_replicas){ .at = at(5), .running = 2, .wanted = 3 });
+    record_replicas(&r, &(struct record_replicas){ .at = at(5), .service = 1, .wanted = 1 });
     judge_replicas(&r);
     assert_only_finding(RULE_RECOVERY, "db: replicas were missing for 55s, allowed are 1s");
 }

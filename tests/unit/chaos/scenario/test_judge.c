@@ -161,6 +161,22 @@ TEST(test_replicas_that_never_return_are_found)
     assert_int_equal(record_findings_of(&r, RULE_RECOVERY), 1);
 }
 
+TEST(test_replicas_that_nobody_could_count_do_not_pass)
+{
+    r.service_count = 1;
+    record_running(0, 3, 3);
+    record_replicas_unknown(&r, r.began + 1 * NS_PER_S);
+    record_running(29, 3, 3);
+    judge_replicas(&r);
+    assert_true(record_passed(&r));
+    record_replicas_unknown(&r, r.began + 4 * NS_PER_S);
+    record_running(55, 2, 3);
+    record_running(70, 3, 3);
+    judge_replicas(&r);
+    assert_int_equal(r.finding_count, 0);
+    assert_true(r.incomplete);
+}
+
 TEST(test_only_counts_that_the_scenario_limits_are_judged)
 {
     judge_count(&r, "nodes reported as down", 9, scenario->down);
@@ -221,7 +237,7 @@ static void record_a_run(void)
         record_state(&r, &(struct record_state){ r.began, i, i == 0 ? NODE_LEADER : NODE_WORKER });
     record_state(&r, &(struct record_state){ 2 * NS_PER_S, 0, NODE_STOPPED });
     record_state(&r, &(struct record_state){ 3 * NS_PER_S, 0, NODE_STOPPED }); /* nothing new */
-    record_replicas(&r, &(struct record_replicas){ r.began, 0, 1, 1 });
+    record_replicas(&r, &(struct record_replicas){ .at = r.began, .running = 1, .wanted = 1 });
     (void)strcpy(r.services[0], "web");
     r.service_count = 1;
     record_requests(0, 100, ANSWER_OK);
@@ -312,6 +328,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_replicas_may_be_missing_only_so_long, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_replicas_that_never_return_are_found, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_replicas_that_nobody_could_count_do_not_pass, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_only_counts_that_the_scenario_limits_are_judged,
                                         set_up, tear_down),

@@ -9,7 +9,16 @@ cd "$work"
 mkdir -p build tests/{gate,e2e/a}
 cp -r "${SHOAL_SOURCE:?}/tests/compat" tests
 cp "$SHOAL_SOURCE"/tests/e2e/lib_*.sh tests/e2e
-printf '#!/bin/sh\necho new words\n' | install /dev/stdin build/shoal
+install /dev/stdin build/shoal <<'PROGRAM'
+#!/bin/sh
+case $* in
+*refuse) echo 'shoal: new words' >&2 && exit 1 ;;
+*misuse) echo 'shoal: new words' >&2 && exit 2 ;;
+*--gone) echo 'shoal: unknown option --gone' >&2 && exit 2 ;;
+*gone) echo "shoal: unknown command 'gone'" >&2 && exit 1 ;;
+esac
+echo new words
+PROGRAM
 
 # shellcheck disable=SC2016 # the script expands it
 script() { printf 'set -eu\ncd "$(dirname "$0")"\n. ../lib_cluster.sh\n%s\n' "$2" >"tests/e2e/a/$1.sh"; } # NAME TEXT
@@ -18,6 +27,14 @@ script later 'expect_success "old words" shoal 1 leave; expect_exit 1 shoal 1 le
 script data 'inside() { shoal 1 exec db cat rows; }; expect_success "old words" inside'
 script json 'expect_success "old words" shoal 1 doctor --format json'
 script other_program 'expect_exit 0 shoal 1 leave; expect_success "old words" echo'
+script error 'expect_error "old words" shoal 1 refuse'
+script expected_status 'expect_exit 2 shoal 1 misuse; expect_match "old words"'
+script other_status 'expect_exit 2 shoal 1 misuse; expect_error "old words" shoal 1 misuse'
+script lost_option 'expect_exit 2 shoal 1 leave --gone; expect_match "old words"'
+script lost_command 'expect_error "old words" shoal 1 gone'
+script state_of_volume 'expect_match_within 0 "in sync" shoal 1 volume status data'
+script state_of_files 'expect_match_within 0 "no changes" shoal 1 stack diff'
+script state_of_stack 'expect_match_within 0 "blog survives" shoal 1 survival'
 script corrected 'expect_exit 1 shoal 1 leave'
 script corrected_elsewhere 'expect_exit 1 shoal 1 join'
 script corrected_needlessly true
@@ -28,14 +45,16 @@ echo 'expect_exit 0 true' >tests/e2e/lib_shared.sh
 git init -q && git add tests && git -c user.name=test -c user.email=test@localhost commit -qm release
 git rev-parse HEAD >tests/gate/releases.txt
 
-rm tests/e2e/a/{later,data,json,other_program}.sh
+rm tests/e2e/a/{later,data,json,error,expected_status,other_*,lost_*,state_*}.sh
 script sentence true
 echo true | tee tests/e2e/lib_shared.sh >>tests/e2e/a/extended.sh
 printf "$(git rev-parse --short=8 HEAD) | a/%s | leave | why\\n" corrected{,_elsewhere,_needlessly} >tests/compat/corrected.txt
 
 ! SHOAL_BUILD=$work/build bash tests/compat/run.sh >said || { echo "breaks do not fail the run"; exit 1; }
 grep -oE '^[a-zA-Z]+: a/[a-z_]+' said | LC_ALL=C sort | diff - <(
-    printf 'BROKEN: a/%s\n' corrected_elsewhere corrected_needlessly data json later other_program
-    printf '%s\n' 'corrected: a/corrected' 'holds: a/'{sentence,shared} 'reworded: a/'{later,sentence}
+    printf 'BROKEN: a/%s\n' corrected_elsewhere corrected_needlessly data json later lost_{command,option} \
+        other_{program,status} state_of_{files,stack,volume}
+    printf '%s\n' 'corrected: a/corrected' 'holds: a/'{error,expected_status,sentence,shared} \
+        'reworded: a/'{error,expected_status,later,sentence}
 )
 echo "the release's scripts are judged rightly"

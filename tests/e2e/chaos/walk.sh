@@ -11,5 +11,6 @@ python3 -B "$SHOAL_SOURCE/tests/soak/walk/test_model.py"
 said=$(python3 -B "$SHOAL_SOURCE/tests/soak/walk" --strict \
     change-setting rollback undo typo-key other-checkout rename-service nothing+power:all@0) || fail "$said"
 echo "$said"
+! grep -q '^missed' <<<"$said" || fail "a step has done nothing"
 # A command that is refused breaks no rule.
 [ "$(grep -o '\[.*\]$' <<<"$said" | xargs)" = '[0] [0] [0] [1] [0] [0, 0] []' ] || fail "a command has another exit status"

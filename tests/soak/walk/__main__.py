@@ -67,7 +67,7 @@ class Run:
     def __init__(self, arguments, logs):
         self.arguments, self.logs = arguments, logs
         self.dice = random.Random(arguments.seed)
-        self.findings = []
+        self.findings, self.missed = [], []
         self.step_count = self.write_count = 0
         self.has_failed = False
 
@@ -103,13 +103,17 @@ class Run:
         try:
             walk.take(step)
         except Broken as broken:
-            fault = None if self.arguments.strict else known_fault(broken.rule, step)
+            fault = None if self.arguments.strict else known_fault(broken, step)
             finding = f"step {self.step_count}, {step}, exit statuses {walk.owner.statuses}: {broken}"
             self.findings.append(f"known: {finding} [{fault}]" if fault else f"BROKEN: {finding}")
             self.has_failed |= fault is None
             say("    " + self.findings[-1])
             return False
-        say(f"    holds after {time.monotonic() - began:.0f} s, exit statuses {walk.owner.statuses}")
+        misses = "; ".join(walk.owner.misses)
+        if misses:
+            self.missed.append(f"missed: step {self.step_count}, {step}: {misses}")
+        verdict = f"has missed ({misses})" if misses else "holds"
+        say(f"    {verdict} after {time.monotonic() - began:.0f} s, exit statuses {walk.owner.statuses}")
         return True
 
 
@@ -124,7 +128,8 @@ def main():
     except Broken as broken:
         run.findings.append(f"BROKEN: on a new cluster: {broken}")
         run.has_failed = True
-    say("\n".join([f"{run.step_count} steps, {run.write_count} acknowledged writes", *run.findings]))
+    counts = f"{run.step_count} steps, of which {len(run.missed)} have missed; {run.write_count} acknowledged writes"
+    say("\n".join([counts, *run.missed, *run.findings]))
     say("walk: FAILED" if run.has_failed else "walk: passed")
     return int(run.has_failed)
 

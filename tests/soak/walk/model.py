@@ -16,7 +16,7 @@ class Broken(Exception):
 
     def __init__(self, rule, text):
         super().__init__(f"{rule}: {text}")
-        self.rule = rule
+        self.rule, self.text = rule, text
 
 
 @dataclass(frozen=True)

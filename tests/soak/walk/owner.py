@@ -46,7 +46,9 @@ class Owner:
         self.numbers = itertools.count(1)
         self.roles = {}  # the node that is the database's "holder", its "mirror", and "spare"
         self.loses_manager = False  # in this step, so a command that fails may yet be carried out
+        self.has_fault = False  # in this step
         self.statuses = []  # of this step's commands
+        self.misses = []  # why this step's verb or fault has done nothing
         self.before_deploy = None  # the Promise of a rollback, if the last change of the stack was a plain deploy
         self.last_replacement = None  # the Moment of the last rewind or restore
 
@@ -104,12 +106,15 @@ class Owner:
     def listed_points(self, period=None):
         """The rows of `stack points` from that period, as far as the application was in use by then."""
         period = period or Moment(self.client.history.writes[0].ended, time.time())
-        listed = self.lab.shoal("stack", "points", "--format", "json", STACK).output
-        points = [json.loads(line) for line in listed.splitlines() if line.startswith("{")]
+        listed = self.run("stack", "points", "--format", "json", STACK)
+        if listed.status != 0 and not self.has_fault:
+            raise Broken("lists", f"`shoal stack points` fails: {listed.output.strip()}")
+        points = [json.loads(line) for line in listed.output.splitlines() if line.startswith("{")]
         return [point for point in points if period.earliest <= moment_of(point["TIME"]).earliest <= period.latest]
 
     def rewind_to_one_of(self, points):
         if not points:
+            self.misses.append("no such point is listed")
             return Promise()
         text = self.dice.choice(points)["TIME"]
         return self.go_back("stack", "rewind", "--yes", "--to", text, STACK,

@@ -1,7 +1,11 @@
 """Each rule of the model breaks for a history that is known to be wrong, and holds for its right neighbour."""
 import unittest
+from types import SimpleNamespace
 
+from known import known_fault
+from lab import Result
 from model import STORES, Broken, History, Moment, Promise
+from owner import VERBS, Owner
 
 ALL = [1, 2, 3, 4]
 
@@ -42,6 +46,28 @@ class Rules(unittest.TestCase):
         ]:
             with self.subTest(case):
                 self.assertEqual(verdict(*case), rule)
+
+
+class Excuses(unittest.TestCase):
+    def test_a_known_fault_excuses_only_its_own_symptom(self):
+        for step in "rewind", "rollback", "restore":
+            self.assertTrue(known_fault(Broken("named", "compared with the named moment, the rows lack 2 writes"), step))
+            self.assertIsNone(known_fault(Broken("named", "the rows have not gone back"), step))
+
+    @staticmethod
+    def rewind_without_points(status, has_fault):
+        owner = Owner(SimpleNamespace(shoal=lambda *_, **__: Result(status, "")), None, None, None)
+        owner.last_replacement, owner.has_fault = Moment(0, 1), has_fault
+        VERBS["rewind-before"].run(owner)
+        return owner.misses
+
+    def test_a_rewind_without_a_point_has_missed(self):
+        self.assertEqual(self.rewind_without_points(0, has_fault=False), ["no such point is listed"])
+        self.assertEqual(self.rewind_without_points(1, has_fault=True), ["no such point is listed"])
+
+    def test_only_a_fault_excuses_a_list_that_fails(self):
+        with self.assertRaisesRegex(Broken, "^lists"):
+            self.rewind_without_points(1, has_fault=False)
 
 
 if __name__ == "__main__":

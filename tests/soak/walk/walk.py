@@ -33,7 +33,8 @@ class Walk:
 
     def take(self, step):
         """Raises Broken for the first rule that does not hold."""
-        self.owner.statuses = []
+        self.owner.statuses, self.owner.misses = [], []
+        self.owner.has_fault = step.fault is not None
         self.owner.roles = self._find_roles()
         self.owner.loses_manager = step.victim == "all"
         promise = self._act_with_fault(step) if step.fault else VERBS[step.verb].run(self.owner)
@@ -86,7 +87,7 @@ class Walk:
 
     def _strike(self, fault, victim):
         if problem := self.lab.strike(fault.line.format(victim)):
-            print(f"    the fault has hit nothing: {problem}")
+            self.owner.misses.append(f"the fault has hit nothing: {problem}")
 
     def _endure(self, fault, victim):
         if fault.seconds is not None:

@@ -105,14 +105,6 @@ static bool ranks_before(const struct rank *a, const struct rank *b)
     return order != 0 ? order < 0 : a->load < b->load;
 }
 
-static bool is_among(const struct id_list *ids, const struct id *id)
-{
-    for (size_t i = 0; ids != NULL && i < ids->count; i++)
-        if (id_equal(&ids->items[i], id))
-            return true;
-    return false;
-}
-
 const struct node *drain_choose_target(struct plan *p, const struct group *g,
                                        const struct volume *v, const struct id_list *leaving,
                                        struct errmsg *why)

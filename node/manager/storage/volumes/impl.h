@@ -13,6 +13,15 @@
 #include "node/manager/storage/claims/task_group.h"
 #include "node/manager/storage/volumes/copies.h"
 
+/* `ids` may be NULL. */
+static inline bool is_among(const struct id_list *ids, const struct id *id)
+{
+    for (size_t i = 0; ids != NULL && i < ids->count; i++)
+        if (id_equal(&ids->items[i], id))
+            return true;
+    return false;
+}
+
 #define COPY_RETRY_NS          ((int64_t)timer_scaled(60 * NS_PER_S))
 #define GIVE_WAY_NS            (300 * (int64_t)NS_PER_S) /* a copy or backup that waits longer has failed */
 #define DRAIN_FAILED_STOPS_MAX 5

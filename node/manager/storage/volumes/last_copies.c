@@ -37,14 +37,6 @@ struct search {
     bool counts_tags;             /* also without a drain */
 };
 
-static bool is_among(const struct id_list *ids, const struct id *id)
-{
-    for (size_t i = 0; ids != NULL && i < ids->count; i++)
-        if (id_equal(&ids->items[i], id))
-            return true;
-    return false;
-}
-
 static bool stays_up(const struct search *q, const struct id *node)
 {
     const struct node *n = store_node(q->store, node);

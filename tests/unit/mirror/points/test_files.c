@@ -4,6 +4,7 @@
 #include "tests/unit/mirror/points/support_headers.h"
 
 #define XXH_INLINE_ALL
+#define XXH_NO_INLINE_HINTS 1 /* see mirror/CMakeLists.txt */
 #include <xxhash.h>
 
 /* --- The format: docs/formats/mirrors.md */

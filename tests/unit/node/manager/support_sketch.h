@@ -118,8 +118,8 @@ static inline void sketch_make(struct sketch *sk, const char *name)
     static const char *const defaults[OBJECT_KIND_MAX + 1] = {
         [OBJECT_SERVICE] = ".image=web .replicas=1 .spec_version=1",
         [OBJECT_TASK] =
-            ".service_id=s1 .node_id=h1 .slot=1 .spec_version=1 .state=running .healthy "
-            ".desired_state=running",
+            (".service_id=s1 .node_id=h1 .slot=1 .spec_version=1 .state=running .healthy "
+             ".desired_state=running"),
         [OBJECT_VOLUME] = ".node_id=h1 .node_name=h1 .epoch=1 .state=held",
         [OBJECT_GRANT] = ".role=deploy .kind=token",
     };

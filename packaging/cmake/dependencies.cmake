@@ -29,7 +29,8 @@ if(SHOAL_QUICK AND STATIC_ARCHIVE)
   set(is_shoal $<STREQUAL:$<TARGET_PROPERTY:NAME>,shoal>)
   get_target_property(shared PkgConfig::ARCHIVE INTERFACE_LINK_LIBRARIES)
   set_property(TARGET PkgConfig::ARCHIVE PROPERTY INTERFACE_LINK_LIBRARIES "$<$<NOT:${is_shoal}>:${shared}>"
-    "$<${is_shoal}:${STATIC_ARCHIVE};-Wl,--gc-sections;-lzstd;-l:liblzma.so.5;-l:libbz2.so.1;-l:libz.so.1>")
+    "$<${is_shoal}:${STATIC_ARCHIVE};-Wl,--gc-sections;-lzstd;-l:liblzma.so.5;-l:libbz2.so.1;-l:libz.so.1>"
+    "$<${is_shoal}:-Wl,--as-needed;-l:libnettle.so.8>") # the digests that libarchive 3.7 always refers to
 endif()
 find_library(IPSEC_MB IPSec_MB) # x86 only; the data path falls back to libsodium without it
 if(NOT IPSEC_MB)

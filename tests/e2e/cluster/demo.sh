@@ -90,6 +90,7 @@ write_row() {
     row=$(milliseconds)
     commit "$row" | grep -qx "$row" && echo "$row $(milliseconds)" >>"$WORK/acknowledged"
 }
+read_rows() { commit 0 >"$WORK/rows"; }
 has_rows_since() { [ "$(awk -v since="$1" '$1 > since' "$WORK/acknowledged" | wc -l)" -ge 20 ]; }
 load_start rows write_row
 expect_within 60 has_rows_since 0
@@ -99,7 +100,8 @@ within 20 running_off 1 web 3 $lost || { shoal 1 node ls; shoal 1 service ps web
 say "web has three replicas on the remaining hosts after $(($(milliseconds) - started)) ms"
 expect_within 60 has_rows_since "$started"
 load_stop rows >/dev/null
-missing=$(comm -23 <(cut -d' ' -f1 "$WORK/acknowledged" | sort) <(commit 0 | sort) | wc -l)
+expect_within 60 read_rows
+missing=$(comm -23 <(cut -d' ' -f1 "$WORK/acknowledged" | sort) <(sort "$WORK/rows") | wc -l)
 awk -v missing="$missing" 'NR > 1 && $2 - last > gap { gap = $2 - last } { last = $2 } END {
     printf "the client could not write for %.1f s; of %d acknowledged rows, %d are lost\n", gap / 1000, NR, missing }' "$WORK/acknowledged"
 [ "$missing" = 0 ] || fail "acknowledged rows are lost"
@@ -120,10 +122,11 @@ step "A table is dropped, and the database goes back to the last minute before"
 before_drop=$(date -u +%FT%T.%NZ)
 shoal 1 exec db.1 sqlite3 /data/rows.db 'drop table t'
 shoal 1 volume rewind --yes --to "$before_drop" data
-expect_within 60 commit 0 >/dev/null
+expect_within 60 read_rows
 point=$(date +%s%3N -d "$(shoal 1 volume status --format json data | jq -r .Mirror.Points.Rewind.Target)")
 due=$(awk -v point="$point" '$2 < point { print $1 }' "$WORK/acknowledged" | sort)
-[ -n "$due" ] && [ -z "$(comm -23 <(echo "$due") <(commit 0 | sort))" ] || fail "rows from before the point are missing"
+[ -n "$due" ] && [ -z "$(comm -23 <(echo "$due") <(sort "$WORK/rows"))" ] ||
+    fail "rows from before the point are missing; the table has: $(xargs <"$WORK/rows")"
 say "all $(wc -l <<<"$due") rows from before that point are back"
 
 step "Done in $((SECONDS - began)) s"

@@ -32,5 +32,6 @@ daemon_stop 1
 daemon_stop 3
 expect_exit 0 shoal 2 recover --yes
 daemon_start 1
-expect_within 60 finds 1 no_leader
+is_left_behind() { is_worker 1 || finds 1 no_leader; } # it becomes a worker if the recovered manager reaches it first
+expect_within 60 is_left_behind
 expect_exit 0 shoal 1 leave --force

@@ -179,6 +179,19 @@ static void follow_schedule(struct backup_pass *b)
     all->number++;
 }
 
+/* A deploy may take a volume from under a backup, for example to convert it to a mirrored one. The
+ * next backup is then due at once, which follow_schedule() delays until the deploy has settled. */
+static int fail(struct backup_pass *b, const char *error)
+{
+    const bool has_met_deploy = b->st.backups.saving.sequence != b->st.sequence ||
+                                stack_last(&b->st)->protection == STACK_PROTECTING;
+    const int rc = saving_end(b, error, "");
+
+    if (has_met_deploy)
+        b->st.backups.next_at = MIN(b->st.backups.next_at, b->a->wall);
+    return rc;
+}
+
 int saving_advance(struct backup_pass *b)
 {
     const enum saving_phase phase = b->st.backups.saving.phase;
@@ -196,7 +209,7 @@ int saving_advance(struct backup_pass *b)
     rc = admit_plan_end(b->a, &p, p.err < 0 ? p.err : rc);
     if (rc == 1)
         enter(b, phase + 1);
-    return rc < 0 && rc != -ENOMEM ? saving_end(b, str_or(why.text, err_text(rc)), "") : MIN(rc, 0);
+    return rc < 0 && rc != -ENOMEM ? fail(b, str_or(why.text, err_text(rc))) : MIN(rc, 0);
 }
 
 int backups_forget(struct admit *a, const struct stack *st)

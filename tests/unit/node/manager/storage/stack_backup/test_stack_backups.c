@@ -118,6 +118,21 @@ TEST(test_a_volume_that_fails_ends_the_whole_backup_which_is_repeated_later)
     assert_finding(NULL);
 }
 
+TEST(test_a_backup_that_fails_beside_a_deploy_is_repeated_once_right_after_it)
+{
+    uint64_t number;
+
+    site.stops_before[1] = BARRIER_FROZEN + 1;
+    back_up();
+    assert_int_equal(site_backups()->saving.phase, SAVING_UPLOADING);
+    number = site_backups()->number;
+    site_deploy("version", "2");
+    site.node_error[1] = "it is not mounted";
+    site.stops_before[1] = BARRIER_NONE;
+    site_run(60);
+    assert_int_equal(site_backups()->number, number + 1);
+}
+
 TEST(test_a_backup_that_the_catalog_lacks_does_not_count)
 {
     const size_t contents = store_count(site.w.store, OBJECT_STACK_CONTENT);
@@ -622,6 +637,7 @@ int main(void)
         CASE(test_the_schedule_makes_one_backup_each_time),
         CASE(test_no_node_passes_a_barrier_before_all_have_reached_it),
         CASE(test_a_volume_that_fails_ends_the_whole_backup_which_is_repeated_later),
+        CASE(test_a_backup_that_fails_beside_a_deploy_is_repeated_once_right_after_it),
         CASE(test_a_backup_that_the_catalog_lacks_does_not_count),
         CASE(test_a_deploy_before_the_freeze_restarts_the_backup_and_one_after_it_is_left_out),
         CASE(test_an_image_is_saved_though_its_registry_has_answered),

@@ -236,6 +236,11 @@ uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s)
     return least;
 }
 
+bool dispatcher_is_settled(struct dispatcher *d, const struct store *s)
+{
+    return !dispatcher_is_due(d) && !d->awaits_queues && dispatcher_routed(d, s) == d->derived;
+}
+
 /* --- What has changed for a node's own rows */
 
 static struct feed *feed_of_task(const struct dispatcher *d, const struct task *t)

@@ -64,6 +64,9 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
  * count. A ready node that is not connected may be arbitrarily far behind: 0. */
 uint64_t dispatcher_routed(struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
+/* Nothing is left to send, and every ready node routes by the last change. Later entries may have changed
+ * nothing: those of Raft's membership, and refused plans. */
+bool dispatcher_is_settled(struct dispatcher *d, const struct store *s);
 
 /* Returns a sum that lets tests detect assignments in transit. Each node's assignment has a rising
  * version number. This function adds up the last version sent to each connected node. Tests compare

@@ -307,10 +307,8 @@ void manager_backlog(struct manager *m, struct backlog *out)
 {
     if (!m->leading)
         return;
-    out->leader_is_busy = m->awake || m->planning || m->changing ||
-                          dispatcher_is_due(m->dispatcher) ||
-                          dispatcher_awaits_queues(m->dispatcher) ||
-                          dispatcher_routed(m->dispatcher, m->store) < store_applied(m->store);
+    out->leader_is_busy =
+        m->awake || m->planning || m->changing || !dispatcher_is_settled(m->dispatcher, m->store);
     out->versions_sent = dispatcher_versions_sent(m->dispatcher);
 }
 

@@ -403,6 +403,28 @@ TEST(test_the_slowest_node_says_how_far_routing_is)
     world_deinit(&w);
 }
 
+TEST(test_an_entry_that_changes_nothing_leaves_no_work)
+{
+    struct hello hello = { .confirms = true };
+    struct dispatcher *d;
+    struct world w;
+    uint64_t version;
+
+    world_init(&w, 1);
+    assert_int_equal(dispatcher_new(&d), 0);
+    assert_int_equal(dispatcher_hello(d, &w.nodes[0], &hello), 0);
+    assert_false(dispatcher_is_settled(d, w.store));
+    assert_true(is_asked(&w, d, 0, &version));
+    store_set_applied(w.store, store_applied(w.store) + 1);
+    assert_false(dispatcher_is_settled(d, w.store));
+    dispatcher_confirmed(d, &w.nodes[0], version);
+    assert_true(dispatcher_is_settled(d, w.store));
+    dispatcher_reset(d);
+    assert_false(dispatcher_is_settled(d, w.store));
+    dispatcher_free(d);
+    world_deinit(&w);
+}
+
 /* Nodes of the first release do not know the question. */
 TEST(test_nodes_that_never_confirm_are_not_waited_for)
 {
@@ -600,6 +622,7 @@ int main(void)
         cmocka_unit_test(test_a_secret_is_withdrawn_with_its_last_task),
         cmocka_unit_test(test_after_memory_ran_out_everything_is_told_again),
         cmocka_unit_test(test_the_slowest_node_says_how_far_routing_is),
+        cmocka_unit_test(test_an_entry_that_changes_nothing_leaves_no_work),
         cmocka_unit_test(test_nodes_that_never_confirm_are_not_waited_for),
         cmocka_unit_test(test_deriving_all_rows_finds_nothing_that_the_changes_missed),
         cmocka_unit_test(test_a_port_on_one_address_is_hidden_from_older_nodes),

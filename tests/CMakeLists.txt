@@ -20,6 +20,12 @@ set(released_between "e2e/(upgrade/(cluster|state)_(${between}|outlines).*|stack
 string(JOIN "|" also_asan "${contract}" "e2e/(exec|local|task)/.*" "e2e/volume/move"
   "e2e/(cluster/(bad_input|empty_texts)|image/(build|build_version_2|commit|formats|peers))"
   "e2e/daemon/(log_drivers|remote_.*|runtime_commands|stop)")
+# The gate leaves these to ./dev prerelease: the planted bugs, and ASan's second run of the longest searches.
+set(before_release "mutation/(gossip|mirror)")
+if(SHOAL_SANITIZE)
+  string(JOIN "|" before_release "unit/(gossip/world|mirror/points/day|raft/exhaustive|node/manager/reconcile/(scale|sweep))"
+    "scenario/sim/(mirror|cluster_(overload|seeds_.*|year.*))")
+endif()
 # The basic tests are those of a plain `./dev test` or `ctest`. Their scripts need only PACKAGES_BASIC of ./dev.
 string(JOIN "|" basic "(unit|scenario|fuzz)/.*" "e2e/cluster/(demo|roles|leave_stopped|jobs)" "e2e/overlay/two_hosts"
   "e2e/chaos/power_mirror" "e2e/volume/leave")
@@ -58,6 +64,8 @@ function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
       set(label released)
     elseif(name MATCHES "^(${also_asan})$")
       list(APPEND label also-asan)
+    elseif(name MATCHES "^(${before_release})$")
+      list(APPEND label before-release)
     endif()
     add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh
       ${CMAKE_CROSSCOMPILING_EMULATOR} ${ARGN})
@@ -340,7 +348,7 @@ if(TEST ${SHOAL_TEST_PREFIX}e2e/upgrade/cluster_4af5701)
   set_tests_properties(${SHOAL_TEST_PREFIX}e2e/upgrade/cluster_4af5701 PROPERTIES RUN_SERIAL TRUE)
 endif()
 
-# Of the scripts that plant bugs, only these are quick enough for every change.
+# The other scripts that plant bugs take too long for a test.
 shoal_add_test(mutation/selftest 300 bash ${CMAKE_SOURCE_DIR}/tests/mutation/selftest.sh)
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)
 shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirror.sh)

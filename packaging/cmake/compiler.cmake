@@ -56,8 +56,10 @@ if(SHOAL_HARDEN)
 endif()
 
 set(ccache_settings CCACHE_DEPEND=1) # no second run of the preprocessor
-if(SHOAL_QUICK)
+if(SHOAL_QUICK OR (SHOAL_WERROR AND SHOAL_HARDEN)) # the builds for tests: all checkouts share their objects
   list(APPEND ccache_settings CCACHE_BASEDIR=${CMAKE_SOURCE_DIR})
+endif()
+if(SHOAL_QUICK)
   add_compile_options(-pipe -fdebug-prefix-map=${CMAKE_SOURCE_DIR}=.)
   set(CMAKE_C_ARCHIVE_CREATE "<CMAKE_AR> qcsT <TARGET> <OBJECTS>") # refers to the objects, without copies
   set(CMAKE_C_ARCHIVE_FINISH "")

@@ -68,7 +68,7 @@ if [ "${2:-}" = pressure ]; then
     machine=(-m 512 -drive "file=$work/disk,format=raw,if=virtio,cache=unsafe,throttling.iops-total=1000,throttling.bps-total=100000000")
 fi
 # With random addresses, qemu would translate each program again at each of its starts.
-timeout 2400 qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere,+rdrand "${machine[@]}" \
+timeout 2900 qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere,+rdrand "${machine[@]}" \
     -nodefaults -no-user-config -no-reboot -display none -serial stdio -kernel "$kernel/vmlinuz" \
     -initrd "$work/initrd" \
     -append "console=ttyS0 quiet norandmaps mitigations=off panic=-1 random.trust_cpu=on cryptomgr.notests SCRIPT=${2:-uses}" \

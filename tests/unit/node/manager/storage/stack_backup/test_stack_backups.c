@@ -133,6 +133,26 @@ TEST(test_a_backup_that_fails_beside_a_deploy_is_repeated_once_right_after_it)
     assert_int_equal(site_backups()->number, number + 1);
 }
 
+TEST(test_a_backup_that_fails_while_a_deploy_protects_is_repeated_once_after_that)
+{
+    uint64_t number;
+
+    site.is_leader_idle = true; /* so the deploy waits for the test of the new password */
+    site_deploy(LABEL_BACKUP_PASSWORD_SECRET, "other");
+    site_run(20);
+    site.node_error[1] = "it is not mounted";
+    back_up();
+    assert_int_equal(stack_last(site_stack())->protection, STACK_PROTECTING);
+    assert_operation("stack-backup:s", OUTCOME_FAILED);
+    assert_true(site_backups()->next_at <= site.w.now.wall);
+    number = site_backups()->number;
+    site_run(10);
+    assert_int_equal(site_backups()->number, number);
+    site.is_leader_idle = false;
+    site_run(60);
+    assert_int_equal(site_backups()->number, number + 1);
+}
+
 TEST(test_a_backup_that_the_catalog_lacks_does_not_count)
 {
     const size_t contents = store_count(site.w.store, OBJECT_STACK_CONTENT);
@@ -638,6 +658,7 @@ int main(void)
         CASE(test_no_node_passes_a_barrier_before_all_have_reached_it),
         CASE(test_a_volume_that_fails_ends_the_whole_backup_which_is_repeated_later),
         CASE(test_a_backup_that_fails_beside_a_deploy_is_repeated_once_right_after_it),
+        CASE(test_a_backup_that_fails_while_a_deploy_protects_is_repeated_once_after_that),
         CASE(test_a_backup_that_the_catalog_lacks_does_not_count),
         CASE(test_a_deploy_before_the_freeze_restarts_the_backup_and_one_after_it_is_left_out),
         CASE(test_an_image_is_saved_though_its_registry_has_answered),

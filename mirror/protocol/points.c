@@ -13,8 +13,8 @@
  * Invariants:
  *   - The mirror takes a point only when its disk image equals the holder's, so it takes none while
  *     it catches up.
- *   - No point is taken while a rewind writes to the disk image, because the data is then a mixture
- *     of two states.
+ *   - No point is taken while a rewind, restore or adoption writes to the disk image, because the
+ *     data is then a mixture of two states.
  *   - The state before a rewind is saved as the "undo point". An unfinished rewind leaves a marker
  *     in the disk image. While the marker is there, the undo point is kept, even if the managers do
  *     not know of the rewind. */
@@ -267,8 +267,9 @@ void points_command(struct replica *r, const struct mirror_command *command)
                                                 .purpose = wanted->is_mark_minor ? POINT_FOR_JOB
                                                                                  : POINT_FOR_DEPLOY,
                                                 .may_be_served = !p->has_command };
-    /* When a rewind ends, save the resulting state as a new rewind point at once. */
-    if (p->command.step >= REWIND_MARKING && wanted->step < REWIND_MARKING)
+    /* When the data has been replaced, save the result as a new rewind point at once. */
+    if ((p->command.step >= REWIND_MARKING && wanted->step < REWIND_MARKING) ||
+        (p->command.is_replaced && !wanted->is_replaced))
         p->due_at = 0;
     p->command = *wanted;
     p->volume_size = MAX(command->set.size, r->cfg.state.set.size);
@@ -285,9 +286,31 @@ void replica_mark_point(struct replica *r, wall_ns at)
     r->points.follows_wall_clock = true;
 }
 
+/* The former holder may have served the managers' request, and been lost before it told them. This
+ * copy then has the point, and confirms it instead. */
+static void inherit_mark(struct replica *r)
+{
+    const struct point_list *all = point_log_points(r->cfg.points);
+    struct points *p = &r->points;
+    const wall_ns at = p->command.mark_at;
+
+    if (at == 0 || p->of_managers.at != 0 || p->served.at == at)
+        return;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct point *each = &all->items[i];
+
+        if (each->is_marked && (each->until == 0 || each->until >= at))
+            p->served = (struct served_mark){ .at = at,
+                                              .time = MAX(at, each->since),
+                                              .point = each->number };
+    }
+}
+
 void points_begin(struct replica *r)
 {
     r->points.is_beginning = true;
+    if (r->cfg.points != NULL)
+        inherit_mark(r);
 }
 
 static wall_ns next_full_interval(const struct replica *r, wall_ns time)
@@ -328,6 +351,7 @@ static bool may_take_points(const struct replica *r)
     const struct points *p = &r->points;
 
     return p->has_policy && p->command.keep != 0 && p->command.step != REWIND_WRITING &&
+           !p->command.is_replaced &&
            (p->marker_undo_point == 0 || p->command.step == REWIND_MARKING);
 }
 
@@ -378,7 +402,7 @@ static void take_due_points(struct replica *r)
 }
 
 /* Saves the volume's present state as a rewind point, and announces it to the mirror. Does nothing
- * if rewind points are disabled, if a rewind is unfinished, or if read_marker() has yet to check
+ * if rewind points are disabled, if the data is being replaced, or if read_marker() has yet to check
  * for an unfinished rewind. */
 void points_take_now(struct replica *r)
 {

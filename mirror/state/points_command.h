@@ -44,7 +44,9 @@ FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
     /* share of its disk, and `budget` is only the minimum of that share. */                      \
     X(S, 8, BOOL, ANY, follows_disk, NULL, OPTIONAL)                                              \
     X(S, 9, BOOL, ANY, has_no_undo, NULL, OPTIONAL)                                               \
-    X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */
+    X(S, 10, BOOL, ANY, packs, NULL, OPTIONAL) /* compress the data of new points */              \
+    /* A restore or adoption is replacing the files, so the holder takes no point. */             \
+    X(S, 11, BOOL, ANY, is_replaced, NULL, OPTIONAL)
 FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
 
 #define REWIND_OUTCOME_LIST(E)      \

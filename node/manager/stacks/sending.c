@@ -9,6 +9,7 @@
 #include "node/manager/stacks/run.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/labels.h"
+#include "node/shared/object/point_marks.h"
 
 /* How long a deploy waits for another service to release a port that a new spec needs. After this
  * time the spec is submitted anyway, and may be refused. */
@@ -223,7 +224,8 @@ static int await_point(struct run *r, struct stack_step *s)
     d->point_at = 0;
     if (s->has_point || d->is_undoing || (last->point_at != 0 && !s->is_job))
         return 0;
-    at = r->a->wall + MAX(POINT_LEAD_NS, protect_point_lead(r->a->store, r->st.name));
+    at = mark_time_from(r->a->wall +
+                        MAX(POINT_LEAD_NS, protect_point_lead(r->a->store, r->st.name)));
     rc = protect_mark_point(
         r->a, r->st.name,
         &(struct point_mark){ .time = at,

@@ -27,7 +27,11 @@ static void remove_mark(struct point_mark_list *all, size_t index)
 
 static int worth_of(const struct volume_points *p, const struct point_mark *mark)
 {
-    return is_pinned(p, mark) ? 2 : mark->cause != MARK_BACKUP && mark->cause != MARK_JOB;
+    if (is_pinned(p, mark) || mark->is_replacing)
+        return 3;
+    if (mark->replaced_at != 0)
+        return 2;
+    return mark->cause != MARK_BACKUP && mark->cause != MARK_JOB;
 }
 
 static void make_room(struct volume_points *p, wall_ns now)
@@ -35,8 +39,8 @@ static void make_room(struct volume_points *p, wall_ns now)
     struct point_mark_list *all = &p->marks;
     size_t least = 0;
 
-    while (all->count > 0 && now - all->items[0].time > MAX(p->keep, p->aside.keep) &&
-           !is_pinned(p, &all->items[0]))
+    while (all->count > 0 && !all->items[0].is_replacing && !is_pinned(p, &all->items[0]) &&
+           now - MAX(all->items[0].time, all->items[0].replaced_at) > MAX(p->keep, p->aside.keep))
         remove_mark(all, 0);
     if (all->count < POINT_MARKS_MAX)
         return;
@@ -79,6 +83,35 @@ wall_ns marks_holder_time(const struct volume_points *p, wall_ns time)
     const struct point_mark *mark = marks_find(p, time);
 
     return mark != NULL && mark->holder_time != 0 ? mark->holder_time : time;
+}
+
+const struct point_mark *marks_find_replacement(const struct volume_points *p, wall_ns time)
+{
+    for (size_t i = 0; i < p->marks.count; i++) {
+        const struct point_mark *mark = &p->marks.items[i];
+
+        if (mark->time < time && (mark->is_replacing || time < mark->replaced_at))
+            return mark;
+    }
+    return NULL;
+}
+
+wall_ns marks_resolve(const struct volume_points *p, wall_ns time)
+{
+    const struct point_mark *replacement = marks_find_replacement(p, time);
+
+    /* An undo gives a time of the holder, which may lie anywhere by the managers' clock. */
+    if (replacement == NULL || marks_find(p, time) != NULL || time == p->undo_to ||
+        time == p->present)
+        return marks_holder_time(p, time);
+    return marks_holder_time(p, replacement->time);
+}
+
+wall_ns mark_time_from(wall_ns earliest)
+{
+    const wall_ns second = (wall_ns)NS_PER_S, rest = earliest % second;
+
+    return rest <= 0 || earliest > INT64_MAX - second ? earliest : earliest - rest + second;
 }
 
 /* --- Confirmations */

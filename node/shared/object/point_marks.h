@@ -22,9 +22,10 @@ FIELDS_STRUCT(point_marks, POINT_MARKS_FIELDS);
  *
  * Expired marks are removed first. If the list is still full, one more is removed. It is the
  * oldest mark in the first of these groups that is not empty:
- * 1. Marks made for a backup or a job, unless they are in group 3.
- * 2. Marks made for other reasons, unless they are in group 3.
- * 3. Marks whose rewind point is still needed by a deploy. */
+ * 1. Marks made for a backup or a job.
+ * 2. Marks made for a deploy, or for the replacement of another volume.
+ * 3. Marks of the volume's own replacements.
+ * 4. Marks whose rewind point is still needed by a deploy, or whose replacement has not ended. */
 NODISCARD int marks_add(struct volume_points *p, const struct point_mark *mark);
 
 /* Requests a rewind point at `mark->time` from the node that holds the volume. Also appends
@@ -37,6 +38,16 @@ const struct point_mark *marks_find(const struct volume_points *p, wall_ns time)
  * it was saved, by the clock of the node that holds the volume. If that is not recorded, returns
  * `time` unchanged. */
 wall_ns marks_holder_time(const struct volume_points *p, wall_ns time);
+
+/* Returns the mark of the replacement that was under way at `time`, or NULL. */
+const struct point_mark *marks_find_replacement(const struct volume_points *p, wall_ns time);
+
+/* Translates the time in a request to the time by which the holder knows that point. A time within
+ * a replacement stands for the point before it. */
+wall_ns marks_resolve(const struct volume_points *p, wall_ns time);
+
+/* Rounds up to a whole second. A mark at such a time has a short name that is exact. */
+wall_ns mark_time_from(wall_ns earliest);
 
 /* Returns whether the managers are still waiting to hear that the point for `mark` was saved. */
 bool mark_is_awaited(const struct volume_points *p, const struct point_mark *mark);

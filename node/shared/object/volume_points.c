@@ -1,8 +1,9 @@
 /* Defines the types for points (saved past states of a volume) and rewinds. Also applies the limits
- * on the age and size of points, and finds a time to which several volumes can all be rewound. */
+ * on the age and size of points. */
 #include "node/shared/object/volume_points.h"
 
 FIELDS_DEFINE(volume_rewind, VOLUME_REWIND_FIELDS);
+FIELDS_DEFINE(good_rewind, GOOD_REWIND_FIELDS);
 FIELDS_DEFINE(points_aside, POINTS_ASIDE_FIELDS);
 FIELDS_DEFINE(point_pin, POINT_PIN_FIELDS);
 FIELDS_ENUM_DEFINE(mark_cause, MARK_CAUSE_LIST);
@@ -14,30 +15,13 @@ FIELDS_DEFINE(rewind_request, REWIND_REQUEST_FIELDS);
 FIELDS_DEFINE(point_span, POINT_SPAN_FIELDS);
 FIELDS_DEFINE(point_spans, POINT_SPANS_FIELDS);
 
-static wall_ns latest_covered(const struct point_spans *volume, wall_ns time)
+struct good_rewind points_last_good_rewind(const struct volume_points *p)
 {
-    wall_ns latest = 0;
+    const struct volume_rewind *r = &p->rewind;
 
-    for (size_t i = 0; i < volume->spans.count; i++) {
-        const struct point_span *s = &volume->spans.items[i];
-        const wall_ns until = s->until != 0 ? s->until : MAX(volume->now, s->since);
-
-        if (s->since <= time)
-            latest = MAX(latest, MIN(time, until));
-    }
-    return latest;
-}
-
-/* Each volume in turn lowers the time to one that it covers, until all agree. */
-wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time)
-{
-    for (size_t i = 0, agreeing = 0; agreeing < count && time != 0; i = (i + 1) % count) {
-        const wall_ns covered = latest_covered(&volumes[i], time);
-
-        agreeing = covered == time ? agreeing + 1 : 1;
-        time = covered;
-    }
-    return time;
+    if (id_is_none(&r->id) || r->step != REWIND_NONE || !str_is_empty(r->error))
+        return p->earlier_rewind;
+    return (struct good_rewind){ r->id, r->since };
 }
 
 /* Estimates whether the data that a rewind saves for an undo exceeds the free space. The estimate
@@ -121,9 +105,14 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
         .step = r->step
     };
 
-    for (size_t i = 0; i < p->marks.count; i++)
-        if (p->marks.items[i].time == p->mark_at)
-            command.is_mark_minor = p->marks.items[i].cause == MARK_JOB;
+    for (size_t i = 0; i < p->marks.count; i++) {
+        const struct point_mark *mark = &p->marks.items[i];
+
+        if (mark->time == p->mark_at)
+            command.is_mark_minor = mark->cause == MARK_JOB || mark->cause == MARK_REWIND;
+        if (mark->is_replacing && mark->state != MARK_ASKED)
+            command.is_replaced = true;
+    }
     for (size_t i = 0; i < p->pins.count; i++)
         if (command.target == 0 || p->pins.items[i].time < command.target)
             command.target = p->pins.items[i].time;

@@ -10,7 +10,9 @@
  *   - A rewind without an undo needs no space. It gives up the undo point and all other points after its target.
  *   - Points are set aside when the labels no longer ask for them. They stay under the former limits.
  *   - The present is the undo point of the first of several rewinds that follow each other.
- *   - A mark says what a point was taken for, such as a deploy.
+ *   - A mark says what a point was taken for, such as a deploy. All volumes of a stack get it, with the
+ *     same time, and each records which of its points that is.
+ *   - A replacement is a rewind, restore or adoption. It begins with a mark, which also records its end.
  *   - A pin keeps a point, whatever the labels and limits say, while a deploy needs it. */
 #ifndef NODE_SHARED_OBJECT_VOLUME_POINTS_H
 #define NODE_SHARED_OBJECT_VOLUME_POINTS_H
@@ -45,6 +47,12 @@
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_rewind, VOLUME_REWIND_FIELDS);
 
+/* A rewind that has succeeded. */
+#define GOOD_REWIND_FIELDS(X, S)         \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL) \
+    X(S, 2, TIME, ANY, ended_at, "EndedAt", OPTIONAL)
+FIELDS_STRUCT(good_rewind, GOOD_REWIND_FIELDS);
+
 /* The previous limits for a volume's rewind points. They are stored when a user lowers the time or
  * space limit, or turns rewind points off. While they are stored, the nodes apply the higher of the
  * old and new limits. So the points from before the change (`since`) are not deleted at once.
@@ -73,11 +81,11 @@ FIELDS_STRUCT(points_aside, POINTS_ASIDE_FIELDS);
     X(S, 5, STR, LEN(REWIND_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
 
-#define MARK_CAUSE_LIST(E)        \
-    E(MARK_DEPLOY, 0, "deploy")   \
-    E(MARK_JOB, 1, "job")         \
-    E(MARK_RESTORE, 2, "restore") \
-    E(MARK_BACKUP, 3, "backup")   \
+#define MARK_CAUSE_LIST(E)                                                          \
+    E(MARK_DEPLOY, 0, "deploy")                                                     \
+    E(MARK_JOB, 1, "job")                                                           \
+    E(MARK_RESTORE, 2, "restore") /* also an adoption, whose source is in `name` */ \
+    E(MARK_BACKUP, 3, "backup")                                                     \
     E(MARK_REWIND, 4, "rewind")
 FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
 
@@ -99,7 +107,12 @@ FIELDS_ENUM(mark_state, MARK_STATE_LIST);
     /* The name of the stack or job for which the point was requested. */     \
     X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)            \
     X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */      \
-    X(S, 7, TIME, ANY, target, "Target", OPTIONAL)    /* of the rewind */
+    X(S, 7, TIME, ANY, target, "Target", OPTIONAL)    /* of the rewind */     \
+    /* The volume's data is being replaced, or was until that time. */        \
+    X(S, 8, BOOL, ANY, is_replacing, "Replacing", OPTIONAL)                   \
+    X(S, 9, TIME, ANY, replaced_at, "ReplacedAt", OPTIONAL)                   \
+    /* The replacement is of another volume of the stack. */                  \
+    X(S, 10, BOOL, ANY, is_for_other, "ForOtherVolume", OPTIONAL)
 FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
 
 #define VOLUME_POINTS_FIELDS(X, S)                                                                 \
@@ -120,6 +133,8 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     /* The time to which --undo returns. The last successful rewind saved the volume's state at */ \
     /* that time, before overwriting it. It is 0 after a rewind with --no-undo. */                 \
     X(S, 8, TIME, ANY, undo_to, "UndoTo", OPTIONAL)                                                \
+    /* That rewind, once a later attempt has taken its place in `rewind`. */                       \
+    X(S, 34, STRUCT, good_rewind, earlier_rewind, "EarlierRewind", OPTIONAL)                       \
     X(S, 10, STRUCT, points_aside, aside, "SetAside", OPTIONAL)                                    \
     X(S, 60, LIST, OF(point_pin, POINT_PINS_MAX), pins, "Pins", OPTIONAL)                          \
     X(S, 20, BOOL, ANY, holder_lacks_past, "Fetching", OPTIONAL)                                   \
@@ -186,8 +201,9 @@ FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
     X(S, 4, U64, ANY, room, "Room", OPTIONAL)
 FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 
-/* Returns the latest time up to `time` that a point of each volume covers, or 0 if there is none. */
-wall_ns points_common_time(const struct point_spans *volumes, size_t count, wall_ns time);
+/* Returns the volume's last successful rewind, or zeros. Leaders before 0.16.0 forget it when
+ * another rewind is requested. */
+struct good_rewind points_last_good_rewind(const struct volume_points *p);
 
 /* Whether a rewind to `time` may cause earlier rewind points to be deleted. A rewind saves the
  * overwritten data for an undo. If that data exceeds `volume->room`, old points are deleted to make

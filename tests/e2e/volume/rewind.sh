@@ -134,9 +134,12 @@ say "-- an undo reverts only the last rewind"
 expect_success 'ID' api 1 POST /volumes/rewind \
     '{"Volumes":[{"Name":"blog_db","Time":"2020-01-01T00:00:00Z"},{"Name":"blog_uploads","Time":"2020-01-01T00:00:00Z"}]}'
 expect_volume 1 blog_db 'Mirror.Points.Rewind.Error=.+'
-expect_error 'the last rewind has failed' shoal 1 stack rewind --dry-run --undo blog
+expect_success 'volume blog_db gets the data of [0-9: -]+ [A-Z]+$' shoal 1 stack rewind --dry-run --undo blog
+expect_match 'volume blog_uploads gets the data of'
 expect_exit 0 shoal 1 volume rewind --yes --to 0s blog_uploads
 expect_success 'volume blog_db was not part of the last rewind' shoal 1 stack rewind --dry-run --undo blog
+expect_exit 0 api 1 GET /cluster/volumes/blog_db/points/marks
+expect_json '.Marks[-1] | .Cause == "rewind" and .ForOtherVolume'
 
 say "-- the points survive the loss of the holder, and going back can be undone"
 expect_match_within 60 '^blog survives|fails over' shoal 1 survival blog

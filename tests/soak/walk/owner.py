@@ -37,7 +37,8 @@ def moment_of(text):
 
 def printed_moments(result):
     times = dict(re.findall(r"volume (\S+) (?:gets the data|is restored .*, as) of (.*? UTC)", result.output))
-    return {store: moment_of(times[volume]) for store, volume in VOLUMES.items() if volume in times}
+    moments = {store: moment_of(times[volume]) for store, volume in VOLUMES.items() if volume in times}
+    return {store: Moment(m.earliest - 2, m.latest) for store, m in moments.items()}  # a point's name may be rounded up
 
 
 class Owner:

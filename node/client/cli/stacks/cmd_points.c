@@ -167,18 +167,21 @@ static int run_points(struct invocation *in)
 
 /* --- Looking */
 
-/* Returns the time of the volume's newest point (saved state) at or before `asked`, or 0 after an
- * error. */
-static wall_ns find_point(struct invocation *in, wall_ns asked)
+struct found_point {
+    wall_ns time, name; /* for the request, and for people */
+};
+
+/* Finds the volume's newest point (saved state) at or before `asked`. */
+static bool find_point(struct invocation *in, wall_ns asked, struct found_point *out)
 {
     struct rewind_plan plan = { 0 };
-    const wall_ns time =
-        rewind_plan_add(&plan, in->args.positional[0]) && rewind_plan_aim(in, &plan, asked)
-            ? plan.request.targets.items[0].time
-            : 0;
+    const bool is_found =
+        rewind_plan_add(&plan, in->args.positional[0]) && rewind_plan_aim(in, &plan, asked);
 
+    if (is_found)
+        *out = (struct found_point){ plan.request.targets.items[0].time, plan.name };
     rewind_plan_deinit(&plan);
-    return time;
+    return is_found;
 }
 
 /* Returns whether stderr and stdout are different files. After `2>&1` they are the same, and a
@@ -195,21 +198,22 @@ static int run_extract(struct invocation *in)
 {
     const char *volume = in->args.positional[0], *output = args_text(&in->args, "output", NULL);
     char url[3 * PATH_MAX_LEN];
+    struct found_point point;
     wall_ns time;
     int result;
 
     if (!moment_of_option(&in->args, "at", &time))
         return EXIT_USAGE;
-    if ((time = find_point(in, time)) == 0)
+    if (!find_point(in, time, &point))
         return EXIT_ERROR;
     (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/file?time=%s&path=%s",
-                   in_url(in, volume).text, exact_time(time).text,
+                   in_url(in, volume).text, exact_time(point.time).text,
                    in_url(in, in->args.positional[1]).text);
     result = output == NULL ? container_tar_save(in->client, url, STDOUT_FILENO)
                             : container_tar_save_as(in->client, url, output, 0600);
     if (result == EXIT_OK && (output != NULL || is_stderr_apart()))
         (void)stack_report("extracted from volume %s as of %s", volume,
-                           moment_show_exactly(time).text);
+                           moment_show_exactly(point.name).text);
     return result;
 }
 
@@ -241,6 +245,7 @@ static int run_diff(struct invocation *in)
 {
     const bool has_to = args_given(&in->args, "to");
     char url[3 * PATH_MAX_LEN];
+    struct found_point first, last = { 0 };
     wall_ns from, to;
 
     if (!args_given(&in->args, "from")) {
@@ -249,13 +254,13 @@ static int run_diff(struct invocation *in)
     }
     if (!moment_of_option(&in->args, "from", &from) || !moment_of_option(&in->args, "to", &to))
         return EXIT_USAGE;
-    if ((from = find_point(in, from)) == 0 || (has_to && (to = find_point(in, to)) == 0))
+    if (!find_point(in, from, &first) || (has_to && !find_point(in, to, &last)))
         return EXIT_ERROR;
-    (void)stack_report("showing the changes from %s to %s", moment_show_exactly(from).text,
-                       has_to ? moment_show_exactly(to).text : "now");
+    (void)stack_report("showing the changes from %s to %s", moment_show_exactly(first.name).text,
+                       has_to ? moment_show_exactly(last.name).text : "now");
     (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/changes?from=%s%s%s&path=%s",
-                   in_url(in, in->args.positional[0]).text, exact_time(from).text,
-                   has_to ? "&to=" : "", exact_time(has_to ? to : 0).text,
+                   in_url(in, in->args.positional[0]).text, exact_time(first.time).text,
+                   has_to ? "&to=" : "", exact_time(last.time).text,
                    in_url(in, in->args.count > 1 ? in->args.positional[1] : "/").text);
     return exit_of(
         client_follow(in->client, url, print_changes, &(struct change_line){ .len = 0 }));

@@ -440,7 +440,7 @@ static int roll_back_by_client(struct invocation *in, const struct stack_status 
                                struct rollback *specs, const struct rewind_plan *plan,
                                const char *undo)
 {
-    const struct moment_text time = moment_as_argument(plan->request.targets.items[0].time);
+    const struct moment_text time = moment_as_argument(plan->name);
     const char *name = in->args.positional[0];
     bool is_complete;
     int result;
@@ -485,7 +485,7 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
             "time of your choice with `shoal stack rewind STACK --to TIME`");
         return EXIT_ERROR;
     }
-    if (!rewind_plan_aim(in, plan, aim.time))
+    if (!rewind_plan_aim_at_mark(in, plan, aim.time))
         return EXIT_ERROR;
     if (!aim.has_specs && (result = roll_back_specs(in, &specs)) != EXIT_OK)
         return result;

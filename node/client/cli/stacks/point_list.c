@@ -26,7 +26,9 @@ static struct path describe_mark(const struct point_mark *m)
     case MARK_JOB:
         return path_of("before job %.128s, while deploying revision %llu", m->name, revision);
     case MARK_RESTORE:
-        return path_of("before restoring the backup from %s", moment_show(m->target).text);
+        return str_is_empty(m->name)
+                   ? path_of("before restoring the backup from %s", moment_show(m->target).text)
+                   : path_of("before adopting %.128s", m->name);
     case MARK_BACKUP:
         return path_of("backup%s%.128s", str_is_empty(m->name) ? "" : " ", m->name);
     case MARK_REWIND:
@@ -40,8 +42,7 @@ static void add_note(struct listing *t, const struct point_row *row)
     if (row->mark == NULL)
         listing_add(t, row->is_marked ? ANY_CAUSE : "");
     else
-        listing_addf(t, "%s%s", describe_mark(row->mark).text,
-                     row->lacks_point ? " (no point)" : "");
+        listing_add(t, describe_mark(row->mark).text);
 }
 
 static void add_change(struct listing *t, uint64_t changed, uint64_t most)
@@ -134,8 +135,8 @@ static int print_pasts(struct invocation *in, const struct rewind_plan *plan,
     int result;
 
     if (!is_stack && format_of(in) != LISTING_ALIGNED)
-        return print_runs(in, &all->spans[0].spans);
-    if (point_rows_make(all->spans, all->points, all->count, &rows) < 0) {
+        return print_runs(in, &all->items[0].spans.spans);
+    if (point_rows_make(all, &rows) < 0) {
         (void)stack_report("out of memory");
         return EXIT_ERROR;
     }

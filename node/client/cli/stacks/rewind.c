@@ -11,7 +11,6 @@
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/plan/api.h"
 #include "node/client/stack/plan/deploy.h"
-#include "node/client/stack/plan/point_rows.h"
 #include "node/client/stack/plan/rewind_rules.h"
 
 #define SLIP_NS (60 * POINTS_INTERVAL_NS)
@@ -53,50 +52,68 @@ bool moment_of_option(const struct args *a, const char *option, wall_ns *out)
            stack_report("--%s %s: %s lies in the future", option, text, moment_show(*out).text);
 }
 
-static bool fetch_past(struct invocation *in, const char *volume, struct point_spans *spans,
-                       struct volume_points *points)
+/* Reads the managers' part of a volume's past. The caller owns *out, even after an error. */
+static bool fetch_record(struct invocation *in, const char *volume, struct volume_past *out)
 {
-    json_auto_t *answer = get_json(in, "/cluster/volumes/%s/points", in_url(in, volume).text);
     struct volume v = { 0 };
-    const bool is_good = answer_read(&point_spans_type, answer, spans) && get_claim(in, volume, &v);
+    const bool is_good = get_claim(in, volume, &v);
 
+    out->created_at = v.created_at;
     if (is_good && v.mirror != NULL) {
-        *points = v.mirror->points;
+        out->points = v.mirror->points;
         v.mirror->points = (struct volume_points){ 0 };
         /* `holder_lacks_past` says that the volume's node is missing older rewind points. This file
          * takes it to mean that the node is fetching them from the mirror. That is impossible while
          * the mirror is disconnected, so clear the flag in that case. */
-        points->holder_lacks_past = points->holder_lacks_past && v.mirror->of_holder.is_connected;
+        out->points.holder_lacks_past =
+            out->points.holder_lacks_past && v.mirror->of_holder.is_connected;
     }
     fields_deinit(&volume_type, &v);
     return is_good;
 }
 
-bool pasts_fetch(struct invocation *in, const struct rewind_plan *plan, struct pasts *out)
+/* The points come first, so that the record has each replacement that lies before one of them. */
+static bool fetch_past(struct invocation *in, const char *volume, struct volume_past *out)
+{
+    json_auto_t *answer = get_json(in, "/cluster/volumes/%s/points", in_url(in, volume).text);
+
+    return answer_read(&point_spans_type, answer, &out->spans) && fetch_record(in, volume, out);
+}
+
+static bool fetch_each(struct invocation *in, const struct rewind_plan *plan,
+                       bool (*fetch)(struct invocation *, const char *, struct volume_past *),
+                       struct pasts *out)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
 
-    *out = (struct pasts){ .spans = calloc(targets->count, sizeof(*out->spans)),
-                           .points = calloc(targets->count, sizeof(*out->points)) };
-    if (out->spans == NULL || out->points == NULL) {
+    *out = (struct pasts){ .items = calloc(targets->count, sizeof(*out->items)) };
+    if (out->items == NULL) {
         (void)stack_report("out of memory");
         return false;
     }
     out->count = targets->count;
     for (size_t i = 0; i < out->count; i++)
-        if (!fetch_past(in, targets->items[i].volume, &out->spans[i], &out->points[i]))
+        if (!fetch(in, targets->items[i].volume, &out->items[i]))
             return false;
     return true;
 }
 
+bool pasts_fetch(struct invocation *in, const struct rewind_plan *plan, struct pasts *out)
+{
+    return fetch_each(in, plan, fetch_past, out);
+}
+
+static void past_deinit(struct volume_past *v)
+{
+    fields_deinit(&point_spans_type, &v->spans);
+    fields_deinit(&volume_points_type, &v->points);
+}
+
 void pasts_deinit(struct pasts *all)
 {
-    for (size_t i = 0; i < all->count; i++) {
-        fields_deinit(&point_spans_type, &all->spans[i]);
-        fields_deinit(&volume_points_type, &all->points[i]);
-    }
-    free(all->spans);
-    free(all->points);
+    for (size_t i = 0; i < all->count; i++)
+        past_deinit(&all->items[i]);
+    free(all->items);
 }
 
 /* --- Volumes */
@@ -212,18 +229,19 @@ static bool report_fetching(const char *volume, wall_ns time)
 static bool report_no_point(const struct rewind_target_list *targets, const struct pasts *pasts,
                             wall_ns time)
 {
-    const struct point_spans *all = pasts->spans;
-
     for (size_t i = 0; i < targets->count; i++) {
-        if (pasts->points[i].holder_lacks_past && points_common_time(&all[i], 1, time) != time)
+        const struct volume_past *v = &pasts->items[i];
+        const struct point_span_list *spans = &v->spans.spans;
+
+        if (v->points.holder_lacks_past && past_find_span(v, time) == NULL)
             return report_fetching(targets->items[i].volume, time);
-        if (all[i].spans.count == 0)
+        if (spans->count == 0)
             return stack_report("volume %s has no points; `shoal volume status` may say why",
                                 targets->items[i].volume);
-        if (points_common_time(&all[i], 1, time) == 0)
+        if (time < spans->items[0].since)
             return stack_report("volume %s can go back only to %s; choose a later time",
                                 targets->items[i].volume,
-                                moment_show(all[i].spans.items[0].since + (wall_ns)NS_PER_S).text);
+                                moment_show(mark_time_from(spans->items[0].since)).text);
     }
     return stack_report(
         "there is no time at or before %s for which every volume has a saved point. All volumes "
@@ -231,26 +249,11 @@ static bool report_no_point(const struct rewind_target_list *targets, const stru
         moment_show(time).text);
 }
 
-struct claim_times {
-    wall_ns created_at, undo_to, present;
-    struct last_rewind last;
-};
-
-static bool fetch_times(struct invocation *in, const char *volume, struct claim_times *out)
+static bool report_lost_mark(const char *volume, const struct volume_past *v, wall_ns time)
 {
-    struct volume v;
-    const bool is_read = get_claim(in, volume, &v);
-    const struct volume_points *p =
-        v.mirror != NULL ? &v.mirror->points : &(struct volume_points){ 0 };
-
-    *out = (struct claim_times){ v.created_at,
-                                 p->undo_to,
-                                 p->present,
-                                 { .ended_at = p->rewind.since,
-                                   .has_failed = !str_is_empty(p->rewind.error),
-                                   .can_be_undone = p->undo_to != 0 } };
-    fields_deinit(&volume_type, &v);
-    return is_read;
+    return v->points.holder_lacks_past
+               ? report_fetching(volume, time)
+               : stack_report("volume %s: " POINT_IS_MISSING, volume, moment_show(time).text);
 }
 
 /* Drops the volumes created after `time` from the plan. They have no state to return to, and would
@@ -261,151 +264,117 @@ static bool fetch_times(struct invocation *in, const char *volume, struct claim_
 static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
-    struct claim_times times;
+    struct pasts all;
+    bool is_good = fetch_each(in, plan, fetch_record, &all);
 
-    for (size_t i = targets->count; i-- > 0 && targets->count > 1;)
-        if (!fetch_times(in, targets->items[i].volume, &times) ||
-            (times.created_at > time && !leave_out(plan, i, "did not exist then")))
-            return false;
-    return true;
+    for (size_t i = all.count; is_good && i-- > 0 && targets->count > 1;)
+        if (all.items[i].created_at > time)
+            is_good = leave_out(plan, i, "did not exist then");
+    pasts_deinit(&all);
+    return is_good;
 }
 
-/* Checks that every volume still has the rewind point that the managers requested at `time`, for
- * example just before a deploy.
- *
- * If that point is gone, it is not safe to use the closest point before `time` instead. The reason
- * is that `time` comes from the managers' clock, while each node stamps its points by its own
- * clock. If a node's clock is slow, a point stamped before `time` may have been saved after the
- * deploy. */
-static bool check_mark(const struct rewind_target_list *targets, const struct pasts *all,
-                       wall_ns time)
-{
-    for (size_t i = 0; i < all->count; i++) {
-        const wall_ns own = marks_holder_time(&all->points[i], time);
-
-        if (points_common_time(&all->spans[i], 1, own) == own)
-            continue;
-        if (all->points[i].holder_lacks_past)
-            return report_fetching(targets->items[i].volume, time);
-        return stack_report("volume %s: " POINT_IS_MISSING, targets->items[i].volume,
-                            moment_show(time).text);
-    }
-    return true;
-}
-
-/* Returns the time to rewind to, or 0 after printing an error. Normally this is the latest time at
- * or before `asked` for which every volume has a rewind point.
- *
- * The exception is a point that the managers requested, because it can have two times. Suppose that
- * they requested it at 14:00, and the volume's node stamped it 14:02 by its own clock. The user
- * sees it listed as 14:00, but a search backwards from 14:00 would miss it. So if the user asks for
- * 14:00, this function only checks that the point still exists, and returns 14:00. */
-static wall_ns choose_time(const struct rewind_target_list *targets, const struct pasts *all,
-                           wall_ns asked)
-{
-    const wall_ns time = point_rows_exact_time(all->spans, all->points, all->count, asked);
-    wall_ns common;
-
-    for (size_t i = 0; i < all->count; i++)
-        if (marks_holder_time(&all->points[i], time) != time)
-            return check_mark(targets, all, time) ? time : 0;
-    common = points_common_time(all->spans, all->count, time);
-    if (common == 0)
-        (void)report_no_point(targets, all, time);
-    else if (time - common > POINTS_INTERVAL_NS)
-        (void)stack_report(
-            "warning: there is no point at %s; using the closest earlier point, from %s",
-            moment_show(time).text, moment_show_exactly(common).text);
-    return common;
-}
-
-static bool aim_at_common_time(struct invocation *in, struct rewind_plan *plan, wall_ns asked)
+static bool choose(struct rewind_plan *plan, const struct pasts *all, wall_ns asked)
 {
     struct rewind_target_list *targets = &plan->request.targets;
-    struct pasts all;
-    const wall_ns time = pasts_fetch(in, plan, &all) ? choose_time(targets, &all, asked) : 0;
+    const struct point_choice choice = pasts_choose(all, asked);
 
+    if (choice.lacking != NULL)
+        return report_lost_mark(targets->items[choice.lacking - all->items].volume, choice.lacking,
+                                asked);
+    if (choice.time == 0)
+        return report_no_point(targets, all, asked);
     for (size_t i = 0; i < targets->count; i++)
-        targets->items[i].time = time;
-    pasts_deinit(&all);
-    return time != 0;
+        targets->items[i].time = choice.time;
+    plan->name = pasts_name(all, choice.time);
+    if (choice.replacement != NULL)
+        (void)stack_report(
+            "warning: the data was being replaced at %s; using the point before that, from %s",
+            moment_show(asked).text, moment_show_exactly(plan->name).text);
+    else if (asked - choice.time > POINTS_INTERVAL_NS)
+        (void)stack_report(
+            "warning: there is no point at %s; using the closest earlier point, from %s",
+            moment_show(asked).text, moment_show_exactly(plan->name).text);
+    return true;
 }
 
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time)
 {
-    return leave_out_younger(in, plan, time) && aim_at_common_time(in, plan, time);
+    struct pasts all = { 0 };
+    const bool is_good = leave_out_younger(in, plan, time) && pasts_fetch(in, plan, &all) &&
+                         choose(plan, &all, time);
+
+    pasts_deinit(&all);
+    return is_good;
 }
 
-static bool leave_out_earlier_rewinds(struct invocation *in, struct rewind_plan *plan)
+bool rewind_plan_aim_at_mark(struct invocation *in, struct rewind_plan *plan, wall_ns time)
+{
+    return rewind_plan_aim(in, plan, time) &&
+           (plan->request.targets.items[0].time == time ||
+            stack_report("not all volumes have a point from %s any more; `shoal stack points` "
+                         "lists the available times",
+                         moment_show(time).text));
+}
+
+static bool aim_at_undo(struct rewind_plan *plan, const struct pasts *all)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
-    struct last_rewind *all = calloc(targets->count, sizeof(*all));
-    bool is_good = true;
 
-    if (all == NULL)
-        return stack_report("out of memory");
-    for (size_t i = 0; i < targets->count && is_good; i++) {
-        struct claim_times times;
+    for (size_t i = 0; i < all->count && all->count > 1; i++)
+        if (undo_is_forgotten(&all->items[i].points))
+            return stack_report("cannot undo for the whole stack, because the last rewind has "
+                                "failed or is still running, and Shoal "
+                                "before 0.16.0 then forgets which volumes were rewound before. "
+                                "`shoal stack points` lists "
+                                "the time before that rewind; use it with --to");
+    for (size_t i = all->count; i-- > 0;) {
+        struct rewind_target *t = &targets->items[i];
+        const bool is_included = undo_includes(all, i);
 
-        is_good = fetch_times(in, targets->items[i].volume, &times);
-        all[i] = times.last;
+        t->time = is_included ? all->items[i].points.undo_to : 0;
+        if (t->time == 0 && targets->count == 1)
+            return stack_report("volume %s is not currently rewound, so there is nothing to undo",
+                                t->volume);
+        if (t->time == 0 &&
+            !leave_out(plan, i,
+                       is_included ? "has not been rewound" : "was not part of the last rewind"))
+            return false;
     }
-    if (is_good && !undo_choose_volumes(all, targets->count))
-        is_good =
-            stack_report("cannot undo for the whole stack, because the last rewind has failed. The "
-                         "failed attempt changed no data, but it overwrote the record of which "
-                         "volumes were rewound before. To undo the earlier rewind, run `shoal "
-                         "volume rewind --undo VOLUME` for each volume that it changed");
-    for (size_t i = targets->count; i-- > 0 && is_good;)
-        if (all[i].is_earlier)
-            is_good = leave_out(plan, i, "was not part of the last rewind");
-    free(all);
-    return is_good;
+    return true;
 }
 
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan)
 {
-    const struct rewind_target_list *targets = &plan->request.targets;
+    struct pasts all;
+    const bool is_good = fetch_each(in, plan, fetch_record, &all) && aim_at_undo(plan, &all);
 
-    if (!leave_out_earlier_rewinds(in, plan))
-        return false;
-    for (size_t i = targets->count; i-- > 0;) {
-        struct rewind_target *t = &targets->items[i];
-        struct claim_times times;
-
-        if (!fetch_times(in, t->volume, &times))
-            return false;
-        t->time = times.undo_to;
-        if (t->time == 0 && targets->count == 1)
-            return stack_report("volume %s is not currently rewound, so there is nothing to undo",
-                                t->volume);
-        if (t->time == 0 && !leave_out(plan, i, "has not been rewound"))
-            return false;
-    }
-    return true;
+    pasts_deinit(&all);
+    return is_good;
 }
 
 bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
+    struct pasts all;
+    bool is_good = fetch_each(in, plan, fetch_record, &all);
 
-    for (size_t i = targets->count; i-- > 0;) {
-        struct rewind_target *t = &targets->items[i];
-        struct claim_times times;
-
-        if (!fetch_times(in, t->volume, &times))
-            return false;
-        t->time = times.present;
-        if (t->time == 0 && targets->count == 1)
-            return stack_report(
-                "--present has nothing to return to: Shoal has no record of a rewind of %s. A "
-                "rewind is forgotten when it is undone or when the data saved before it expires. "
-                "Versions before 0.15.0 did not keep this record. Choose a time with --to instead",
-                in->args.positional[0]);
-        if (t->time == 0 && !leave_out(plan, i, "has no record of its state before a rewind"))
-            return false;
+    for (size_t i = all.count; is_good && i-- > 0;) {
+        targets->items[i].time = all.items[i].points.present;
+        if (targets->items[i].time != 0)
+            continue;
+        is_good = targets->count > 1
+                      ? leave_out(plan, i, "has no record of its state before a rewind")
+                      : stack_report("--present has nothing to return to: Shoal has no record of a "
+                                     "rewind of %s. A "
+                                     "rewind is forgotten when it is undone or when the data saved "
+                                     "before it expires. "
+                                     "Versions before 0.15.0 did not keep this record. Choose a "
+                                     "time with --to instead",
+                                     in->args.positional[0]);
     }
-    return true;
+    pasts_deinit(&all);
+    return is_good;
 }
 
 /* --- Going back */
@@ -418,7 +387,7 @@ static void warn_of_eviction(struct invocation *in, const struct rewind_target *
 
     if (answer_read(&point_spans_type, answer, &spans) && get_claim(in, t->volume, &v) &&
         v.mirror != NULL &&
-        points_undo_may_evict(&spans, marks_holder_time(&v.mirror->points, t->time),
+        points_undo_may_evict(&spans, marks_resolve(&v.mirror->points, t->time),
                               v.mirror->set.size))
         (void)stack_report("warning: the rewind saves the current data of volume %s for a later "
                            "--undo. This may leave node %s with less free space than its "
@@ -452,13 +421,30 @@ static void warn_of_missing_mirror(struct invocation *in, const struct rewind_ta
     fields_deinit(&volume_type, &v);
 }
 
+/* An undo point has a time of its own on each volume. People know it by the mark of its rewind. */
+static wall_ns name_undo_point(struct invocation *in, const struct rewind_target *t)
+{
+    struct volume_past v = { 0 };
+    wall_ns name = t->time;
+
+    (void)fetch_record(in, t->volume, &v); /* without marks, its own time names it */
+    for (size_t i = 0; i < v.points.marks.count; i++)
+        if (v.points.marks.items[i].cause == MARK_REWIND &&
+            marks_holder_time(&v.points, v.points.marks.items[i].time) == t->time)
+            name = mark_time_from(v.points.marks.items[i].time);
+    past_deinit(&v);
+    return name;
+}
+
 void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan)
 {
     const struct rewind_target_list *targets = &plan->request.targets;
 
     for (size_t i = 0; i < targets->count; i++)
         printable_printf(stdout, "volume %s gets the data of %s\n", targets->items[i].volume,
-                         moment_show_exactly(targets->items[i].time).text);
+                         moment_show_exactly(
+                             plan->name != 0 ? plan->name : name_undo_point(in, &targets->items[i]))
+                             .text);
     for (size_t i = 0; i < plan->unchanged.count; i++)
         printable_printf(stdout, "%s, and stays as it is\n", plan->unchanged.items[i]);
     (void)printf("the tasks of the rewound volumes will restart; the current data %s\n",
@@ -485,7 +471,7 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
 {
     const bool detaches = args_flag(&in->args, "detach");
     json_auto_t *body = NULL;
-    struct claim_times times;
+    struct volume_past first = { 0 };
     int result;
 
     if (fields_to_json(&rewind_request_type, &plan->request, FIELDS_JSON_PLAIN, &body) < 0) {
@@ -504,11 +490,12 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
         return EXIT_OK;
     }
     rewind_print_done(undo);
-    if (fetch_times(in, plan->request.targets.items[0].volume, &times) && times.present != 0 &&
-        times.present != times.undo_to)
+    if (fetch_record(in, plan->request.targets.items[0].volume, &first) &&
+        first.points.present != 0 && first.points.present != first.points.undo_to)
         printable_printf(stdout,
                          "to undo this whole series of rewinds instead of only the last one, run "
                          "`shoal %s --present`\n",
                          undo);
+    past_deinit(&first);
     return EXIT_OK;
 }

@@ -4,12 +4,13 @@
 #define NODE_CLIENT_CLI_STACKS_REWIND_H
 
 #include "node/client/cli/client/calls.h"
-#include "node/shared/object/volume_points.h"
+#include "node/client/stack/plan/point_choice.h"
 
 /* The volumes to rewind, each with its target time. Zero-initialize the struct, and free it with
  * rewind_plan_deinit() even after an error. */
 struct rewind_plan {
     struct rewind_request request;
+    wall_ns name; /* for people, if one time was chosen for all: see pasts_name() */
     /* For each volume of the stack that is not rewound, a sentence that gives the reason. */
     struct str_list unchanged;
 };
@@ -18,10 +19,11 @@ void rewind_plan_deinit(struct rewind_plan *plan);
 bool rewind_plan_add(struct rewind_plan *plan, const char *volume);
 bool rewind_plan_add_stack(struct invocation *in, struct rewind_plan *plan, const char *stack);
 
-/* Chooses one target time for all volumes in the plan. The search goes backwards from `time` until
- * every volume has a rewind point. Volumes created after `time` are first dropped from the plan,
- * but at least one volume always stays. */
+/* Chooses one target time for all volumes in the plan. That is the moment of pasts_choose().
+ * Volumes created after `time` are first dropped from the plan, but at least one volume always stays. */
 bool rewind_plan_aim(struct invocation *in, struct rewind_plan *plan, wall_ns time);
+/* The same for the time of a mark, even one that the managers have forgotten: no earlier moment will do. */
+bool rewind_plan_aim_at_mark(struct invocation *in, struct rewind_plan *plan, wall_ns time);
 /* Plans to undo the last rewind: sets each volume's target to its state just before that rewind.
  * Volumes that were not part of that rewind are dropped from the plan. */
 bool rewind_plan_aim_at_undo(struct invocation *in, struct rewind_plan *plan);
@@ -37,14 +39,6 @@ void rewind_print_done(const char *undo);
 /* Performs the rewind and returns the exit status. See rewind_print_done() for `undo`. */
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 
-/* The rewind points of the volumes in a plan. Both arrays have one item per volume:
- *   - spans[i] comes from the holder of volume i, and lists the times available for a rewind.
- *   - points[i] comes from the managers, and has details such as why a point was saved. */
-struct pasts {
-    struct point_spans *spans;
-    struct volume_points *points;
-    size_t count;
-};
 /* Fetches the points of all volumes in `plan`. The caller owns *out, even after an error. */
 bool pasts_fetch(struct invocation *in, const struct rewind_plan *plan, struct pasts *out);
 void pasts_deinit(struct pasts *all);

@@ -17,7 +17,7 @@
 static void print_copy(const char *volume, const char *source, wall_ns time)
 {
     printable_printf(stdout, "volume %s gets the files of %s from %s\n", volume, source,
-                     moment_show(time).text);
+                     moment_show_exactly(time).text);
     (void)fflush(stdout);
 }
 
@@ -108,11 +108,11 @@ static int look_for_volume(struct waiter *w)
 }
 
 static bool copy_volume(struct invocation *in, const struct stack_clone *c,
-                        const struct rewind_target *t)
+                        const struct rewind_target *t, wall_ns shown)
 {
     struct clone_name name = stack_clone_name(c, t->volume);
 
-    print_copy(name.text, t->volume, t->time);
+    print_copy(name.text, t->volume, shown);
     return exit_of(call(in, "POST", NULL, NULL, "/cluster/volumes/%s/points/copy?time=%s&as=%s",
                         in_url(in, t->volume).text, exact_time(t->time).text,
                         in_url(in, name.text).text)) == EXIT_OK &&
@@ -134,7 +134,7 @@ static bool clone_by_client(struct invocation *in, const struct stack_clone *c,
     for (size_t i = 0; i < plan->unchanged.count && is_good; i++)
         (void)stack_report("warning: %s, so its clone starts empty", plan->unchanged.items[i]);
     for (size_t i = 0; i < plan->request.targets.count && is_good; i++)
-        is_good = copy_volume(in, c, &plan->request.targets.items[i]);
+        is_good = copy_volume(in, c, &plan->request.targets.items[i], plan->name);
     return is_good && stack_deploy(&api, clone,
                                    &(struct stack_settings){ .keeps_failure = true,
                                                              .timeout = DEPLOY_TIMEOUT_NS },
@@ -188,7 +188,7 @@ static bool make_clone(struct invocation *in, const struct stack_clone *c,
     } else {
         is_good =
             stack_api_check(&api, code, c->to) && answer_read(&clone_answer_type, json, &answer);
-        print_answer(&answer, time);
+        print_answer(&answer, plan->name);
         is_good =
             is_good && stack_follow(&api, c->to, answer.revision, &(struct stack_submission){ 0 });
     }

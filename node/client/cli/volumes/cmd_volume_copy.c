@@ -10,6 +10,7 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/shared/object/deletion.h"
+#include "node/shared/object/point_marks.h"
 #include "node/shared/object/points_wish.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -400,7 +401,7 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     duration_format(MAX(points->keep, points->aside.keep), asked);
     if (points->oldest != 0)
         (void)printf("it can go back to about %s, and keeps its past for %s%s\n",
-                     moment_show_exactly(points->oldest).text, asked,
+                     moment_show(mark_time_from(points->oldest)).text, asked,
                      points->is_short ? " if there is enough disk space" : "");
     else if (points->keep != 0)
         (void)printf("it is set to keep points for %s, but has none now\n", asked);

@@ -529,7 +529,7 @@ static bool report_failure(const struct display *d, const struct stack_status *s
         return stack_report(
             "the command failed and was undone: stack %s has the same services and data as before",
             d->name);
-    if (r->point_at != 0 && r->cause == STACK_DEPLOY)
+    if (r->point_at != 0 && r->cause == STACK_DEPLOY && r->without_point.count == 0)
         (void)stack_report("the volumes keep what the failed deploy wrote; `shoal stack rewind %s "
                            "--to %s` takes them back to before the deploy",
                            d->name, moment_as_argument(r->point_at).text);

@@ -1,58 +1,10 @@
-/* Merges the rewind points of several volumes into one list, sorted by time. */
+/* Merges the rewind points of several volumes into one list, and keeps the rows that are moments of all. */
 #include "node/client/stack/plan/point_rows.h"
 
 #include <errno.h>
 #include <stdlib.h>
 
-#define SECOND_NS ((wall_ns)NS_PER_S)
-
-/* --- Names */
-
-static wall_ns name_of(const struct point_spans *spans, size_t count, wall_ns time)
-{
-    const wall_ns rest = time % SECOND_NS;
-
-    if (rest <= 0 || time > INT64_MAX - SECOND_NS)
-        return time;
-    for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; k < spans[i].spans.count; k++)
-            if (spans[i].spans.items[k].since > time &&
-                spans[i].spans.items[k].since <= time - rest + SECOND_NS)
-                return time;
-    return time - rest + SECOND_NS;
-}
-
-wall_ns point_rows_exact_time(const struct point_spans *spans, const struct volume_points *points,
-                              size_t count, wall_ns name)
-{
-    wall_ns last = 0;
-
-    for (size_t i = 0; i < count; i++)
-        for (size_t k = 0; k < points[i].marks.count; k++)
-            if (points[i].marks.items[k].time <= name)
-                last = MAX(last, points[i].marks.items[k].time);
-    for (size_t i = 0; i < count; i++)
-        if (marks_holder_time(&points[i], last) != last)
-            return name_of(spans, count, last) == name ? last : name;
-    return name;
-}
-
 /* --- One volume */
-
-static bool covers(const struct point_span *s, wall_ns time)
-{
-    return s->since <= time && (s->until == 0 || time <= s->until);
-}
-
-/* Returns the point (saved state) that shows the volume as it was at `time`, or NULL. If several
- * do, returns the newest. The volume's node selects a point by the same rule. */
-static const struct point_span *find_span(const struct point_spans *all, wall_ns time)
-{
-    for (size_t i = all->spans.count; i-- > 0;)
-        if (covers(&all->spans.items[i], time))
-            return &all->spans.items[i];
-    return NULL;
-}
 
 static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns time)
 {
@@ -67,9 +19,10 @@ static struct point_row *add_row(struct point_rows *rows, size_t volume, wall_ns
  * many bytes changed after that period, so the row is dated at the period's last full minute. For
  * example, if a volume is saved at 02:00 and then idle until 08:15, the row says 08:15. A request
  * made in that last minute shares the point's row. */
-static void add_volume(struct point_rows *rows, size_t volume, const struct point_spans *all,
-                       const struct volume_points *p)
+static void add_volume(struct point_rows *rows, size_t volume, const struct volume_past *v)
 {
+    const struct point_spans *all = &v->spans;
+    const struct volume_points *p = &v->points;
     struct {
         const struct point_span *span;
         struct point_row *row;
@@ -82,10 +35,9 @@ static void add_volume(struct point_rows *rows, size_t volume, const struct poin
 
         if (time < all->spans.items[0].since)
             continue;
-        marked[count].span = find_span(all, time);
+        marked[count].span = past_find_span(v, time);
         marked[count].row = add_row(rows, volume, mark->time);
         marked[count].row->mark = mark;
-        marked[count].row->lacks_point = marked[count].span == NULL;
         count++;
     }
     for (size_t i = 0; i < all->spans.count; i++) {
@@ -122,44 +74,51 @@ static int by_time(const void *a, const void *b)
     return (x->volume > y->volume) - (x->volume < y->volume);
 }
 
-static void merge(struct point_row *row, const struct point_row *other)
+static void add_changes(struct point_row *row, const struct point_row *other)
 {
     row->changed += other->changed;
     if (other->changed > row->most_changed) {
         row->most_changed = other->changed;
         row->volume = other->volume;
     }
-    row->mark = row->mark != NULL ? row->mark : other->mark;
-    row->is_marked = row->is_marked || other->is_marked;
-    row->lacks_point = row->lacks_point || other->lacks_point;
 }
 
-int point_rows_make(const struct point_spans *spans, const struct volume_points *points,
-                    size_t count, struct point_rows *out)
+/* The changes after a time that is no moment count for the row before it. */
+static void keep_moments(const struct pasts *all, struct point_rows *rows)
 {
-    size_t cap = 1, kept = 0;
+    struct point_row *last = NULL;
+    size_t kept = 0;
 
-    for (size_t i = 0; i < count; i++)
-        cap += spans[i].spans.count + points[i].marks.count + 1;
+    for (size_t i = 0; i < rows->count; i++) {
+        const struct point_row row = rows->items[i];
+
+        if (last != NULL && last->time == row.time) {
+            add_changes(last, &row);
+            last->mark = last->mark != NULL ? last->mark : row.mark;
+            last->is_marked = last->is_marked || row.is_marked;
+        } else if (pasts_choose(all, row.time).time == row.time) {
+            last = &rows->items[kept++];
+            *last = row;
+            last->name = pasts_name(all, row.time);
+        } else if (last != NULL) {
+            add_changes(last, &row);
+        }
+    }
+    rows->count = kept;
+}
+
+int point_rows_make(const struct pasts *all, struct point_rows *out)
+{
+    size_t cap = 1;
+
+    for (size_t i = 0; i < all->count; i++)
+        cap += all->items[i].spans.spans.count + all->items[i].points.marks.count + 1;
     *out = (struct point_rows){ .items = calloc(cap, sizeof(*out->items)) };
     if (out->items == NULL)
         return -ENOMEM;
-    for (size_t i = 0; i < count; i++)
-        add_volume(out, i, &spans[i], &points[i]);
+    for (size_t i = 0; i < all->count; i++)
+        add_volume(out, i, &all->items[i]);
     qsort(out->items, out->count, sizeof(*out->items), by_time);
-    for (size_t i = 0; i < out->count; i++) {
-        if (kept > 0 && out->items[kept - 1].time == out->items[i].time)
-            merge(&out->items[kept - 1], &out->items[i]);
-        else
-            out->items[kept++] = out->items[i];
-    }
-    out->count = kept;
-    for (size_t i = 0; i < kept; i++) {
-        struct point_row *row = &out->items[i];
-
-        row->name = name_of(spans, count, row->time);
-        if (i + 1 < kept && row[1].time <= row->name)
-            row->name = row->time;
-    }
+    keep_moments(all, out);
     return 0;
 }

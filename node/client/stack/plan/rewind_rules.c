@@ -9,24 +9,23 @@
 
 /* --- Undoing a rewind */
 
-bool undo_choose_volumes(struct last_rewind *volumes, size_t count)
+bool undo_is_forgotten(const struct volume_points *p)
 {
-    wall_ns last_good = 0, last_failed = 0;
+    return p->undo_to != 0 && points_last_good_rewind(p).ended_at == 0;
+}
 
-    for (size_t i = 0; i < count; i++) {
-        if (!volumes[i].has_failed)
-            last_good = MAX(last_good, volumes[i].ended_at);
-        else if (volumes[i].can_be_undone)
-            last_failed = MAX(last_failed, volumes[i].ended_at);
+bool undo_includes(const struct pasts *all, size_t index)
+{
+    const struct good_rewind own = points_last_good_rewind(&all->items[index].points);
+    struct good_rewind last = { 0 };
+
+    for (size_t i = 0; i < all->count; i++) {
+        const struct good_rewind each = points_last_good_rewind(&all->items[i].points);
+
+        if (each.ended_at > last.ended_at)
+            last = each;
     }
-    /* Flag the volumes that did not take part in the latest successful rewind. Undoing their own,
-     * older rewind would discard everything written to them since then. */
-    for (size_t i = 0; i < count; i++)
-        volumes[i].is_earlier = volumes[i].ended_at < last_good;
-    /* A volume records only its latest rewind, so a failed rewind can overwrite the record of a
-     * successful one. It is then unknown which volumes took part in the last successful rewind.
-     * Refuse the undo in that case, unless there is only one volume. */
-    return count <= 1 || last_failed <= last_good;
+    return id_equal(&own.id, &last.id);
 }
 
 /* --- Rollbacks with data */

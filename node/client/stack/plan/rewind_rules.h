@@ -3,25 +3,17 @@
 #ifndef NODE_CLIENT_STACK_PLAN_REWIND_RULES_H
 #define NODE_CLIENT_STACK_PLAN_REWIND_RULES_H
 
+#include "node/client/stack/plan/point_choice.h"
 #include "node/shared/object/answers.h"
 
 /* --- Undoing a rewind */
 
-/* The managers' record of a volume's last rewind. */
-struct last_rewind {
-    /* When the rewind ended, or 0 if the volume was never rewound. Volumes that were rewound
-     * together have the same value. */
-    wall_ns ended_at;
-    bool has_failed;
-    bool can_be_undone; /* the last successful rewind saved the data that it replaced */
-    /* Set by undo_choose_volumes() if another volume was successfully rewound more recently. */
-    bool is_earlier;
-};
+/* Whether a leader before 0.16.0 has lost the record of the rewind that an undo would revert. */
+bool undo_is_forgotten(const struct volume_points *p);
 
-/* Sets `is_earlier` on each volume that was left out of the last successful rewind. Returns false
- * if those volumes cannot be identified. That can happen after a failed rewind, because each volume
- * records only its latest rewind. */
-bool undo_choose_volumes(struct last_rewind *volumes, size_t count);
+/* Whether that volume took part in the last successful rewind of any of them. Undoing an older
+ * rewind would discard all that was written since. */
+bool undo_includes(const struct pasts *all, size_t index);
 
 /* --- Rollbacks with data */
 

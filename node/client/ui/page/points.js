@@ -12,7 +12,7 @@ const local = time => new Date(time).toLocaleString([], { dateStyle: 'medium', t
 const NOTES = {
   deploy: m => `before deploying revision ${m.Revision} of ${m.Name}`,
   job: m => `before job ${m.Name}, while deploying revision ${m.Revision}`,
-  restore: m => `before restoring the backup from ${local(m.Target)}`,
+  restore: m => m.Name ? `before adopting ${m.Name}` : `before restoring the backup from ${local(m.Target)}`,
   backup: m => `backup ${m.Name ?? ''}`,
   rewind: m => `before a rewind to ${local(m.Target)}`,
 };

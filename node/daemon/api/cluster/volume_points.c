@@ -69,8 +69,8 @@ static void ask_holder(struct request *r, const struct volume *v, struct files_c
     call->loop = r->api->cfg.loop;
     call->done = on_done;
     call->owner = r;
-    call->time = marks_holder_time(&v->mirror->points, call->time);
-    call->later = marks_holder_time(&v->mirror->points, call->later);
+    call->time = marks_resolve(&v->mirror->points, call->time);
+    call->later = marks_resolve(&v->mirror->points, call->later);
     rc = b->task_files == NULL
              ? ERR_UNSUPPORTED
              : b->task_files(b->ctx, &v->node_id, &v->mirror->set.holder.id, call);

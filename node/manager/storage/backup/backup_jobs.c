@@ -39,6 +39,7 @@
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/protection/protection.h"
+#include "node/manager/storage/replication/mirror.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/point_marks.h"
 #include "node/shared/object/volume_mirror.h"
@@ -467,17 +468,6 @@ static void mark_backup(struct plan *p, struct volume *v)
         p->err = -ENOMEM;
 }
 
-/* Asks the holder to save a rewind point before a restore, so that the user can undo the
- * restore. */
-static void mark_restore(struct plan *p, struct volume *v)
-{
-    if (keeps_points(v) && marks_ask(&v->mirror->points,
-                                     &(struct point_mark){ .time = p->now.wall,
-                                                           .cause = MARK_RESTORE,
-                                                           .target = v->backup.job->taken_at }) < 0)
-        p->err = -ENOMEM;
-}
-
 static void finish(struct plan *p, struct volume *v)
 {
     /* end() frees the job. After that call the pointers in this copy dangle, and only its numbers
@@ -525,11 +515,6 @@ static bool awaits_growth(const struct volume *v)
     return installation_gets_room(v) && v->mirror->growth != GROWTH_NONE;
 }
 
-static bool awaits_point(const struct volume *v)
-{
-    return keeps_points(v) && marks_are_awaited(&v->mirror->points);
-}
-
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct backup_job *job = v->backup.job;
@@ -567,7 +552,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
      * and waiting for it would block the recovery from its loss. */
     if (job->step == BACKUP_STOPPING &&
         (check_copies(plan_get_node(p, &v->node_id), why) < 0 ||
-         (!volume_has_tasks(p, v) && !awaits_growth(v) && !awaits_point(v))))
+         (!volume_has_tasks(p, v) && !awaits_growth(v) && !marks_hold_installation(p, v))))
         return BACKUP_INSTALLING;
     return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }
@@ -612,8 +597,6 @@ static void enter(struct plan *p, struct volume *v, int step)
     } else {
         v->backup.job->step = (enum backup_step)step;
         v->backup.job->is_done = false;
-        if (step == BACKUP_STOPPING)
-            mark_restore(p, v);
     }
 }
 

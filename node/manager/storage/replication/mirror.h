@@ -52,6 +52,14 @@ bool rewind_allows_failover(const struct volume_mirror *m);
 NODISCARD int rewind_cancel(struct plan *p, struct volume *v, struct errmsg *why);
 void rewind_reconcile(struct plan *p, struct volume *v);
 
+/* marks.c */
+/* Asks for the mark before a restore or adoption, records its end, and limits the wait for any mark. */
+void marks_reconcile(struct plan *p, struct volume *v);
+/* Asks the other volumes of the stacks that use `v` for the mark of its replacement. */
+void marks_ask_others(struct plan *p, const struct volume *v, const struct point_mark *mark);
+/* Whether a restore or adoption of `v` must wait, because a volume has yet to take the point before it. */
+bool marks_hold_installation(const struct plan *p, const struct volume *v);
+
 /* mirror_failover.c */
 
 /* False: the report is not of a mirrored copy. `error` names the node, or is "". */

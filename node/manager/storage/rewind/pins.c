@@ -76,7 +76,7 @@ int pin_request(struct plan *p, const struct rewind_target *point, const struct 
         (pin = LIST_ADD(&v->mirror->points.pins)) == NULL)
         return -ENOMEM;
     *pin = (struct point_pin){ .owner = *owner,
-                               .time = marks_holder_time(&v->mirror->points, point->time) };
+                               .time = marks_resolve(&v->mirror->points, point->time) };
     return 0;
 }
 
@@ -106,7 +106,11 @@ int pin_await_check(struct plan *p, const char *volume, const struct id *owner, 
     if (id_equal(&seen->node_id, &v->node_id))
         return id_is_none(&seen->check);
     if (!node_has(&plan_get_node(p, &v->node_id)->description, CAPABILITY_PINS))
-        return 1;
+        return errmsg_set(why, ERR_UNSUPPORTED,
+                          "the version of Shoal on node %s is too old to confirm that it has the "
+                          "point; upgrade that node, or roll back without --with-data and then run "
+                          "`shoal stack rewind`",
+                          v->node_name);
     if ((pin = edit_pin(p, v, seen)) == NULL)
         return -ENOMEM;
     pin->node_id = v->node_id;
@@ -201,7 +205,7 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
     v->clone.owner = *to->owner;
     v->clone.point =
         (struct point_source){ .image = source->mirror->set.holder.id,
-                               .time = marks_holder_time(&source->mirror->points, point->time) };
+                               .time = marks_resolve(&source->mirror->points, point->time) };
     set_action(v, COPY_POINT);
     return 0;
 }

@@ -125,13 +125,13 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
         return errmsg_set(why, ERR_INVALID, "the requested time must be in the past");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)
         return -ENOMEM;
+    v->mirror->points.earlier_rewind = points_last_good_rewind(&v->mirror->points);
     fields_deinit(&volume_rewind_type, rewind_of(v));
-    *rewind_of(v) =
-        (struct volume_rewind){ .id = *id,
-                                .size = size,
-                                .step = REWIND_CHECKING,
-                                .since = p->now.wall,
-                                .target = marks_holder_time(&v->mirror->points, target) };
+    *rewind_of(v) = (struct volume_rewind){ .id = *id,
+                                            .size = size,
+                                            .step = REWIND_CHECKING,
+                                            .since = p->now.wall,
+                                            .target = marks_resolve(&v->mirror->points, target) };
     return 0;
 }
 
@@ -300,7 +300,8 @@ static void note_success(struct plan *p, struct volume_points *points)
                                                 .holder_time = r->undo_point,
                                                 .cause = MARK_REWIND,
                                                 .state = MARK_TAKEN,
-                                                .target = r->target }) < 0)
+                                                .target = r->target,
+                                                .replaced_at = p->now.wall }) < 0)
         p->err = -ENOMEM;
 }
 
@@ -317,6 +318,10 @@ static void enter(struct plan *p, const struct group *g, enum rewind_step step, 
                      IMPLIES(r->step == REWIND_WRITING && step == REWIND_NONE, r->is_done));
         if (r->step == REWIND_WRITING && step == REWIND_NONE && !r->is_returning)
             note_success(p, points);
+        if (r->step == REWIND_MARKING && step == REWIND_WRITING && !r->has_no_undo)
+            marks_ask_others(p, v,
+                             &(struct point_mark){
+                                 .time = p->now.wall, .cause = MARK_REWIND, .target = r->target });
         r->is_returning = r->step == REWIND_WRITING && step == REWIND_WRITING;
         points->is_mirror_mixed = points->is_mirror_mixed || step == REWIND_WRITING;
         r->step = step;
@@ -344,19 +349,6 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
     return r->step == REWIND_STOPPING
                ? v->mirror->phase == MIRROR_UNMOUNTING && !v->mirror->is_mounted
                : r->is_done;
-}
-
-/* Stops waiting for a requested rewind point if the holder is down or takes too long to confirm
- * it. */
-static void limit_wait_for_marks(struct plan *p, struct volume *v)
-{
-    struct volume_points *points = &v->mirror->points;
-
-    if (marks_are_awaited(points) &&
-        (check_copies(plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) < 0 ||
-         points->mark_at > p->now.wall + MARK_WAIT_NS || /* the clock was set back */
-         plan_is_due(p, points->mark_at + MARK_WAIT_NS)))
-        marks_give_up(points);
 }
 
 static void forget_expired_present(const struct plan *p, struct volume_points *points)
@@ -389,7 +381,7 @@ void rewind_reconcile(struct plan *p, struct volume *v)
     bool have_all_finished = true;
     struct group g;
 
-    limit_wait_for_marks(p, v);
+    marks_reconcile(p, v);
     allow_packing(p, &v->mirror->points);
     if (r.step == REWIND_NONE) {
         forget_expired_present(p, &v->mirror->points);

@@ -17,6 +17,7 @@
 
 #include "base/err.h"
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/replication/mirror.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/deletion.h"
 
@@ -159,8 +160,10 @@ int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg 
         return ERR_CONFLICT;
     /* The tasks stop before their data is replaced. A holder that is down or removed cannot confirm
      * the stop, and waiting for it would block the recovery from its loss. */
-    return holder != NULL && !node_is_down(holder) && volume_has_tasks(p, v) ? STAY
-                                                                             : PHASE_INSTALLING;
+    return holder != NULL && !node_is_down(holder) &&
+                   (volume_has_tasks(p, v) || marks_hold_installation(p, v))
+               ? STAY
+               : PHASE_INSTALLING;
 }
 
 /* Cleans up after a failed adoption. A claim that was created only for the adoption is unbound and

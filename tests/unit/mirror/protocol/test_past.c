@@ -255,6 +255,21 @@ TEST(test_a_mirror_forgets_a_request_that_a_mark_within_a_second_has_served)
     }
 }
 
+TEST(test_a_new_holder_confirms_the_mark_that_the_former_one_has_taken)
+{
+    begin(1);
+    pair.command.points.mark_at = wall_now();
+    pair_command();
+    pair_run(50);
+    (void)pair_write(0, 1, 2);
+    pair_run(50);
+    points_begin(MIRROR_REPLICA);
+    assert_int_equal(points_status(MIRROR_REPLICA).mark_served, pair.command.points.mark_at);
+    assert_true(
+        points_find(point_log_points(pair.mirror.log), points_status(MIRROR_REPLICA).mark_time)
+            ->is_marked);
+}
+
 TEST(test_a_new_process_serves_only_a_request_of_the_last_minute)
 {
     for (int64_t less = 0; less <= 1; less++) {
@@ -705,6 +720,8 @@ int main(void)
             test_a_write_whose_sectors_were_saved_meanwhile_saves_nothing_ahead, pair_end),
         cmocka_unit_test_teardown(test_reading_ahead_takes_at_most_half_of_the_memory, pair_end),
         cmocka_unit_test_teardown(test_a_copy_without_a_connection_still_reports_missing_points,
+                                  pair_end),
+        cmocka_unit_test_teardown(test_a_new_holder_confirms_the_mark_that_the_former_one_has_taken,
                                   pair_end),
     };
 

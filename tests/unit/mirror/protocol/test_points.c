@@ -50,6 +50,8 @@ static void act(char letter, int64_t number)
         points->mark_at = at_second(number);
     else if (letter == 's')
         points->step = (uint32_t)number;
+    else if (letter == 'i')
+        points->is_replaced = number != 0;
     else if (letter == 'k')
         points->keep = number * (int64_t)NS_PER_S;
     else if (letter == 'c')
@@ -72,7 +74,7 @@ static void act(char letter, int64_t number)
 /* A word of the story is a second, a letter, and perhaps a number: w writes, r writes the marker of a rewind with
  * that undo point, m asks for a mark at that second, s begins that step of a rewind, k keeps points for so many seconds,
  * c1 cuts the connection and c0 mends it, b reboots the mirror, t sets the clock back by so many seconds,
- * l1 finds the mirror's disk low and l0 does not,
+ * i1 begins to install other files and i0 ends that, l1 finds the mirror's disk low and l0 does not,
  * v speaks that version, n and N take the points of the mirror and the holder away, and a full stop only waits. */
 static void tell(const char *story)
 {
@@ -159,6 +161,8 @@ TEST(test_both_copies_take_the_promised_points)
         { "its result is a point at once", "10s3 11s4 20w 30s0", "0-20* 20-", NULL },
         { "also if it ends before it writes", "10s3 20w 30s0", "0-20* 20-", NULL },
         { "earlier steps change nothing", "5w 10s1 11s2 12s0 20s2 61.", "0-5 60-", NULL },
+        { "no point of a half restored image", "5i1 6w 61.", "0-6", NULL },
+        { "the restored one is a point at once", "5i1 6w 70w 80i0", "0-6 70-", NULL },
         { "no point of a half rewound image", "5r2 61.", "0-5", NULL },
         { "except as the undo point of another rewind", "5r2 10s3", "0-5 5-*", NULL },
         { "a marker keeps its undo point, and no more", "5w 70r65 71k0 80.", "60-70", NULL },

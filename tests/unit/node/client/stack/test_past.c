@@ -1,4 +1,4 @@
-/* Times as people give them, the point of a rollback, the volumes of an undo, and the clone of a stack. */
+/* Times as people give them, the point of a rollback, and the clone of a stack. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +8,6 @@
 #include "node/client/cli/client/answers.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/clone.h"
-#include "node/client/stack/plan/point_rows.h"
 #include "node/client/stack/plan/rewind_rules.h"
 #include "tests/support/unit.h"
 
@@ -291,44 +290,6 @@ TEST(test_an_answer_may_have_new_names_and_states_and_lack_old_names)
     assert_false(answer_read(&stack_type, NULL, &st));
 }
 
-#define GOOD(time)                              \
-    {                                           \
-        .ended_at = time, .can_be_undone = true \
-    }
-#define FAILED(time)                                                \
-    {                                                               \
-        .ended_at = time, .has_failed = true, .can_be_undone = true \
-    }
-
-TEST(test_an_undo_changes_only_the_volumes_of_the_last_rewind)
-{
-    static const struct {
-        const char *why;
-        size_t count;
-        struct last_rewind volumes[2];
-        const char *chosen; /* y or n for each volume; NULL: the undo is refused */
-    } rows[] = {
-        { "rewound together", 2, { GOOD(5), GOOD(5) }, "yy" },
-        { "rewound one after the other", 2, { GOOD(7), GOOD(5) }, "yn" },
-        { "one was never rewound", 2, { { 0 }, GOOD(5) }, "ny" },
-        { "a failure hides a rewind that may be the last", 2, { FAILED(7), GOOD(5) }, NULL },
-        { "a failure hides the records of both", 2, { FAILED(7), FAILED(7) }, NULL },
-        { "a failure before the last rewind", 2, { FAILED(3), GOOD(5) }, "ny" },
-        { "a failure that hides nothing", 2, { { 7, .has_failed = true }, GOOD(5) }, "yy" },
-        { "neither was rewound", 2, { { 0 }, { 0 } }, "yy" },
-        { "a single volume", 1, { FAILED(7) }, "y" },
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct last_rewind volumes[] = { rows[i].volumes[0], rows[i].volumes[1] };
-
-        print_message("  %s\n", rows[i].why);
-        assert_int_equal(undo_choose_volumes(volumes, rows[i].count), rows[i].chosen != NULL);
-        for (size_t k = 0; rows[i].chosen != NULL && k < rows[i].count; k++)
-            assert_int_equal(volumes[k].is_earlier, rows[i].chosen[k] == 'n');
-    }
-}
-
 TEST(test_the_times_of_a_message_are_shown_in_the_users_zone)
 {
     static const char *const rows[][2] = {
@@ -351,132 +312,6 @@ TEST(test_the_times_of_a_message_are_shown_in_the_users_zone)
     assert_false(moment_is_time_of_day("2026-12-31 14:06") || moment_is_time_of_day("10m"));
 }
 
-#define MS(n) ((wall_ns)(n) * (wall_ns)NS_PER_MS)
-
-/* A row is NAME:CHANGED/VOLUME, then m if it has a mark, ? if its cause is unknown, and ! if a point is missing. */
-static void expect_list(const struct point_spans *spans, const struct volume_points *points,
-                        size_t count, const char *expected)
-{
-    struct point_rows rows;
-    char text[256] = "";
-
-    assert_int_equal(point_rows_make(spans, points, count, &rows), 0);
-    for (size_t i = 0; i < rows.count; i++) {
-        const struct point_row *r = &rows.items[i];
-
-        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%d:%d/%zu%s%s ",
-                       (int)(r->name / MS(1)), (int)r->changed, r->volume,
-                       r->mark != NULL ? "m"
-                       : r->is_marked  ? "?"
-                                       : "",
-                       r->lacks_point ? "!" : "");
-    }
-    free(rows.items);
-    assert_string_equal(text, expected);
-}
-
-TEST(test_a_list_gives_each_change_to_the_last_time_before_it)
-{
-    struct point_span db[] = { { MS(10000), MS(130000), false, 1, 0 }, /* idle for two minutes */
-                               { MS(150200), MS(151000), true, 20, 30 },
-                               { MS(180000), MS(180100), false, 2, 0 },
-                               { MS(239500), MS(239600), true, 3, 0 },
-                               { MS(240000), 0, false, 0, 0 } },
-                      files[] = { { MS(120000), MS(185000), true, 7, 0 } };
-    struct point_mark marks[] = { { .time = MS(5000) },
-                                  { .time = MS(150200) },
-                                  { .time = MS(200300) } },
-                      shifted[] = { { .time = MS(150200), .holder_time = MS(125000) } };
-    const struct point_spans spans[] = { { .spans = { db, ARRAY_LEN(db) } },
-                                         { .spans = { files, 1 } } };
-    const struct volume_points points[] = { { .marks = { marks, ARRAY_LEN(marks) } },
-                                            { .marks = { shifted, 1 } } };
-
-    expect_list(
-        spans, points, 2,
-        "10000:0/0 120000:1/0 151000:50/0m 180000:9/1 201000:0/0m! 239500:3/0? 240000:0/0 ");
-    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(151000)), MS(150200));
-    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(150000)), MS(150000));
-    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(201000)), MS(201000));
-    db[2].since = MS(150900);
-    assert_int_equal(point_rows_exact_time(spans, points, 2, MS(151000)), MS(151000));
-}
-
-TEST(test_points_and_marks_share_rows_and_keep_names_that_select_them)
-{
-#define SPAN(from, to, bytes)             \
-    {                                     \
-        MS(from), MS(to), false, bytes, 0 \
-    }
-#define ASKED(from)             \
-    {                           \
-        MS(from), 0, true, 0, 0 \
-    }
-#define MARK(at)       \
-    {                  \
-        .time = MS(at) \
-    }
-    static struct {
-        const char *expected;
-        struct point_span spans[3][2]; /* by volume */
-        struct point_mark marks[3][2];
-    } rows[] = {
-        { "", .marks = { { MARK(1000) } } },
-        { "1000:5/0m ", { { SPAN(1000, 0, 5) } }, .marks = { { MARK(1000) } } },
-        { "2000:5/0m ", { { SPAN(1000, 2000, 5) } }, .marks = { { MARK(2000) } } },
-        { "1000:5/0m ",
-          { { SPAN(3000, 0, 5) } },
-          .marks = { { { .time = MS(1000), .holder_time = MS(3000) } } } },
-        /* The oldest time has a row if it is a minute before the next. */
-        { "60000:0/0 120000:5/0 ", .spans = { { SPAN(60000, 120000, 5) } } },
-        { "120000:5/0 ", .spans = { { SPAN(60001, 120000, 5) } } },
-        { "1000:1/0 120000:5/0 ", .spans = { { SPAN(1000, 2000, 1), SPAN(3000, 120000, 5) } } },
-        { "1000:0/0m 60000:5/0 70000:0/0m! ",
-          { { { MS(1000), MS(61000), true, 5, 0 } } },
-          .marks = { { MARK(1000), MARK(70000) } } },
-        /* A name is not rounded up to the next mark or point. */
-        { "1200:0/0m 2000:5/0m ",
-          { { SPAN(1000, 0, 5) } },
-          .marks = { { MARK(1200), MARK(2000) } } },
-        { "1200:1/0 60000:2/1 ", .spans = { { SPAN(1200, 0, 1) }, { SPAN(2000, 60000, 2) } } },
-        { "2000:1/0 60000:2/1 ", .spans = { { SPAN(1200, 0, 1) }, { SPAN(2001, 60000, 2) } } },
-        /* Volumes share a row. */
-        { "1000:9/1 ",
-          .spans = { { SPAN(1000, 0, 1) }, { SPAN(1000, 0, 5) }, { SPAN(1000, 0, 3) } } },
-        { "1000:4/0 ", .spans = { { SPAN(1000, 0, 2) }, { SPAN(1000, 0, 2) } } },
-        { "1000:0/0? ", .spans = { { SPAN(1000, 0, 0) }, { ASKED(1000) }, { SPAN(1000, 0, 0) } } },
-        { "1000:0/1 3000:0/0m! ",
-          { { SPAN(3000, 0, 0) }, { SPAN(1000, 2000, 0) }, { SPAN(3000, 0, 0) } },
-          .marks = { [1] = { MARK(3000) } } },
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct point_spans spans[3] = { 0 };
-        struct volume_points points[3] = { 0 };
-
-        for (size_t v = 0; v < ARRAY_LEN(spans); v++) {
-            spans[v].spans.items = rows[i].spans[v];
-            points[v].marks.items = rows[i].marks[v];
-            for (size_t k = 0; k < 2; k++) {
-                spans[v].spans.count += rows[i].spans[v][k].since != 0;
-                points[v].marks.count += rows[i].marks[v][k].time != 0;
-            }
-        }
-        expect_list(spans, points, ARRAY_LEN(spans), rows[i].expected);
-    }
-}
-
-TEST(test_a_rounded_time_selects_the_last_mark_up_to_it)
-{
-    struct point_mark marks[] = { { .time = MS(1200), .holder_time = MS(5000) }, MARK(2000) };
-    struct volume_points points = { .marks = { marks, 1 } };
-    const struct point_spans spans = { 0 };
-
-    assert_int_equal(point_rows_exact_time(&spans, &points, 1, MS(2000)), MS(1200));
-    points.marks.count = 2;
-    assert_int_equal(point_rows_exact_time(&spans, &points, 1, MS(2000)), MS(2000));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -489,11 +324,7 @@ int main(void)
         cmocka_unit_test(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts),
         cmocka_unit_test(test_older_managers_get_no_rollback_that_lowers_the_labels_of_points),
         cmocka_unit_test(test_an_answer_may_have_new_names_and_states_and_lack_old_names),
-        cmocka_unit_test(test_an_undo_changes_only_the_volumes_of_the_last_rewind),
         cmocka_unit_test(test_the_times_of_a_message_are_shown_in_the_users_zone),
-        cmocka_unit_test(test_a_list_gives_each_change_to_the_last_time_before_it),
-        cmocka_unit_test(test_points_and_marks_share_rows_and_keep_names_that_select_them),
-        cmocka_unit_test(test_a_rounded_time_selects_the_last_mark_up_to_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -140,6 +140,25 @@ TEST(test_only_an_upgrade_of_the_holder_cancels_an_overdue_request)
     }
 }
 
+TEST(test_a_replacement_stops_the_points_and_its_times_stand_for_the_one_before)
+{
+    assert_int_equal(marks_ask(&p, &(struct point_mark){ .time = HOUR, .is_replacing = true }), 0);
+    assert_false(points_command_of(&p, 1).is_replaced);
+    serve(HOUR, 5, HOUR);
+    assert_true(points_command_of(&p, 1).is_replaced);
+    assert_int_equal(marks_resolve(&p, HOUR - 1), HOUR - 1);
+    assert_int_equal(marks_resolve(&p, 3 * HOUR), 5);
+    p.marks.items[0].is_replacing = false;
+    p.marks.items[0].replaced_at = 2 * HOUR;
+    assert_false(points_command_of(&p, 1).is_replaced);
+    assert_int_equal(marks_resolve(&p, 2 * HOUR), 2 * HOUR);
+    p.undo_to = HOUR + 1;
+    assert_int_equal(marks_resolve(&p, HOUR + 1), HOUR + 1);
+    for (wall_ns i = 0; i < POINT_MARKS_MAX; i++)
+        ask(3 * HOUR + i, MARK_DEPLOY);
+    assert_int_equal(marks_resolve(&p, 2 * HOUR - 1), 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +171,9 @@ int main(void)
         cmocka_unit_test(test_a_mark_owns_its_name_and_lasts_as_long_as_points_do),
         cmocka_unit_test(test_only_an_open_and_recent_request_is_awaited),
         cmocka_unit_test(test_only_an_upgrade_of_the_holder_cancels_an_overdue_request),
+        cmocka_unit_test_setup_teardown(
+            test_a_replacement_stops_the_points_and_its_times_stand_for_the_one_before, set_up,
+            tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

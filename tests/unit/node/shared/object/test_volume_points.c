@@ -100,17 +100,6 @@ TEST(test_the_command_has_the_wider_limits_and_protects_one_point)
     }
 }
 
-TEST(test_the_common_time_steps_back_over_the_gaps_of_all_volumes)
-{
-    static const wall_ns rows[][2] = { { 99, 80 }, { 70, 70 }, { 69, 20 }, { 15, 15 }, { 14, 0 } };
-    struct point_span a[] = { { 10, .until = 20 }, { 40, .until = 45 }, { .since = 60 } },
-                      b[] = { { 15, .until = 30 }, { 50, .until = 55 }, { .since = 70 } };
-    const struct point_spans volumes[] = { { { a, 3 }, .now = 90 }, { { b, 3 }, .now = 80 } };
-
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
-        assert_int_equal(points_common_time(volumes, 2, rows[i][0]), rows[i][1]);
-}
-
 TEST(test_an_undo_needs_room_for_the_changes_but_at_most_for_the_volume)
 {
     static const struct {
@@ -144,7 +133,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_lower_limits_set_the_points_aside_until_they_are_raised_again),
         cmocka_unit_test(test_the_command_has_the_wider_limits_and_protects_one_point),
-        cmocka_unit_test(test_the_common_time_steps_back_over_the_gaps_of_all_volumes),
         cmocka_unit_test(test_an_undo_needs_room_for_the_changes_but_at_most_for_the_volume),
         cmocka_unit_test(test_a_reach_is_rounded_down_to_seconds_minutes_or_hours),
     };

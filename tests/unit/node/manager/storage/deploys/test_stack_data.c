@@ -276,7 +276,8 @@ TEST(test_a_write_delay_gives_the_holder_longer_before_the_point_of_a_deploy)
             0);
         stack_run(40);
         assert_in_range(stack_last(stack("blog"))->point_at - began, rows[i].lead,
-                        rows[i].lead + SECOND);
+                        rows[i].lead + 2 * SECOND);
+        assert_int_equal(stack_last(stack("blog"))->point_at % SECOND, 0);
         assert_int_equal(points()->mark_at, stack_last(stack("blog"))->point_at);
     }
 }

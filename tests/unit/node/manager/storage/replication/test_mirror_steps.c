@@ -1,6 +1,7 @@
 /* Single steps of the managers for a mirrored volume: requests, phases, rewinds, and the place of the mirror. */
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/mirror.h"
+#include "node/manager/storage/rewind/pins.h"
 #include "tests/unit/node/manager/support_mirror_sketch.h"
 
 /* --- Phases */
@@ -439,7 +440,7 @@ TEST(test_a_rewind_goes_from_step_to_step)
         { "written", WRITING "v1.rewind.is_done",
           ENTERS("none") "v1.undo_to=-2m .present=-2m .rewound_at=+0s v1.marks.0.time=-1m "
                          ".holder_time=-2m "
-                         ".cause=rewind .state=taken .target=-1h" },
+                         ".cause=rewind .state=taken .target=-1h .replaced_at=+0s" },
         { "an error before the writing", STEP("marking") ".error=a .undo_point=-2m",
           ENTERS("none") },
         { "an error in it", WRITING "v1.rewind.error=a", ENTERS("writing") ".is_returning" },
@@ -466,7 +467,7 @@ TEST(test_a_rewind_goes_from_step_to_step)
 #define SUCCEEDS                                                                         \
     ENTERS("none")                                                                       \
     "v1.undo_to=-2m .rewound_at=+0s v1.marks.0.time=-1m .holder_time=-2m .cause=rewind " \
-    ".state=taken .target=-1h "
+    ".state=taken .target=-1h .replaced_at=+0s "
         { "a search keeps the present", WRITTEN "v1.present=-24h .rewound_at=-2h", SUCCEEDS },
         { "a new one replaces it", WRITTEN "v1.present=-3h .rewound_at=-2h1s",
           SUCCEEDS "v1.present=-2m" },
@@ -495,11 +496,78 @@ TEST(test_a_rewind_goes_from_step_to_step)
         { "a mark is awaited", ASKED("+0s"), "" },
         { "not for ever", ASKED("-1h"), MISSED },
         { "nor after the clock was set back", ASKED("+1h"), MISSED },
-        { "nor from a holder that is down", ASKED("+0s") "h1.state=down", MISSED },
+        { "a failover is awaited", ASKED("+0s") "h1.state=down", "" },
+        { "unless the mirror is behind", ASKED("+0s") ALONE "h1.state=down", MISSED },
+        { "or down too", ASKED("+0s") "h1.state=down h2.state=down", MISSED },
         { "an old holder keeps its request", ASKED("-1h") "v1.confirms_marks=", "" },
     };
 
     check_effects(MIRRORED KEEPS, cases, step_rewind);
+}
+
+/* v1 and v2 are of one stack, and v3 is of another. */
+#define USES(s, v, stack) " " #s ".spec.labels[" STACK_LABEL "]=" stack " " #v ".services.0=" #s " "
+#define OF_STACKS \
+    " v1.confirms_marks" SECOND(v2) SECOND(v3) USES(s1, v1, "a") USES(s2, v2, "a") USES(s3, v3, "b")
+#define GETS(v, cause) " " #v ".mark_at=+0s " #v ".marks.0.time=+0s .cause=" cause " "
+#define ADOPTS         MOVE "v1.move.source=old v1.move.copy.phase=stopping "
+#define REPLACES(v)    GETS(v, "restore") ".is_replacing "
+#define HAS_POINT(v)   " " #v ".mark_at= " #v ".marks.0.state=taken "
+
+static void ask_whether_held(struct plan *p)
+{
+    say("%s", marks_hold_installation(p, object_volume(sketch_get(p, "v1"))) ? "waits" : "goes");
+}
+
+TEST(test_a_replacement_is_marked_on_all_volumes_of_the_stack)
+{
+    static const struct sketch_case cases[] = {
+        { "not while the backup is fetched", RESTORED, "" },
+        { "a restore", INSTALLS, REPLACES(v1) GETS(v2, "restore") ".is_for_other" },
+        { "an adoption", ADOPTS,
+          REPLACES(v1) ".name=old" GETS(v2, "restore") ".is_for_other .name=old" },
+        { "only once", INSTALLS REPLACES(v1), "" },
+        { "volumes that are restored together share it",
+          INSTALLS GETS(v1, "restore") ".is_for_other", "v1.marks.0.is_for_other= .is_replacing" },
+        { "too late", RESTORED "v1.job.step=installing",
+          "v1.marks.0.time=+0s .cause=restore .state=missed .is_replacing" },
+        { "its end is recorded", REPLACES(v1) HAS_POINT(v1),
+          "v1.marks.0.is_replacing= .replaced_at=+0s" },
+        { "a rewind of one volume", STEP("marking") ".is_done .undo_point=-2m",
+          ENTERS("writing") "v1.is_mirror_mixed" GETS(v2, "rewind") ".is_for_other .target=-1h" },
+    };
+    static const struct sketch_case waits[] = {
+        { "before the mark", "", "waits" },
+        { "for its point", REPLACES(v1), "waits" },
+        { "and those of the others", REPLACES(v1) HAS_POINT(v1) GETS(v2, "restore"), "waits" },
+        { "all are taken", REPLACES(v1) HAS_POINT(v1) GETS(v2, "restore") HAS_POINT(v2), "goes" },
+        { "it keeps no points", "v1.points.keep=0", "goes" },
+    };
+
+    check_effects(MIRRORED KEEPS OF_STACKS, cases, step_rewind);
+    check_answers(MIRRORED KEEPS OF_STACKS, waits, ask_whether_held);
+}
+
+static void check_pin(struct plan *p)
+{
+    struct errmsg why = { "" };
+
+    if (pin_await_check(p, "v1", (struct id[]){ sketch_id("x7") }, &why) != 0)
+        say("%.45s", str_or(why.text, "confirmed"));
+}
+
+TEST(test_a_holder_that_cannot_be_asked_for_the_point_fails_the_rollback)
+{
+    static const struct sketch_case cases[] = {
+        { "it is asked", "", "" },
+        { "it has answered", "v1.pins.0.node_id=h1", "confirmed" },
+        { "it is too old",
+          "h1.plugins= h1.plugins.0.type=Task .name=points h1.plugins.1.type=Task .name=mirrors "
+          "h1.plugins.2.type=Task .name=volumes",
+          "the version of Shoal on node h1 is too old to" },
+    };
+
+    check_answers(MIRRORED KEEPS "v1.pins.0.owner=x7 .time=-1h", cases, check_pin);
 }
 
 static struct holder_row {
@@ -636,6 +704,8 @@ int main(void)
         cmocka_unit_test(test_a_rewind_goes_from_step_to_step),
         cmocka_unit_test(test_the_holder_s_report_ends_a_step),
         cmocka_unit_test(test_a_volume_swaps_only_with_its_own_trusted_mirror),
+        cmocka_unit_test(test_a_replacement_is_marked_on_all_volumes_of_the_stack),
+        cmocka_unit_test(test_a_holder_that_cannot_be_asked_for_the_point_fails_the_rollback),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -335,21 +335,6 @@ TEST(test_points_that_reach_less_far_than_asked_are_a_finding)
     assert_true(doctor_says("can go back only to"));
 }
 
-TEST(test_the_common_time_is_one_that_every_volume_has)
-{
-    struct point_span busy[] = { { .since = 60, .until = 61 },
-                                 { .since = 120, .until = 121 },
-                                 { .since = 180, .until = 181 } };
-    struct point_span idle[] = { { .since = 10, .until = 130 }, { .since = 190, .until = 0 } };
-    const struct point_spans all[] = { { { busy, 3 }, 200, 0, 0 }, { { idle, 2 }, 200, 0, 0 } };
-
-    begin_plain();
-    assert_int_equal(points_common_time(all, 2, 195), 121);
-    assert_int_equal(points_common_time(all, 2, 60), 60);
-    assert_int_equal(points_common_time(all, 2, 59), 0);
-    assert_int_equal(points_common_time(&all[1], 1, 500), 200);
-}
-
 /* Returns the present after a rewind from `undo_point` to `time`. */
 static wall_ns rewind_from(wall_ns undo_point, wall_ns time)
 {
@@ -388,6 +373,36 @@ TEST(test_the_present_is_the_state_before_the_first_of_several_rewinds)
     assert_int_equal(mirror_of("a")->points.present, 0);
 }
 
+TEST(test_a_failed_rewind_leaves_the_record_of_the_last_good_one)
+{
+    struct id good;
+
+    begin_with_points();
+    (void)rewind_from(ORIGIN, target);
+    good = rewind_of("a")->id;
+    t.says[t.holder].points.lacks_room = true;
+    for (int attempt = 0; attempt < 2; attempt++) {
+        assert_int_equal(ask_rewind(ORIGIN), 0);
+        expect_end(OUTCOME_FAILED, "free space");
+        assert_string_equal(points_last_good_rewind(&mirror_of("b")->points).id.text, good.text);
+        assert_int_equal(mirror_of("b")->points.undo_to, ORIGIN);
+    }
+}
+
+TEST(test_a_request_for_a_time_within_a_rewind_gets_the_point_before)
+{
+    wall_ns within;
+
+    begin_writing();
+    within = t.l.w.now.wall;
+    run(2);
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    expect_end(OUTCOME_DONE, "has the data of");
+    assert_int_equal(mirror_of("b")->points.marks.count, 1);
+    assert_int_equal(ask_rewind(within), 0);
+    assert_int_equal(rewind_of("a")->target, ORIGIN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -411,10 +426,12 @@ int main(void)
         cmocka_unit_test_teardown(test_a_rewind_that_a_recovery_cancels_has_not_succeeded, end),
         cmocka_unit_test_teardown(test_no_conversion_begins_on_a_mixture, end),
         cmocka_unit_test_teardown(test_points_that_reach_less_far_than_asked_are_a_finding, end),
-        cmocka_unit_test_teardown(test_the_common_time_is_one_that_every_volume_has, end),
         cmocka_unit_test_teardown(test_the_present_is_the_state_before_the_first_of_several_rewinds,
                                   end),
         cmocka_unit_test_teardown(test_points_from_before_an_upgrade_expire_before_any_is_packed,
+                                  end),
+        cmocka_unit_test_teardown(test_a_failed_rewind_leaves_the_record_of_the_last_good_one, end),
+        cmocka_unit_test_teardown(test_a_request_for_a_time_within_a_rewind_gets_the_point_before,
                                   end),
     };
 

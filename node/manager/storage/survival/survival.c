@@ -186,6 +186,9 @@ static void add_backup(struct plan *p, struct stack_survival *stack, const struc
     b->tried_at = v->backup.trial.ended_at;
     b->has_trial_failed = !str_is_empty(v->backup.trial.error);
     if (v->protection.is_saved_with_stack) {
+        /* The volume may have a later part, of a backup that has failed. */
+        if (stack->total_loss.has_repository)
+            b->backed_up_at = MIN(b->backed_up_at, stack->total_loss.backed_up_at);
         b->tried_at = stack->total_loss.tried_at;
         b->has_trial_failed = stack->total_loss.has_trial_failed;
     }

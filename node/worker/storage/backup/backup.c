@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
+#include "node/shared/object/catalog.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
 #include "node/worker/storage/backup/restic.h"
@@ -411,9 +412,51 @@ static int fetch_snapshot(struct copy *c, const struct restic *r, const struct s
     return rc < 0 ? rc : complete_fetched(c);
 }
 
+struct keys {
+    struct secret password, credentials;
+};
+
+static int open_repository(struct copy *c, const char *name, const struct keys *keys,
+                           struct restic *out)
+{
+    const int rc = restic_open(out, &c->job, &c->report.command.backup->settings, name, c->dir.text,
+                               bytes_slice(&keys->password.spec.data),
+                               bytes_slice(&keys->credentials.spec.data));
+
+    out->on_complaint = set_complaint;
+    return rc;
+}
+
+/* Leaves in `h` only those parts of a stack's backups that the catalog lists. A volume's repository
+ * that was copied to a place without the catalog stands for itself. */
+static int ask_catalog(struct copy *c, const struct keys *keys, struct backup_history *h)
+{
+    struct backup_history catalog = { 0 };
+    struct restic r;
+    int rc = open_repository(c, CATALOG_NAME, keys, &r);
+
+    if (rc == 0)
+        rc = restic_reach(&r);
+    if (rc == 0)
+        rc = restic_list(&r, &catalog);
+    restic_close(&r);
+    if (rc == 0) {
+        rc = history_drop_unlisted(h, &catalog, &c->job.errmsg);
+    } else if (rc == ERR_NOT_FOUND) {
+        c->job.errmsg.text[0] = '\0';
+        rc = 0;
+    } else {
+        errmsg_prefix(&c->job.errmsg, rc,
+                      "cannot tell which backups of the stack are complete; name a backup, or "
+                      "repair the folder " CATALOG_NAME " of the repository");
+    }
+    fields_deinit(&backup_history_type, &catalog);
+    return rc;
+}
+
 /* Fetches this volume's part of the chosen backup. If the backup does not include a companion's
  * volume, that companion succeeds even without its repository, and reports no time. */
-static int fetch(struct copy *c, const struct restic *r, int opened)
+static int fetch(struct copy *c, const struct restic *r, const struct keys *keys, int opened)
 {
     const struct backup_command *command = c->report.command.backup;
     const struct snapshot_record *s = NULL;
@@ -425,6 +468,9 @@ static int fetch(struct copy *c, const struct restic *r, int opened)
         fields_deinit(&backup_history_type, &h);
         rc = copy_error_set(&h.error, str_or(c->job.errmsg.text, err_text(rc)));
     }
+    if (rc == 0 && !command->is_companion && str_is_empty(command->snapshot) &&
+        history_has_parts(&h))
+        rc = ask_catalog(c, keys, &h);
     if (rc == 0)
         rc = set_share(c, &h, &all);
     if (rc == 0)
@@ -447,22 +493,18 @@ static int fetch_part(struct copy *c, const struct restic *r)
         c, r, &(struct snapshot_record){ .id = command->snapshot, .time = command->part.taken_at });
 }
 
-static int use_repository(struct copy *c, const struct secret *password,
-                          const struct secret *credentials)
+static int use_repository(struct copy *c, const struct keys *keys)
 {
     const struct copy_command *command = &c->report.command;
     struct restic r;
-    int rc = restic_open(&r, &c->job, &command->backup->settings,
-                         str_or(command->backup->part.source, command->volume), c->dir.text,
-                         bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
+    int rc = open_repository(c, str_or(command->backup->part.source, command->volume), keys, &r);
 
-    r.on_complaint = set_complaint;
     if (rc == 0 && command->action != COPY_SAVE && !backup_is_part(command->backup))
         rc = restic_reach(&r);
     if (command->action == COPY_FETCH && backup_is_part(command->backup))
         rc = rc < 0 ? rc : fetch_part(c, &r);
     else if (command->action == COPY_FETCH)
-        rc = fetch(c, &r, rc);
+        rc = fetch(c, &r, keys, rc);
     else if (rc == 0)
         rc = command->action == COPY_SAVE ? save(c, &r) : list(c, &r);
     restic_close(&r);
@@ -473,21 +515,21 @@ static int use_secrets(struct background_job *bg)
 {
     struct copy *c = copy_of(bg);
     const struct backup_command *command = c->report.command.backup;
-    struct secret password = { 0 }, credentials = { 0 };
-    int rc = await_secret(bg, &command->password_id, &password);
+    struct keys keys = { 0 };
+    int rc = await_secret(bg, &command->password_id, &keys.password);
 
     baseline_clear(&c->baseline);
     btrfs_snapshot_remove(c->dir.text);
     if (rc == 0)
-        rc = await_secret(bg, &command->credentials_id, &credentials);
+        rc = await_secret(bg, &command->credentials_id, &keys.credentials);
     if (rc == 0)
         rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
     if (rc == 0)
         rc = dir_make(c->dir.text, 0700);
     if (rc == 0)
-        rc = use_repository(c, &password, &credentials);
-    fields_deinit(&secret_type, &password);
-    fields_deinit(&secret_type, &credentials);
+        rc = use_repository(c, &keys);
+    fields_deinit(&secret_type, &keys.password);
+    fields_deinit(&secret_type, &keys.credentials);
     return rc;
 }
 

@@ -1,6 +1,7 @@
 /* Chooses snapshots for a restore and for the retention, by their tags. */
 #include "node/worker/storage/backup/history.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
@@ -90,6 +91,51 @@ void history_spare_shrinks(struct backup_history *h, const struct id *cluster)
             before->is_expired = s->is_expired = false;
         before = s;
     }
+}
+
+/* --- Parts of a stack's backups */
+
+bool history_has_parts(const struct backup_history *h)
+{
+    for (size_t i = 0; i < h->list.count; i++)
+        if (!str_is_empty(snapshot_tag(&h->list.items[i], TAG_BACKUP)))
+            return true;
+    return false;
+}
+
+static bool is_unlisted(const struct snapshot_record *s, const struct backup_history *catalog)
+{
+    const char *backup = snapshot_tag(s, TAG_BACKUP);
+
+    for (size_t i = catalog->list.count; backup[0] != '\0' && i-- > 0;)
+        if (strcmp(snapshot_tag(&catalog->list.items[i], TAG_BACKUP), backup) == 0)
+            return false;
+    return backup[0] != '\0';
+}
+
+int history_drop_unlisted(struct backup_history *h, const struct backup_history *catalog,
+                          struct errmsg *why)
+{
+    char newest[9] = "";
+    size_t kept = 0;
+
+    for (size_t i = 0; i < h->list.count; i++) {
+        struct snapshot_record *s = &h->list.items[i];
+
+        if (is_unlisted(s, catalog)) {
+            (void)snprintf(newest, sizeof(newest), "%.8s", s->id);
+            fields_deinit(&snapshot_record_type, s);
+        } else {
+            h->list.items[kept++] = *s;
+        }
+    }
+    h->list.count = kept;
+    if (kept > 0 || newest[0] == '\0')
+        return 0;
+    return errmsg_set(why, ERR_NOT_FOUND,
+                      "no backup of the volume's stack is complete. To restore this volume's part "
+                      "of an incomplete one, add its ID to the command; the newest is %s",
+                      newest);
 }
 
 /* --- Sets */

@@ -81,6 +81,15 @@ void history_spare_shrinks(struct backup_history *h, const struct id *cluster);
 /* A snapshot of a set expires only if every volume of that set is known to want it no more. */
 void history_spare_sets(struct backup_history *h, const struct set_history *all);
 
+/* Whether any snapshot is a part of a stack's backup. */
+bool history_has_parts(const struct backup_history *h);
+
+/* Removes from `h` the parts of the stack backups that `catalog` does not list. Such a backup has
+ * failed or is unfinished, so the stack's other volumes may lack that moment.
+ *   ERR_NOT_FOUND: nothing else is left; `why` names the newest part */
+NODISCARD int history_drop_unlisted(struct backup_history *h, const struct backup_history *catalog,
+                                    struct errmsg *why);
+
 /* Chooses a snapshot of the volume that is no companion: that whose id begins with `id`; with "" the
  * cluster's newest whose set is whole, or else any such; one with a future date only for lack of others.
  * *out borrows the part that `volume` has in its set; NULL: it has none.

@@ -97,6 +97,30 @@ TEST(test_a_restore_takes_the_newest_whole_set)
     assert_chosen("a4", "a", 0, "a4");
 }
 
+TEST(test_only_the_catalog_makes_a_part_a_backup)
+{
+    struct backup_history catalog = { 0 };
+    struct errmsg why = { "" };
+
+    ADD(a, "a0", "cluster-c");
+    assert_false(history_has_parts(a));
+    ADD(a, "a1", "part-c", "backup-x", SET(1));
+    ADD(b, "b1", "part-c", "backup-x", SET(1));
+    ADD(a, "a2", "part-c", "backup-failed", SET(2));
+    ADD(b, "b2", "part-c", "backup-failed", SET(2));
+    ADD(&catalog, "images", "part-c");
+    ADD(&catalog, "manifest", "cluster-c", "backup-x");
+    assert_true(history_has_parts(a));
+    assert_int_equal(history_drop_unlisted(a, &catalog, &why), 0);
+    assert_chosen("", "a", 0, "a1");
+    assert_chosen("", "b", 0, "b1");
+    fields_deinit(&backup_history_type, &catalog);
+    assert_int_equal(history_drop_unlisted(a, &catalog, &why), 0);
+    assert_chosen("", "a", 0, "a0");
+    assert_int_equal(history_drop_unlisted(b, &catalog, &why), ERR_NOT_FOUND);
+    assert_non_null(strstr(why.text, "b2"));
+}
+
 TEST(test_a_repository_that_cannot_be_opened_does_not_count_as_empty)
 {
     ADD(a, "a0", "cluster-c");
@@ -156,6 +180,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_set_stays_while_any_of_its_volumes_may_want_it,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_restore_takes_the_newest_whole_set, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_only_the_catalog_makes_a_part_a_backup, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_repository_that_cannot_be_opened_does_not_count_as_empty, set_up, tear_down),

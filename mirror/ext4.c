@@ -222,18 +222,30 @@ int ext4_mount_fuse_file(const char *target, struct errmsg *why)
     return rc;
 }
 
-static int mount_device(const char *name, const char *target, struct errmsg *why)
+static int mount_device(const char *name, const char *target, unsigned long flags,
+                        struct errmsg *why)
 {
-    return mount(name, target, "ext4", 0, OPTIONS) < 0
+    return mount(name, target, "ext4", flags, OPTIONS) < 0
                ? errmsg_system(why, -errno, "cannot mount the file system of its image")
                : 0;
 }
 
-int ext4_mount(const char *name, const char *target, struct errmsg *why)
+static int mount_privately(const char *name, const char *target, unsigned long flags,
+                           struct errmsg *why)
 {
     if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
         return errmsg_system(why, -errno, "cannot make a mount namespace");
-    return mount_device(name, target, why);
+    return mount_device(name, target, flags, why);
+}
+
+int ext4_mount(const char *name, const char *target, struct errmsg *why)
+{
+    return mount_privately(name, target, 0, why);
+}
+
+int ext4_mount_read_only(const char *name, const char *target, struct errmsg *why)
+{
+    return mount_privately(name, target, MS_RDONLY, why);
 }
 
 struct path ext4_device_of(const char *target)
@@ -361,7 +373,7 @@ int ext4_fill_device(int device, const char *name, const char *target, struct er
     rc = run((const char *[]){ "e2fsck", "-fp", name, NULL }, 1, why);
     if (rc == 0)
         rc = run((const char *[]){ "resize2fs", name, NULL }, 0, why);
-    return rc < 0 ? rc : mount_device(name, target, why);
+    return rc < 0 ? rc : mount_device(name, target, 0, why);
 }
 
 /* Makes the loop device take the new size of its FUSE file. As in ext4_open_device(), the kernel

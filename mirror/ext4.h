@@ -40,6 +40,9 @@ void ext4_restore_free_devices(void);
 /* Moves the calling thread into a mount namespace of its own, and mounts the device there. */
 NODISCARD int ext4_mount(const char *name, const char *target, struct errmsg *why);
 
+/* The same for a device that cannot be written. -EROFS: the journal must be replayed first. */
+NODISCARD int ext4_mount_read_only(const char *name, const char *target, struct errmsg *why);
+
 /* After ext4_mount(): grows the file system to the size of its device, if need be by mounting it again. */
 NODISCARD int ext4_fill_device(int device, const char *name, const char *target,
                                struct errmsg *why);

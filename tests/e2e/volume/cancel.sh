@@ -81,13 +81,17 @@ expect_absent password shoal 1 secret ls
 
 say "-- a conversion to plain files that has begun to copy them"
 expect_exit 0 shoal 1 service create --name reader --stop-signal KILL --mount type=volume,source=shop_data,target=/data web:1 sleep 1d
+past=$(api 1 GET /cluster/volumes/shop_data/points | jq -er '.Points[-1].Since')
+expect_within 60 shoal 1 exec reader.1 sh -c 'echo later >/data/other; busybox sync /data/other'
 hold
 expect_exit 0 shoal 1 volume mirror -d --off shop_data
 expect_within 60 test -e held
+expect_exit 0 ls "$(volumes_of "$holder")/.mirrors/$image"/point-[1-9]*
 expect_success 'it was cancelled' shoal 1 operation cancel mirror:shop_data:off
 rm hold
 expect_same_mirror
 expect_within 60 has_rows reader present
+expect_prints present shoal 1 volume extract shop_data --at "$past" /rows
 
 say "-- a restore that ends on the mirror's node replaces the mirror"
 expect_exit 0 shoal 1 volume restore --replace --node "h$((3 - holder))" --repository "$WORK/repository" --password-secret word shop_data

@@ -2,6 +2,8 @@
  *
  * Invariants:
  *   - The former form is deleted only when the new one is whole on disk. Each call can be repeated after a crash.
+ *   - The points go with the image. They are deleted earlier only if the files need their space, or
+ *     if the image cannot be read without a write.
  *   - From the last round of copying into the image on, no container can use the plain files. */
 #include <errno.h>
 #include <fcntl.h>
@@ -75,7 +77,9 @@ struct transfer {
     struct copy *copy;
     /* Copies the files while the image is mounted. `inner` is the volume's directory in that mount. */
     int (*run)(struct copy *c, const char *inner);
+    bool is_read_only;
     int result;
+    uint64_t files_len; /* of the files in the image, if `run` has lacked space */
 };
 
 static struct path plain_dir(const struct copy *c)
@@ -163,15 +167,20 @@ static void run_transfer(void *arg)
     struct transfer *t = arg;
     struct errmsg *why = &t->copy->job.errmsg;
     const struct path dir = mirror_dir(t->copy), inner = path_of("%s/" EXT4_DATA_DIR, dir.text);
-    int file = open(path_of("%s/image", dir.text).text, O_RDWR | O_CLOEXEC);
+    int file =
+        open(path_of("%s/image", dir.text).text, (t->is_read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC);
     struct path name;
     int device = file < 0 ? errmsg_system(why, -errno, "%s/image", dir.text)
                           : ext4_open_device(file, &name, why);
     int rc;
 
-    t->result = device < 0 ? device : ext4_mount(name.text, dir.text, why);
+    t->result = device < 0 ? device
+                           : (t->is_read_only ? ext4_mount_read_only : ext4_mount)(name.text,
+                                                                                   dir.text, why);
     if (t->result == 0) {
         t->result = t->run(t->copy, inner.text);
+        if (t->result == -ENOSPC && t->is_read_only)
+            t->files_len = changes_size(inner.text, &t->copy->job.is_cancelled).bytes;
         if (t->result == 0)
             t->result = file_system_sync(dir.text);
         /* `inner` may have been bind-mounted, to confine rsync to that directory. If it was not,
@@ -185,16 +194,20 @@ static void run_transfer(void *arg)
     fd_close(file);
 }
 
-static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner))
+static int await_transfer(struct transfer *t)
 {
-    struct transfer t = { c, run, 0 };
     uv_thread_t thread;
-    int rc = uv_thread_create(&thread, run_transfer, &t);
+    int rc = uv_thread_create(&thread, run_transfer, t);
 
     if (rc < 0)
         return rc;
     CHECK(uv_thread_join(&thread) == 0);
-    return t.result;
+    return t->result;
+}
+
+static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner))
+{
+    return await_transfer(&(struct transfer){ .copy = c, .run = run });
 }
 
 /* --- The name */
@@ -405,7 +418,7 @@ int mirror_discard(struct copy *c)
     return rc < 0 ? rc : tree_remove(dir.text);
 }
 
-/* Mounting writes to the image, which stays in service if the rest fails. So neither the mirror, the
+/* Mounting for writing changes the image, which stays in service if the rest fails. So neither the mirror, the
  * checksums nor the points can be relied on afterwards. */
 static int mark_all(const char *dir)
 {
@@ -429,6 +442,43 @@ static int mark_all(const char *dir)
     return rc;
 }
 
+static bool fits_in_place_of_points(const struct copy *c, uint64_t files_len)
+{
+    const struct path dir = mirror_dir(c);
+    struct point_list all;
+    const int rc = point_files_list(dir.text, &all);
+    uint64_t len = 0;
+
+    for (size_t i = 0; rc == 0 && i < all.count; i++)
+        len += all.items[i].len;
+    free(all.items);
+    return rc < 0 || (len > 0 && reserve_has_room(dir.text, files_len - MIN(files_len, len),
+                                                  &c->copier->cfg.min_free));
+}
+
+/* Copies the files to `data`. The image is only read if possible, so that its points stay valid in
+ * case the copy fails or is cancelled. */
+static int copy_out(struct copy *c, const char *data)
+{
+    struct transfer t = { .copy = c, .run = copy_all_out, .is_read_only = true };
+    const struct path dir = mirror_dir(c);
+    int rc = await_transfer(&t);
+    const bool must_replay_journal = rc == -EROFS;
+
+    if (rc == 0 || c->job.is_cancelled)
+        return rc;
+    if (!must_replay_journal && rc != -ENOSPC)
+        return rc;
+    tree_remove_leftover(data);
+    if (!must_replay_journal && !fits_in_place_of_points(c, t.files_len))
+        return rc;
+    c->job.errmsg.text[0] = '\0';
+    rc = mark_all(dir.text);
+    if (rc == 0)
+        rc = point_files_remove(dir.text);
+    return rc < 0 ? rc : transfer(c, copy_all_out);
+}
+
 static int stage_files(struct copy *c, const char *volume)
 {
     const struct path data = path_of("%s/data", c->dir.text);
@@ -440,7 +490,7 @@ static int stage_files(struct copy *c, const char *volume)
     if (rc == 0)
         rc = staging_set_name(c->dir.text, volume, why);
     if (rc == 0)
-        rc = transfer(c, copy_all_out);
+        rc = copy_out(c, data.text);
     if (rc == 0)
         rc = staging_sync(c->dir.text,
                           &(struct volume_sync){ .copy_id = c->id, .taken_at = clock_wall_exact() },
@@ -489,13 +539,7 @@ int mirror_extract(struct copy *c, bool is_orphan)
                           "%s/image may hold only a part of volume %s; examine it with e2fsck, or "
                           "delete its directory",
                           dir.text, volume);
-    rc = mark_all(dir.text);
-    /* Delete the rewind points first, to make room for the files that are about to be copied out of
-     * the disk image. */
-    if (rc == 0)
-        rc = point_files_remove(dir.text);
-    if (rc == 0)
-        rc = stage_files(c, volume);
+    rc = stage_files(c, volume);
     return rc < 0 ? rc : mirror_discard(c);
 }
 

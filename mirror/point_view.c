@@ -18,12 +18,9 @@
 #define EXIT_POLL_MS 5
 #define MARGIN_MAX   ((uint64_t)64 << 20)
 
-/* Returns the size limit for the view's temporary file: the free disk space, `room`, minus a margin
- * for other writers. The margin is needed because a full disk makes Shoal delete the oldest rewind
- * points, which the view may still be reading. */
-static uint64_t without_margin(uint64_t room)
+uint64_t point_view_margin(uint64_t room)
 {
-    return room - MIN(room / 2, MARGIN_MAX);
+    return MIN(room / 2, MARGIN_MAX);
 }
 
 /* Starts the view's server, and returns the descriptor of the FUSE file that it serves. The FUSE
@@ -59,7 +56,7 @@ int point_view_open(struct point_view *v, const char *dir, wall_ns time, uint64_
     int file, device, rc = point_files_find(dir, time, &found, &newest, why);
 
     *v = (struct point_view){ .files = path_of("%s/" EXT4_DATA_DIR, dir) };
-    file = rc < 0 ? rc : open_served_file(v, dir, time, without_margin(room), why);
+    file = rc < 0 ? rc : open_served_file(v, dir, time, room - point_view_margin(room), why);
     device = file < 0 ? file : ext4_open_device(file, &device_name, why);
     last = lineage_last_mount(device);
     rc = device < 0 ? device : ext4_mount(device_name.text, dir, why);

@@ -22,11 +22,15 @@ struct point_view {
     struct path lineage; /* at the time of the point: lineage.h */
 };
 
+/* Returns how much of the free disk space, `room`, a reader of points leaves to other writers. A
+ * full disk makes Shoal delete the oldest points, which may be those that are being read. */
+uint64_t point_view_margin(uint64_t room);
+
 /* Mounts the volume as it was at `time`. The directory `dir` contains the volume's disk image, and
  * also serves as the mount point.
  *
  * A temporary file in `dir` holds the old contents of blocks changed since `time`. The file is
- * limited to somewhat less than `room` bytes. If it needs more, reads from the mount fail.
+ * limited to `room` bytes less the margin. If it needs more, reads from the mount fail.
  *
  * Returns ERR_NOT_FOUND if there is no rewind point for `time`. Call point_view_close() even after
  * an error. */

@@ -46,6 +46,16 @@ uint64_t reserve_room(const char *dir, const struct disk_limit *min_free)
     return usage.free_bytes - MIN(usage.free_bytes, disk_limit_bytes(min_free, &usage));
 }
 
+struct disk_limit reserve_raised(const char *dir, const struct disk_limit *min_free, uint64_t bytes)
+{
+    struct disk_usage usage;
+
+    if (!measure(dir, &usage))
+        return *min_free;
+    return (struct disk_limit){ .bytes = disk_limit_bytes(min_free, &usage) + bytes,
+                                .percent = 100 };
+}
+
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free)
 {
     return reserve_room(dir, min_free) >= bytes;

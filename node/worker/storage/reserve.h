@@ -13,6 +13,10 @@ bool reserve_is_still_full(const char *dir, const struct disk_limit *min_free);
 /* The bytes above the reserve on the file system of `dir`, at most INT64_MAX; none if inodes are short. */
 uint64_t reserve_room(const char *dir, const struct disk_limit *min_free);
 
+/* Returns a limit for the file system of `dir` that leaves `bytes` more than `min_free`. */
+struct disk_limit reserve_raised(const char *dir, const struct disk_limit *min_free,
+                                 uint64_t bytes);
+
 /* Whether `bytes` more on the file system of `dir` leave `min_free`, which may be NULL. */
 bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free);
 

@@ -258,14 +258,18 @@ static void create_volume(struct background_job *bg, UNUSED void *arg)
                           on_created, bg);
 }
 
+/* Stops short of the disk's reserve, at which the node would begin to delete points. */
 static int copy_files(struct background_job *bg, const struct copier *copier, const char *files,
                       const char *staging)
 {
-    const struct disk_limit *min_free = &copier->cfg.min_free;
-    const int rc = staging_prepare(staging, changes_size(files, &bg->is_cancelled).bytes, min_free,
+    const char *disk = copier->volumes_dir.text;
+    const struct disk_limit *reserve = &copier->cfg.min_free;
+    const struct disk_limit min_free =
+        reserve_raised(disk, reserve, point_view_margin(reserve_room(disk, reserve)));
+    const int rc = staging_prepare(staging, changes_size(files, &bg->is_cancelled).bytes, &min_free,
                                    &bg->errmsg);
 
-    return rc < 0 ? rc : rsync_clone(bg, files, path_of("%s/data", staging).text, min_free);
+    return rc < 0 ? rc : rsync_clone(bg, files, path_of("%s/data", staging).text, &min_free);
 }
 
 /* The files get the volume's name only when all are on disk. Until then they are in a directory without

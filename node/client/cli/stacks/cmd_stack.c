@@ -501,9 +501,11 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
         return roll_back_by_client(in, status, &specs, plan, undo.text);
     specs.rewind = &plan->request;
     result = roll_back_specs(in, &specs);
-    if (result == EXIT_OK)
-        rewind_print_done(undo.text);
-    return result;
+    if (result != EXIT_OK)
+        return result;
+    rewind_print_done(undo.text);
+    rewind_plan_await_tasks(in, plan);
+    return EXIT_OK;
 }
 
 static int run_rollback(struct invocation *in)

@@ -7,6 +7,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/client/ready_wait.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/plan/api.h"
@@ -467,6 +468,17 @@ void rewind_print_done(const char *undo)
         undo);
 }
 
+void rewind_plan_await_tasks(struct invocation *in, const struct rewind_plan *plan)
+{
+    struct str_list volumes = { 0 };
+
+    for (size_t i = 0; i < plan->request.targets.count; i++)
+        if (str_list_append(&volumes, plan->request.targets.items[i].volume) < 0)
+            (void)stack_report("out of memory");
+    ready_await_users(in, &volumes);
+    str_list_clear(&volumes);
+}
+
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo)
 {
     const bool detaches = args_flag(&in->args, "detach");
@@ -487,6 +499,7 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
         return result;
     if (plan->request.has_no_undo) {
         (void)puts("the data has gone back, and the tasks start again");
+        rewind_plan_await_tasks(in, plan);
         return EXIT_OK;
     }
     rewind_print_done(undo);
@@ -497,5 +510,6 @@ int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const
                          "`shoal %s --present`\n",
                          undo);
     past_deinit(&first);
+    rewind_plan_await_tasks(in, plan);
     return EXIT_OK;
 }

@@ -36,6 +36,7 @@ void rewind_plan_print(struct invocation *in, const struct rewind_plan *plan);
 /* Tells the user that the rewind is done, and how to undo it. For example, if `undo` is
  * "stack rewind shop", the message suggests `shoal stack rewind shop --undo`. */
 void rewind_print_done(const char *undo);
+void rewind_plan_await_tasks(struct invocation *in, const struct rewind_plan *plan);
 /* Performs the rewind and returns the exit status. See rewind_print_done() for `undo`. */
 int rewind_plan_run(struct invocation *in, const struct rewind_plan *plan, const char *undo);
 

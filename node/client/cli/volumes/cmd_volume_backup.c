@@ -6,6 +6,7 @@
 #include "base/time/time_text.h"
 #include "node/client/cli/client/answers.h"
 #include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/client/ready_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
@@ -235,6 +236,22 @@ static int run_backups(struct invocation *in)
     return result;
 }
 
+/* Also waits for the tasks of the volumes that were restored with this one. */
+static void await_tasks(struct invocation *in, const char *volume)
+{
+    struct str_list volumes = { 0 };
+    struct volume v;
+    int rc = str_list_append(&volumes, volume);
+
+    if (get_claim(in, volume, &v) && !str_is_empty(v.backup.restored_with))
+        for (char *rest, *name = strtok_r(v.backup.restored_with, ", ", &rest);
+             rc == 0 && name != NULL; name = strtok_r(NULL, ", ", &rest))
+            rc = str_list_append(&volumes, name);
+    ready_await_users(in, &volumes);
+    fields_deinit(&volume_type, &v);
+    str_list_clear(&volumes);
+}
+
 static int run_restore(struct invocation *in)
 {
     const char *as = args_text(&in->args, "as", NULL);
@@ -247,7 +264,11 @@ static int run_restore(struct invocation *in)
     int result =
         begin(in, as != NULL ? "restore-as" : "restore", REPOSITORY_SETTINGS, body, &begun);
 
-    return result != EXIT_OK ? result : await_job(in, "restore", begun);
+    if (result == EXIT_OK)
+        result = await_job(in, "restore", begun);
+    if (result == EXIT_OK && as == NULL && !args_flag(&in->args, "detach"))
+        await_tasks(in, in->args.positional[0]);
+    return result;
 }
 
 const struct command volume_backup_commands[] = {

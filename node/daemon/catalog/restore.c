@@ -1,5 +1,5 @@
 /* Lists stack backups, and prepares the restore of a stack. A restore runs as a deploy: this file
- * starts the deploy, and the leader does the rest. */
+ * starts the deploy, or the jobs that replace a stack's data, and the leader does the rest. */
 #include <sodium.h>
 #include <string.h>
 
@@ -113,9 +113,9 @@ int catalog_restore(struct catalog_job *j)
     (void)sodium_bin2hex(r.proxy_key, sizeof(r.proxy_key), key, sizeof(key));
     if (rc == 0)
         rc = job_propose(j, prepare, &r);
-    if (rc == 0 && j->answer.revision == 0)
+    if (rc == 0 && !restore_has_begun(&r) && !r.replaces)
         rc = catalog_restore_images(j);
-    while (rc == 0 && j->answer.revision == 0)
+    while (rc == 0 && !restore_has_begun(&r))
         rc = job_propose(j, step, &r);
     return rc;
 }

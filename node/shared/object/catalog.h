@@ -70,7 +70,9 @@ NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out
     X(S, 10, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL)                          \
     /* The leader tests a backup by restoring it. In such a request, this names the restic */      \
     /* snapshot to restore. In other requests it is empty. */                                      \
-    X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)
+    X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)                                               \
+    /* If the stack exists, only the data of its volumes is replaced. */                           \
+    X(S, 12, BOOL, ANY, replaces, "Replace", OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 
 /* Validates the address of the backup repository, and the fields that depend on its kind:
@@ -87,14 +89,16 @@ NODISCARD int catalog_request_check(const struct catalog_request *r, struct errm
     X(S, 4, U64, ANY, size, "Size", ALWAYS)
 FIELDS_STRUCT(catalog_row, CATALOG_ROW_FIELDS);
 
-#define CATALOG_ANSWER_FIELDS(X, S)                                                          \
-    X(S, 1, LIST, OF(catalog_row, INT32_MAX), backups, "Backups", ALWAYS) /* oldest first */ \
-    /* For a restore: the stack that is being deployed. */                                   \
-    X(S, 2, STR, ANY, stack, "Stack", OPTIONAL)                                              \
-    X(S, 3, U64, ANY, revision, "Revision", OPTIONAL)                                        \
-    /* For a restore: the time of the chosen backup. */                                      \
-    X(S, 4, TIME, ANY, time, "Time", OPTIONAL)                                               \
-    X(S, 5, LIST_STR, COUNT(INT32_MAX), warnings, "Warnings", OPTIONAL)
+#define CATALOG_ANSWER_FIELDS(X, S)                                                             \
+    X(S, 1, LIST, OF(catalog_row, INT32_MAX), backups, "Backups", ALWAYS) /* oldest first */    \
+    /* For a restore: the stack that is being deployed. */                                      \
+    X(S, 2, STR, ANY, stack, "Stack", OPTIONAL)                                                 \
+    X(S, 3, U64, ANY, revision, "Revision", OPTIONAL)                                           \
+    /* For a restore: the time of the chosen backup. */                                         \
+    X(S, 4, TIME, ANY, time, "Time", OPTIONAL)                                                  \
+    X(S, 5, LIST_STR, COUNT(INT32_MAX), warnings, "Warnings", OPTIONAL)                         \
+    /* If data is replaced: each volume's restore, instead of a revision. They end together. */ \
+    X(S, 6, LIST_STR, COUNT(SAVED_VOLUMES_MAX), operations, "Operations", OPTIONAL)
 FIELDS_STRUCT(catalog_answer, CATALOG_ANSWER_FIELDS);
 
 enum catalog_use { CATALOG_LIST, CATALOG_RESTORE };

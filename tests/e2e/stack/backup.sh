@@ -94,6 +94,25 @@ expect_exit 0 shoal 1 stack restore --as copy shop
 expect_one_instant 1 copy
 expect_absent PublishedPort shoal 1 service inspect copy_files
 
+say "-- a part that the catalog does not list is restored only by name"
+expect_exit 0 inside 1 shop_db 'echo later >/dumps/runs'
+mkdir -p part/data
+echo half >part/data/runs
+restic --no-cache -r repository/shop_files -p password dump latest /labels >part/labels
+(cd part && restic --no-cache -q -r ../repository/shop_files -p ../password backup --host shoal \
+    --tag "part-$(api 1 GET /swarm | jq -r .ID),backup-failed" data labels)
+half=$(restic --no-cache -r repository/shop_files -p password snapshots --json | jq -r '.[-1].short_id')
+expect_exit 0 shoal 1 volume restore --as whole shop_files
+expect_exit 0 test -e "$(volumes_of 1)/whole/_data/last"
+expect_exit 0 shoal 1 volume restore --as half shop_files "$half"
+expect_prints half cat "$(volumes_of 1)/half/_data/runs"
+
+say "-- the running stack gets all volumes back in one step, and answers when the command ends"
+expect_success 'shop_dumps.diverged-' shoal 1 stack restore --replace shop
+expect_one_instant 1 shop
+expect_absent later inside 1 shop_db 'cat /dumps/runs'
+expect_prints later cat "$(volumes_of 2)"/shop_dumps.diverged-*/_data/runs
+
 say "-- all machines and the project are gone"
 host_kill 1
 host_kill 2

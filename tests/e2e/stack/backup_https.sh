@@ -67,7 +67,6 @@ host_kill 2
 host client nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c tcp dport 14000 drop'
 expect_exit 0 shoal 3 init --advertise-addr "$(address 3)"
 expect_exit 0 shoal 3 stack restore --repository "$PLACE" <password
-expect_match_within 120 '^second$' page 3 shop.example.com trusted.crt
-expect_settled # until then, a proxy task without the routes may still answer
+expect_prints second page 3 shop.example.com trusted.crt
 expect_prints second page 3 www.own.example own.crt
 say "certificates come back"

@@ -9,6 +9,7 @@
 #include "base/time/time_text.h"
 #include "node/client/cli/client/destination.h"
 #include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/client/ready_wait.h"
 #include "node/client/cli/cluster/bare_machine.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
@@ -17,6 +18,7 @@
 #include "node/client/cli/spec/text_file.h"
 #include "node/client/cli/stacks/rewind.h"
 #include "node/client/stack/plan/deploy.h"
+#include "node/shared/https/proxy.h"
 #include "node/shared/object/catalog.h"
 
 static const struct option_def repository_options[] = {
@@ -46,6 +48,10 @@ static const struct option_def restore_options[] = {
     { .name = "at",
       .placeholder = "TIME",
       .help = "restore the last backup made at or before this time (default: the newest)" },
+    { .name = "replace",
+      .kind = OPTION_FLAG,
+      .help = "if the stack exists, put the backup's data into all its volumes in one step; the "
+              "existing data is set aside, and the services stay as they are" },
     { .name = "as",
       .placeholder = "NAME",
       .help = "restore an isolated copy under this name, like `stack clone`" },
@@ -166,6 +172,9 @@ static bool read_restore(const struct args *a, struct catalog_request *r)
 {
     const char *timeout = args_text(a, "timeout", "10m");
 
+    r->replaces = args_flag(a, "replace");
+    if (r->replaces && args_given(a, "as"))
+        return stack_report("--replace cannot be combined with --as");
     r->keeps_egress = args_flag(a, "egress");
     r->keeps_schedules = args_flag(a, "schedules");
     if (duration_parse(slice_of_str(timeout), &r->timeout) < 0 || r->timeout < 0)
@@ -197,6 +206,9 @@ static int ask(struct invocation *in, const char *path, const struct catalog_req
     (void)fflush(stdout);
     why.text[0] = '\0';
     status = client_try(in->client, "POST", path, body, &answer, why.text, sizeof(why.text));
+    /* A manager that does not know the option advises to remove the stack. */
+    if (r->replaces && strstr(why.text, "exists; remove it and its volumes") != NULL)
+        errmsg_set(&why, 0, "--replace needs Shoal 0.16.0 or later; upgrade all managers first");
     if (exit_of(status) != EXIT_OK && why.text[0] != '\0')
         (void)stack_report("%s", moment_localize(why.text).text);
     return exit_of(status) == EXIT_OK && answer_read(&catalog_answer_type, answer, out)
@@ -265,6 +277,38 @@ static void print_overview(const struct catalog_row_list *all)
     }
 }
 
+/* The restores end together, so only the first takes time. Each says where its former data is. */
+static int follow_volumes(struct invocation *in, const struct catalog_answer *a)
+{
+    struct str_list volumes = { 0 };
+    int status = EXIT_OK;
+
+    for (size_t i = 0; status == EXIT_OK && i < a->operations.count; i++) {
+        const char *id = a->operations.items[i];
+        struct operation op = { 0 };
+
+        status = operation_wait(in, SHOWS_RESULT, false, "%s", id);
+        if (operation_parse(&op, id, &(struct errmsg){ "" }) == 0)
+            IGNORE(str_list_append(&volumes, op.target)); /* or its tasks are not awaited */
+        fields_deinit(&operation_type, &op);
+    }
+    if (status == EXIT_OK)
+        ready_await_users(in, &volumes);
+    str_list_clear(&volumes);
+    return status;
+}
+
+/* The proxy is no part of the stack, and answers 404 until its tasks have the stack's routes. */
+static int follow_deploy(struct invocation *in, const struct catalog_answer *a)
+{
+    if (!stack_follow(&(struct stack_api){ .client = in->client }, a->stack, a->revision,
+                      &(struct stack_submission){ 0 }))
+        return EXIT_ERROR;
+    if (!args_given(&in->args, "as"))
+        ready_await_updated(in, HTTPS_PROXY);
+    return EXIT_OK;
+}
+
 static int follow(struct invocation *in, const struct catalog_answer *a)
 {
     print_overview(&a->backups);
@@ -273,8 +317,7 @@ static int follow(struct invocation *in, const struct catalog_answer *a)
     (void)fflush(stdout);
     for (size_t i = 0; i < a->warnings.count; i++)
         (void)stack_report("warning: %s", a->warnings.items[i]);
-    if (!stack_follow(&(struct stack_api){ .client = in->client }, a->stack, a->revision,
-                      &(struct stack_submission){ 0 }))
+    if ((a->operations.count > 0 ? follow_volumes : follow_deploy)(in, a) != EXIT_OK)
         return EXIT_ERROR;
     printable_printf(stdout, "stack %s is restored, as of %s\n", a->stack,
                      moment_show(a->time).text);

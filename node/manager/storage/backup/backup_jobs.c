@@ -23,6 +23,7 @@
  *     no data.
  *   - Installing ends only when the job's node reports or is removed. That node may have replaced
  *     the data already, so nothing else may change the holder meanwhile.
+ *   - A set that spans nodes (stack_parts.h) ends with all of its volumes installed, or none.
  *   - The schedule never backs up data that has replaced missing or abandoned data. Such data is
  *     probably empty, and the retention would remove the good backups in its favour. */
 #include "node/manager/storage/backup/backup_jobs.h"
@@ -61,7 +62,9 @@
 #define PART_LEN                 56
 #define LISTED_ID_LEN            32
 
-#define BACKUP_ENDED (BACKUP_TRYING + 1) /* a last step that is never stored */
+/* Two steps that are never stored. The first undoes the installing of a whole set. */
+#define BACKUP_RETURNING (BACKUP_TRYING + 1)
+#define BACKUP_ENDED     (BACKUP_TRYING + 2)
 
 wall_ns backup_next_time(const char *schedule, wall_ns now)
 {
@@ -389,7 +392,7 @@ static void hand_over(struct plan *p, struct volume *v)
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     v->backup.restored_from = job->taken_at;
-    if (backup_is_part(&job->command))
+    if (backup_is_part(&job->command) && !part_replaces(job))
         v->clone.is_done = true;
     fields_deinit(&restored_copy_type, &v->backup.restored_as);
     if (job->command.expires)
@@ -425,7 +428,9 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     struct backup_job *job = v->backup.job;
 
     job->is_done = true;
-    copy_set_error(p, &job->error, error);
+    /* A job that has undone its work keeps the cause for that. */
+    if (!job->installation.is_cancelled || !str_is_empty(error))
+        copy_set_error(p, &job->error, error);
     /* The report on installing has no time, and must not erase the time of the fetched backup. */
     if (job->step != BACKUP_INSTALLING)
         job->taken_at = r->taken_at;
@@ -476,7 +481,8 @@ static void finish(struct plan *p, struct volume *v)
     const bool is_saved = job.step == BACKUP_SAVING && job.taken_at > 0;
 
     if (job.installation.is_cancelled) {
-        end(p, v, WAS_CANCELLED);
+        copies_note_lost_install(p, v, &job.node_id);
+        end(p, v, str_or(job.error, WAS_CANCELLED));
         return;
     }
     if (job.step == BACKUP_INSTALLING)
@@ -515,11 +521,25 @@ static bool awaits_growth(const struct volume *v)
     return installation_gets_room(v) && v->mirror->growth != GROWTH_NONE;
 }
 
+/* A node installs all of its volumes or none, but knows nothing of the other nodes. So if one node
+ * fails or is removed, the others must put their former data back before any task starts. */
+static int decide_replacing(const struct backup_job *job, const struct node *n, struct errmsg *why)
+{
+    if (n != NULL && !job->is_done)
+        return STAY;
+    if (job->installation.is_cancelled || (n != NULL && str_is_empty(job->error)))
+        return BACKUP_ENDED;
+    errmsg_set(why, 0, "%s", n == NULL ? "one of the stack's nodes was removed" : job->error);
+    return BACKUP_RETURNING;
+}
+
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
+    if (job->step == BACKUP_INSTALLING && part_replaces(job))
+        return decide_replacing(job, n, why);
     /* A job that is done ends here with its own result, unless it is a restore in place. Such a
      * restore has further steps, and an error in one of its jobs fails the whole set. */
     if (job->is_done && !volume_is_restored(v))
@@ -567,12 +587,14 @@ static bool has_no_part(const struct backup_job *job)
 /* Before the tasks stop, shrinks the set to the volumes that the backup includes, and records their
  * names for the user. enter() drops the jobs of the other volumes. If the set kept its old size,
  * check_set() would then take those jobs for lost, and fail the restore. */
-static int confirm(struct plan *p, const struct group *g, int step, UNUSED struct errmsg *why)
+static int confirm(struct plan *p, const struct group *g, int step, struct errmsg *why)
 {
     char names[BACKUP_ERROR_MAX + 1] = "";
     uint32_t size = 0;
     struct volume *v;
 
+    for (size_t i = 0; step == BACKUP_RETURNING && (v = group_edit(p, g, i)) != NULL; i++)
+        copy_set_error(p, &v->backup.job->error, why->text);
     if (step != BACKUP_STOPPING)
         return 0;
     for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++)
@@ -592,6 +614,11 @@ static void enter(struct plan *p, struct volume *v, int step)
 {
     if (step == BACKUP_ENDED) {
         finish(p, v);
+    } else if (step == BACKUP_RETURNING) {
+        v->backup.job->installation.is_cancelled = true;
+        v->backup.job->installation.needed_size = 0;
+        v->backup.job->is_done = false;
+        str_clear(&v->backup.job->obstacle);
     } else if (has_no_part(v->backup.job)) {
         backup_drop_job(v);
     } else {
@@ -617,7 +644,8 @@ static void check_entry(struct plan *p, const struct volume *v, int step)
     /* Installing may end only with success, or tasks would start on a volume that has only some of
      * the backup's files. */
     PLAN_REQUIRE(p, v->name,
-                 IMPLIES(step == BACKUP_ENDED && job->step == BACKUP_INSTALLING, has_succeeded));
+                 IMPLIES(step == BACKUP_ENDED && job->step == BACKUP_INSTALLING,
+                         has_succeeded || (job->installation.is_cancelled && part_replaces(job))));
 }
 
 const struct machine backup_machine = { decide, confirm, check_entry, enter, fail, reported };

@@ -16,8 +16,10 @@
 
 #include "base/err.h"
 #include "base/time/cron.h"
+#include "base/unconst.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/backup/backup_jobs.h"
+#include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/text/s3_credentials.h"
@@ -399,6 +401,82 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
                ? rc
                : add_companions(p, v, on, r, why);
 }
+
+/* --- All volumes of a stack */
+
+bool part_replaces(const struct backup_job *job)
+{
+    return backup_is_part(&job->command) && job->step >= BACKUP_FETCHING &&
+           str_is_empty(job->command.part.stack);
+}
+
+/* Returns the node that gets `v`. Volumes that tasks mount together need the same node. `begun` has
+ * the volumes whose jobs exist. */
+static const struct node *choose_node_of_part(struct plan *p, const struct volume *v,
+                                              const struct group *begun, struct errmsg *why)
+{
+    const struct group g = group_by_tasks_anywhere(p, v);
+    const struct node *on = NULL;
+
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *other = plan_get_volume(p, &g.volumes[i]);
+        const struct node *holder = plan_get_node(p, &other->node_id);
+
+        if (group_has(begun, other))
+            return choose_node(p, v, &(struct group){ .volumes = unconst(&v->id), .count = 1 },
+                               plan_get_node(p, &other->backup.job->node_id), why);
+        if (on == NULL && check_copies(holder, why) == 0)
+            on = holder;
+    }
+    return choose_node(p, v, &g, on, why);
+}
+
+/* `like` has no secrets if the job is only to be checked. */
+static int replace_part(struct plan *p, const struct saved_volume *part, struct backup_command like,
+                        struct group *begun, struct errmsg *why)
+{
+    const struct node *on;
+    struct volume *v;
+    int rc = backup_claim_for_job(p, part->name, &v, why);
+
+    if (rc < 0)
+        return rc;
+    earlier_backups_drop_listing(v);
+    cancel_saving(p, v);
+    if (volume_check_begin(p->store, v, ACTIVITY_RESTORE, why) < 0 ||
+        (on = choose_node_of_part(p, v, begun, why)) == NULL || part_check_node(on, why) < 0)
+        return ERR_CONFLICT;
+    if (like.settings.password == NULL)
+        return 0;
+    like.snapshot = part->snapshot;
+    like.part.source = part->name;
+    rc = backup_begin(p, &v->id, BACKUP_FETCHING, &on->id, &like, why);
+    if (rc == 0)
+        begun->volumes[begun->count++] = v->id;
+    return rc;
+}
+
+int parts_replace(struct plan *p, const struct saved_volume_list *volumes, wall_ns taken_at,
+                  const struct backup_settings *settings, struct errmsg *why)
+{
+    struct backup_command like = { .part = { .of = fresh_id(p), .taken_at = taken_at } };
+    struct group begun = { .volumes = arena_alloc(&p->arena, volumes->count, sizeof(struct id)) };
+
+    if (begun.volumes == NULL)
+        return -ENOMEM;
+    if (settings != NULL)
+        like.settings = *settings;
+    for (size_t i = 0; i < volumes->count; i++) {
+        const int rc = replace_part(p, &volumes->items[i], like, &begun, why);
+
+        if (rc < 0)
+            return errmsg_prefix(why, rc, "volume %.100s", volumes->items[i].name);
+    }
+    backup_join(p, &begun);
+    return p->err;
+}
+
+/* --- Under another name */
 
 int volume_check_name_is_free(struct plan *p, const char *name, struct errmsg *why)
 {

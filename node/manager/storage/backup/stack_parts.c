@@ -15,7 +15,7 @@
 
 /* --- Beginning */
 
-static int check_version(const struct node *n, struct errmsg *why)
+int part_check_node(const struct node *n, struct errmsg *why)
 {
     return n == NULL || node_has(&n->description, CAPABILITY_STACK_BACKUPS)
                ? 0
@@ -95,7 +95,7 @@ static int check_volume(const struct plan *p, const struct stack *st, const stru
     if (volume_check_begin(p->store, v, ACTIVITY_BACKUP, why) < 0 ||
         backup_check_source(p, v, why) < 0)
         return ERR_UNAVAILABLE;
-    return check_version(plan_get_node(p, &v->node_id), why);
+    return part_check_node(plan_get_node(p, &v->node_id), why);
 }
 
 /* Returns a number that identifies the group of `v`. A group consists of volumes that tasks mount
@@ -244,6 +244,21 @@ void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum 
     }
 }
 
+/* A backup that became the newest now would give the volume that is restored next another moment. */
+int parts_check_restores(const struct plan *p, const struct stack_saving *saving,
+                         struct errmsg *why)
+{
+    for (size_t i = 0; i < saving->volumes.count; i++) {
+        const struct volume *v = volume_named(p, saving->volumes.items[i].name);
+
+        if (v != NULL && volume_is_restored(v) &&
+            (str_is_empty(v->backup.job->command.snapshot) || part_replaces(v->backup.job)))
+            return errmsg_set(why, ERR_CONFLICT, "it was cancelled by a restore of volume %s",
+                              v->name);
+    }
+    return 0;
+}
+
 /* Returns 0 while any volume's backup job is running, 1 once all have ended, or ERR_CONFLICT if
  * one has failed. A job that has disappeared without a result counts as ended. If that job saved
  * nothing, the stack's backup fails later, when the leader looks for the job's snapshot. */
@@ -263,10 +278,12 @@ int part_check(const struct plan *p, const struct backup_job *job, const struct 
     const struct id *whole = &job->command.part.of;
     struct store_iter it;
 
+    if (part_replaces(job))
+        return part_check_node(n, why);
     STORE_EACH (&it, p->store, OBJECT_STACK, struct stack, st)
         if (id_equal(&st->backups.saving.id, whole) ||
             (st->deploy.data.phase == DATA_FETCHING && id_equal(&st->deploy.data.id, whole)))
-            return check_version(n, why);
+            return part_check_node(n, why);
     return errmsg_set(
         why, ERR_CONFLICT,
         "the stack's backup or restore ended before this volume's data was fully copied");

@@ -3,6 +3,9 @@
  *
  * A "part" is the job for one volume. It cannot outlast the stack's backup or restore.
  *
+ * A "replacement" restores the volumes of a stack that exists. Its parts are one set, also across
+ * nodes, and need no record in the stack. They name no receiving stack in `part.stack`.
+ *
  * The functions with "await" in their names do not block. They return 1 when the work is done, 0
  * while it is in progress, and ERR_UNAVAILABLE if it is held up by a problem that may be
  * temporary. */
@@ -23,9 +26,15 @@ NODISCARD int parts_begin(struct plan *p, const struct stack *st, struct stack_s
 NODISCARD int parts_await_barrier(const struct plan *p, const struct stack_saving *saving,
                                   enum barrier barrier, struct errmsg *why);
 void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum barrier barrier);
+/* Fails if a volume of the backup is being restored from the stack's newest backup, or by a
+ * replacement. */
+NODISCARD int parts_check_restores(const struct plan *p, const struct stack_saving *saving,
+                                   struct errmsg *why);
 NODISCARD int parts_await_end(const struct plan *p, const struct stack_saving *saving,
                               struct errmsg *why);
 
+/* Fails if the node's version is too old for a part. Accepts NULL. */
+NODISCARD int part_check_node(const struct node *n, struct errmsg *why);
 /* Checks that a volume's job may continue on node `n`. Fails if:
  * - the backup or restore of the whole stack has ended; or
  * - `n` was downgraded to a version without stack backups. */
@@ -44,5 +53,15 @@ NODISCARD int part_check_target(struct plan *p, const char *volume, const char *
  * create. */
 NODISCARD int part_await_fetch(struct plan *p, struct stack *st, const struct stack_content *wanted,
                                struct saved_volume *part, struct errmsg *why);
+
+/* --- Replacing: backup_requests.c */
+
+bool part_replaces(const struct backup_job *job);
+
+/* Begins a replacement, for `volumes` from the backup of `taken_at`. With NULL for `settings` it
+ * only checks. After that, and after an error, the caller must discard the plan `p`. */
+NODISCARD int parts_replace(struct plan *p, const struct saved_volume_list *volumes,
+                            wall_ns taken_at, const struct backup_settings *settings,
+                            struct errmsg *why);
 
 #endif /* NODE_MANAGER_STORAGE_BACKUP_STACK_PARTS_H */

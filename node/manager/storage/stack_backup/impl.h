@@ -72,6 +72,20 @@ NODISCARD int manifest_add_references(const struct store *s, const struct servic
 NODISCARD int omissions_record(const struct store *s, const struct service_spec *spec,
                                struct stack_manifest *m);
 
+/* --- restore.c */
+
+/* Adds the request's password and credentials to the manifest, as temporary secrets. */
+NODISCARD int restore_add_keys(struct admit *a, struct restore *r);
+struct backup_settings restore_settings(struct restore *r); /* with those secrets; borrows */
+/* Compares two passwords or two sets of credentials. White space is ignored, because a password
+ * manager may have changed the line endings. */
+bool restore_is_same_key(const struct bytes *a, const struct bytes *b);
+
+/* --- replace.c: as admit_restore_begin() and admit_restore_step(), for a stack that exists */
+
+NODISCARD int restore_begin_replacing(struct admit *a, struct restore *r);
+NODISCARD int restore_step_replacing(struct admit *a, struct restore *r);
+
 /* --- adapt.c: both change the manifest of a restore, and add warnings to its answer */
 
 NODISCARD int adapt_to_copy(struct restore *r, struct errmsg *why);

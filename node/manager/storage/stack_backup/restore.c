@@ -3,7 +3,7 @@
  * The last step begins a deploy, which fetches the volumes (see data.c).
  *
  * Invariant: a restore changes no existing network, secret, config or volume, except those left by
- * a failed restore. */
+ * a failed restore. replace.c has the restore that a user asks to replace a stack's data. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,6 +129,21 @@ static int add_key(struct admit *a, struct restore *r, const struct bytes *data,
         &(struct secret_spec){ .name = name, .labels = { &label, 1 }, .data = *data });
 }
 
+int restore_add_keys(struct admit *a, struct restore *r)
+{
+    const int rc = add_key(a, r, &r->request->password, r->password);
+
+    return rc < 0 ? rc : add_key(a, r, &r->request->credentials, r->credentials);
+}
+
+struct backup_settings restore_settings(struct restore *r)
+{
+    return (struct backup_settings){ .repository = r->request->repository,
+                                     .password = r->password,
+                                     .credentials = r->credentials,
+                                     .host_key = r->request->host_key };
+}
+
 static size_t skip_space(const struct bytes *b, size_t at)
 {
     while (at < b->len && b->ptr[at] <= ' ')
@@ -136,9 +151,7 @@ static size_t skip_space(const struct bytes *b, size_t at)
     return at;
 }
 
-/* Compares two passwords or two sets of credentials. White space is ignored, because a password
- * manager may have changed the line endings. */
-static bool is_same_key(const struct bytes *a, const struct bytes *b)
+bool restore_is_same_key(const struct bytes *a, const struct bytes *b)
 {
     size_t i = skip_space(a, 0), k = skip_space(b, 0);
 
@@ -154,7 +167,7 @@ static int prefer_key(const struct stack_manifest *m, struct str_map *labels, co
 {
     for (size_t i = 0; i < m->secrets.count; i++)
         if (strcmp(m->secrets.items[i].name, str_or_empty(str_map_get(labels, label))) == 0 &&
-            !is_same_key(&m->secrets.items[i].data, given))
+            !restore_is_same_key(&m->secrets.items[i].data, given))
             return str_map_set(labels, label, secret);
     return 0;
 }
@@ -216,12 +229,17 @@ static int adapt(struct admit *a, struct restore *r)
     if (rc == 0)
         rc = warn_of_other_repository(r);
     if (rc == 0)
-        rc = add_key(a, r, &r->request->password, r->password);
-    if (rc == 0)
-        rc = add_key(a, r, &r->request->credentials, r->credentials);
+        rc = restore_add_keys(a, r);
     for (size_t i = 0; rc == 0 && i < m->services.count; i++)
         rc = prefer_given_keys(r, m->services.items[i].spec);
     return rc < 0 ? rc : adapt_to_nodes(a->store, r);
+}
+
+static bool is_deploying(const struct admit *a, const char *name)
+{
+    const struct stack *st = stack_named(a->store, name);
+
+    return st != NULL && stack_is_deploying(st);
 }
 
 int admit_restore_begin(struct admit *a, struct restore *r)
@@ -232,7 +250,12 @@ int admit_restore_begin(struct admit *a, struct restore *r)
 
     if (rc < 0 || (rc = check_stack_name(a, r->answer->stack)) < 0)
         return rc;
-    if ((begun = find_begun(a, r)) != NULL) {
+    begun = find_begun(a, r);
+    r->replaces = r->request->replaces && (begun == NULL || begun->state == OUTCOME_DONE) &&
+                  check_stack_is_new(a, r->answer->stack) == ERR_CONFLICT;
+    if (r->replaces)
+        return restore_begin_replacing(a, r);
+    if (begun != NULL) {
         r->answer->revision = begun->number;
         r->answer->time = begun->data_at;
         return begun->state == OUTCOME_DONE
@@ -244,8 +267,12 @@ int admit_restore_begin(struct admit *a, struct restore *r)
     }
     r->answer->time = r->manifest->taken_at;
     rc = check_managers_have(a, CAPABILITY_STACK_BACKUPS, "restores of stacks");
-    if (rc == 0)
-        rc = check_stack_is_new(a, r->answer->stack);
+    if (rc == 0 && (rc = check_stack_is_new(a, r->answer->stack)) == ERR_CONFLICT &&
+        str_is_empty(r->request->as) && !is_deploying(a, r->answer->stack))
+        return refuse(a, rc,
+                      "stack %s exists; --replace puts the backup's data into its volumes, and "
+                      "--as restores a copy under another name",
+                      r->answer->stack);
     if (rc == 0)
         rc = adapt(a, r);
     for (size_t i = 0; rc == 0 && manifest_part_at(r->manifest, i, &part); i++)
@@ -262,10 +289,7 @@ static int begin_deploy(struct admit *a, struct restore *r)
 {
     const char *name = r->answer->stack;
     const struct stack *st = stack_named(a->store, name);
-    struct backup_settings keys = { .repository = r->request->repository,
-                                    .password = r->password,
-                                    .credentials = r->credentials,
-                                    .host_key = r->request->host_key };
+    struct backup_settings keys = restore_settings(r);
     const struct clone_source source = {
         .stack = r->manifest->stack,
         .fetch = &(struct stack_fetch){ .settings = &keys, .volumes = r->manifest->volumes },
@@ -300,6 +324,8 @@ int admit_restore_step(struct admit *a, struct restore *r)
     struct id id;
     int rc;
 
+    if (r->replaces)
+        return restore_step_replacing(a, r);
     r->answer->revision = begun == NULL ? 0 : begun->number;
     if (begun != NULL) /* an earlier, identical request has begun the deploy */
         return 0;

@@ -143,6 +143,8 @@ static int await_barrier(struct backup_pass *b, struct plan *p, enum barrier bar
 
 static int await_phase(struct backup_pass *b, struct plan *p, struct errmsg *why)
 {
+    if (parts_check_restores(p, &b->st.backups.saving, why) < 0)
+        return ERR_CONFLICT;
     switch (b->st.backups.saving.phase) {
     case SAVING_WAITING:
         return await_volumes(b, p, why);

@@ -125,6 +125,8 @@ int catalog_request_complete(const struct store *s, struct catalog_request *r, s
         return errmsg_set(why, ERR_INVALID,
                           "--egress and --schedules apply only when a stack is restored as a "
                           "copy; give the copy another name with --as");
+    if (r->replaces && !str_is_empty(r->as))
+        return errmsg_set(why, ERR_INVALID, "--replace cannot be combined with --as");
     if (str_is_empty(r->repository) && r->password.len + r->credentials.len == 0 &&
         str_is_empty(r->host_key) && st != NULL && st->backups.settings != NULL)
         return catalog_request_take_keys(s, st->backups.settings, r, why);

@@ -95,13 +95,15 @@ void trial_each_leftover(const struct store *s,
                          void (*each)(void *ctx, const struct node *n, const char *volume),
                          void *ctx);
 
-/* --- A restore. It is a deploy whose parts have to be created first, one transaction after the other. */
+/* --- A restore. It is a deploy whose parts have to be created first, one transaction after the other.
+ * If it replaces the data of a stack that exists, it is a set of jobs on the volumes instead. */
 
 struct restore {
     const struct catalog_request *request;
     /* admit_restore_begin() adapts the manifest in place for the deploy. */
     struct stack_manifest *manifest;
-    struct catalog_answer *answer; /* answer->revision is set once the deploy has begun */
+    struct catalog_answer *answer;
+    bool replaces; /* set by admit_restore_begin() */
     /* A random key, used if the restore has to create the HTTPS proxy. */
     char proxy_key[2 * HTTPS_KEY_LEN + 1];
     /* The names of the temporary secrets that hold the repository's password and credentials; set
@@ -109,12 +111,17 @@ struct restore {
     char password[48], credentials[48];
 };
 
+static inline bool restore_has_begun(const struct restore *r)
+{
+    return r->answer->revision != 0 || r->answer->operations.count > 0;
+}
+
 /* Validates and prepares a restore, without changing the cluster's state. Refuses the restore if
  * the checks show that it would fail. If an earlier request has already begun the same restore,
- * sets r->answer->revision to that restore's stack revision. */
+ * r->answer names that restore. */
 NODISCARD int admit_restore_begin(struct admit *a, struct restore *r);
-/* Appends the changes for the next step of the restore. Call it once per transaction, until the
- * last step sets r->answer->revision. */
+/* Appends the changes for the next step of the restore. Call it once per transaction, until
+ * restore_has_begun(). */
 NODISCARD int admit_restore_step(struct admit *a, struct restore *r);
 
 #endif /* NODE_MANAGER_STORAGE_STACK_BACKUP_STACK_BACKUP_H */

@@ -93,7 +93,7 @@ int site_restore(struct catalog_request r)
     fields_deinit(&catalog_answer_type, &site.answer);
     assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);
     rc = world_apply(&site.w, admit_restore_begin(world_admit(&site.w), &restore));
-    while (rc == 0 && site.answer.revision == 0)
+    while (rc == 0 && !restore_has_begun(&restore))
         rc = world_apply(&site.w, admit_restore_step(world_admit(&site.w), &restore));
     fields_deinit(&stack_manifest_type, &m);
     return rc;

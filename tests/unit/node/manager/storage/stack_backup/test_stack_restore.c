@@ -1,4 +1,4 @@
-/* A restore fills the volumes first and opens the ports last. It can be repeated, and replaces nothing. */
+/* A restore fills the volumes first and opens the ports last. It can be repeated, and replaces nothing unasked. */
 #include <string.h>
 
 #include "base/err.h"
@@ -192,6 +192,122 @@ TEST(test_backups_continue_with_a_newer_key_of_the_request)
     fields_deinit(&catalog_request_type, &in_use);
 }
 
+/* --- Replacing the data of a running stack */
+
+static int replace(void)
+{
+    return site_restore((struct catalog_request){ .replaces = true });
+}
+
+static void assert_steps(enum backup_step step)
+{
+    assert_int_equal(claim_of(&site.w, "s_a")->backup.job->step, step);
+    assert_int_equal(claim_of(&site.w, "s_b")->backup.job->step, step);
+}
+
+static size_t running_tasks(void)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, site.w.store, OBJECT_TASK, struct task, t)
+        count += t->status.state == TASK_RUNNING;
+    return count;
+}
+
+/* Both volumes have the backup's data, or after an error their former data, and the tasks run. */
+static void assert_replaced(const char *error)
+{
+    static const char *const names[] = { "s_a", "s_b" };
+
+    site_run(30);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        const struct volume_backup *b = &claim_of(&site.w, names[i])->backup;
+
+        assert_null(b->job);
+        assert_int_equal(b->restored_from != 0, error[0] == '\0');
+        assert_non_null(strstr(str_or_empty(b->last_job_error), error));
+    }
+    assert_int_equal(running_tasks(), 2);
+}
+
+static void run_until_installing(void)
+{
+    for (int i = 0; i < 30 && claim_of(&site.w, "s_a")->backup.job->step != BACKUP_INSTALLING; i++)
+        site_run(1);
+    assert_steps(BACKUP_INSTALLING);
+}
+
+TEST(test_no_task_stops_before_all_is_fetched_or_starts_before_all_is_installed)
+{
+    site.stops_before[1] = BARRIER_READY;
+    assert_int_equal(replace(), 0);
+    assert_int_equal(site.answer.operations.count, 2);
+    site_run(10);
+    assert_steps(BACKUP_FETCHING);
+    assert_int_equal(running_tasks(), 2);
+    assert_int_equal(replace(), 0); /* follows the first request */
+    site.stops_before[1] = BARRIER_NONE;
+    run_until_installing();
+    site.stops_before[1] = BARRIER_READY;
+    change_leader(&site.w);
+    site_run(10);
+    assert_steps(BACKUP_INSTALLING);
+    assert_int_equal(running_tasks(), 0);
+    site.stops_before[1] = BARRIER_NONE;
+    assert_replaced("");
+    assert_int_equal(store_count(site.w.store, OBJECT_SECRET), 2);
+}
+
+TEST(test_a_failed_fetch_replaces_no_volume)
+{
+    site.node_error[1] = "no space left";
+    assert_int_equal(replace(), 0);
+    assert_replaced("no space left");
+}
+
+TEST(test_a_node_that_cannot_install_makes_the_others_return)
+{
+    assert_int_equal(replace(), 0);
+    run_until_installing();
+    site.node_error[1] = "the copy is gone";
+    site_run(1);
+    site.node_error[1] = NULL;
+    assert_true(claim_of(&site.w, "s_a")->backup.job->installation.is_cancelled);
+    assert_int_equal(running_tasks(), 0);
+    assert_replaced("the copy is gone");
+}
+
+TEST(test_other_keys_become_secrets_of_the_replacement)
+{
+    assert_int_equal(site_restore((struct catalog_request){ .replaces = true,
+                                                            .password = { unconst("xy"), 2 } }),
+                     0);
+    assert_non_null(
+        strstr(claim_of(&site.w, "s_a")->backup.job->command.settings.password, "restore-key"));
+    assert_replaced("");
+}
+
+TEST(test_a_replacement_ends_a_backup_that_is_being_recorded)
+{
+    site.is_leader_idle = true;
+    assert_int_equal(site_ask(STACK_WORK_BACKUP), 0);
+    site_run(15);
+    assert_int_equal(site_backups()->saving.phase, SAVING_RECORDING);
+    assert_int_equal(replace(), 0);
+    assert_replaced("");
+    assert_non_null(strstr(site_backups()->error, "cancelled by a restore"));
+}
+
+TEST(test_without_the_stack_a_replacement_is_a_restore)
+{
+    site_replace_cluster(2);
+    assert_int_equal(replace(), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_int_equal(replace(), 0);
+    assert_int_equal(site.answer.operations.count, 2);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -207,6 +323,12 @@ int main(void)
         CASE(test_a_manifest_cannot_name_another_path_or_an_option),
         CASE(test_a_restored_stack_waits_for_its_schedule),
         CASE(test_backups_continue_with_a_newer_key_of_the_request),
+        CASE(test_no_task_stops_before_all_is_fetched_or_starts_before_all_is_installed),
+        CASE(test_a_failed_fetch_replaces_no_volume),
+        CASE(test_a_node_that_cannot_install_makes_the_others_return),
+        CASE(test_other_keys_become_secrets_of_the_replacement),
+        CASE(test_a_replacement_ends_a_backup_that_is_being_recorded),
+        CASE(test_without_the_stack_a_replacement_is_a_restore),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

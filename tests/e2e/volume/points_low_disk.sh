@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # When a disk reaches --disk-min-free, the oldest points of a volume are deleted, and its data stays.
+# A clone does not get that far, and the end of a mirror may use the space of the points.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -26,6 +27,12 @@ services:
 volumes: {db: {}}
 YAML
 in_db() { shoal 1 exec blog_db.1 sh -c "$1"; }
+leave_free() { # MIB, on the holder
+    local ballast=$WORK/$holder/state/ballast
+    rm -f "$ballast"
+    sync -f "$WORK/$holder/state"
+    fallocate -l $(($(df --output=avail -B1 "$WORK/$holder/state" | tail -n 1) - $1 * 1024 * 1024)) "$ballast"
+}
 
 for days in 1 2 3; do # each deploy takes a point
     DAYS=$days expect_exit 0 shoal 1 stack deploy blog
@@ -38,8 +45,23 @@ oldest=$(printf '%s\n' "${points[@]}" | sort -V | head -n 1)
 [ ${#points[@]} -ge 2 ] || fail "the volume has only ${points[*]}"
 
 say "-- 50 MiB stay free"
-free=$(df --output=avail -B1 "$WORK/$holder/state" | tail -n 1)
-fallocate -l $((free - 50 * 1024 * 1024)) "$WORK/$holder/state/ballast"
+leave_free 50
 expect_within 60 test ! -e "$oldest"
 expect_prints 3 in_db 'cat /db/table'
+
+say "-- a copy of a point stops short of the reserve"
+leave_free 500
+for days in 4 5; do
+    expect_within 60 in_db 'busybox dd if=/dev/urandom of=/db/large bs=1M count=30 conv=notrunc,fsync'
+    expect_within 60 has_points blog_db
+    DAYS=$days expect_exit 0 shoal 1 stack deploy blog
+done
+leave_free 145
+expect_error '[Nn]o space' shoal 1 stack clone blog copy
+
+say "-- the plain files get the space of the points if they need it"
+expect_exit 0 shoal 1 stack rm blog
+leave_free 120
+expect_success 'is a plain volume' shoal 1 volume mirror --off blog_db
+expect_prints 3 cat "$(volumes_of "$holder")/blog_db/_data/table"
 say "the points have made room"

@@ -1,9 +1,11 @@
 /* The copy that an import makes ends up equal to its source. */
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "node/client/stack/import/files.h"
+#include "tests/support/skip.h"
 #include "tests/unit/node/client/cli/support_stack_file.h"
 
 static void shell(const char *dir, const char *script)
@@ -87,6 +89,12 @@ TEST(test_a_bound_link_is_copied_as_its_file)
     shell(dir, "test ! -L to/link; cmp file to/link; rm -r \"$0\"");
 }
 
+static void need_root(void)
+{
+    if (geteuid() != 0)
+        SKIP("needs root, to give files other owners");
+}
+
 TEST(test_files_get_the_owners_that_the_containers_have_seen)
 {
     char dir[] = "/tmp/shoal-import.XXXXXX";
@@ -94,6 +102,7 @@ TEST(test_files_get_the_owners_that_the_containers_have_seen)
     json_auto_t *copies = NULL, *read = NULL, *written = NULL;
     time_t round = 0;
 
+    need_root();
     assert_non_null(mkdtemp(dir));
     copies = parse(path_of("[{'From':'%s/from','To':'%s/to'}]", dir, dir).text);
     read = parse(path_of("[{'From':'%s/from','What':'./from','IsReadOnly':true}]", dir).text);
@@ -124,6 +133,7 @@ TEST(test_a_file_seems_written_if_it_is_newer_than_its_container_or_has_another_
     char dir[] = "/tmp/shoal-import.XXXXXX";
     struct path file;
 
+    need_root();
     assert_non_null(mkdtemp(dir));
     file = path_of("%s/compose.yaml", dir);
     shell(dir, "echo >compose.yaml; echo >key; : >mount-point; touch -d 2020-01-01T00:00:00.5Z "

@@ -41,7 +41,9 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     /* Carries the socket of an incoming connection from the volume's mirror. */                 \
     E(MIRROR_CALL_BACK, 9, "call-back")                                                          \
     /* Carries a socket to the volume's other copy. The nodes' daemons relay the traffic. */     \
-    E(MIRROR_RELAY, 10, "relay")
+    E(MIRROR_RELAY, 10, "relay")                                                                 \
+    /* The same for the spare; only for a process that supports one. */                          \
+    E(MIRROR_RELAY_SPARE, 11, "relay-spare")
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
 #define MIRROR_PACKET_FIELDS(X, S)                                                                 \

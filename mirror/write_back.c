@@ -258,7 +258,7 @@ int write_back_run(const char *dir, const char *target, struct errmsg *why)
     w.target = target;
     w.dir = open(dir, O_RDONLY | O_CLOEXEC);
     w.image = w.dir < 0 ? -1 : openat(w.dir, LOCK_FILE, O_WRONLY | O_CLOEXEC);
-    rc = w.image < 0 ? -errno : announce(w.image, clock_mono());
+    rc = w.image < 0 ? -errno : announce(w.image, 0);
     if (rc == -EAGAIN)
         return 0;
     if (rc < 0)

@@ -17,7 +17,7 @@
 NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
 
 /* Returns the time at which the last successful flush began; all earlier writes have been flushed.
- * Until the first flush, returns the time at which the write-back process started. Returns
+ * Until the first flush, returns 0. Returns
  * MONO_NEVER if the copy in `dir` has no write-back process. Never blocks on the volume. */
 mono_ns write_back_progress(const char *dir);
 

@@ -47,9 +47,10 @@
 #define UNSENT_LEN_MAX (int)(128 * KIB)
 #define BATCH_LEN      (128 * KIB)
 
-int network_init(struct network *n, struct replica *r, const uint8_t *secret)
+int network_init(struct network *n, struct replica *r, enum replica_link link,
+                 const uint8_t *secret)
 {
-    *n = (struct network){ .replica = r, .secret = secret, .fd = -1 };
+    *n = (struct network){ .replica = r, .link = link, .secret = secret, .fd = -1 };
     for (size_t i = 0; i < WAY_COUNT; i++)
         n->handshakes[i].fd = -1;
     buf_init(&n->in, IN_LEN);
@@ -123,7 +124,7 @@ void network_write(struct network *n)
         buf_consume(&n->out, (size_t)rc);
         n->is_urgent = n->out.len > 0;
     } else if (rc != ERR_FULL) {
-        replica_disconnect(n->replica);
+        replica_disconnect(n->replica, n->link);
     }
 }
 
@@ -155,14 +156,14 @@ static void read_records(struct network *n)
 
         rc = record_open(&n->receive, n->in.ptr + at + 2, len);
         if (rc == 0)
-            replica_receive(n->replica, slice_of(n->in.ptr + at + 2, len - NOISE_TAG_LEN));
+            replica_receive(n->replica, n->link, slice_of(n->in.ptr + at + 2, len - NOISE_TAG_LEN));
         if (n->fd < 0)
             return;
         at += 2 + len;
     }
     buf_consume(&n->in, at);
     if (rc < 0)
-        replica_disconnect(n->replica);
+        replica_disconnect(n->replica, n->link);
 }
 
 /* --- Handshakes. Their messages are short, so the socket takes each whole. */
@@ -211,7 +212,7 @@ static int begin_noise(struct network *n, struct handshake *h, const uint8_t *no
                     &(struct noise_config){
                         NOISE_KK, h->is_of_holder ? NOISE_RESPONDER : NOISE_INITIATOR,
                         slice_of(prologue, sizeof(prologue) - (nonce == NULL ? NONCE_LEN : 0)),
-                        n->secret, ephemeral, replica_peer(n->replica)->key });
+                        n->secret, ephemeral, replica_peer(n->replica, n->link)->key });
     h->len = 0;
     h->stage = h->is_of_holder ? AWAITS_OFFER : AWAITS_ANSWER;
     return rc < 0 || h->is_of_holder
@@ -264,8 +265,13 @@ bool network_is_relayed(const struct network *n)
 
 static bool holder_takes(const struct network *n, enum network_way way)
 {
-    return replica_wants_to_dial(n->replica) ||
+    return replica_wants_to_dial(n->replica, n->link) ||
            (network_is_relayed(n) && n->is_of_holder && way != WAY_RELAYED);
+}
+
+bool network_awaits_call(const struct network *n)
+{
+    return holder_takes(n, WAY_ACCEPTED);
 }
 
 static void begin_accepted(struct network *n, enum network_way way, int fd, bool is_of_holder)
@@ -288,7 +294,7 @@ void network_accept_holder(struct network *n, int fd)
 
 void network_accept_mirror(struct network *n, int fd)
 {
-    if (holder_takes(n, WAY_ACCEPTED))
+    if (network_awaits_call(n))
         begin_accepted(n, WAY_ACCEPTED, fd, /*is_of_holder=*/true);
     else
         fd_close(fd);
@@ -296,7 +302,7 @@ void network_accept_mirror(struct network *n, int fd)
 
 void network_accept_relay(struct network *n, int fd)
 {
-    if (replica_is_holder(n->replica) && !holder_takes(n, WAY_RELAYED))
+    if ((replica_is_holder(n->replica) || n->link == LINK_SPARE) && !holder_takes(n, WAY_RELAYED))
         fd_close(fd);
     else
         begin_accepted(n, WAY_RELAYED, fd, replica_is_holder(n->replica));
@@ -338,10 +344,10 @@ static int read_offer(struct network *n, enum network_way way)
         return rc;
     h = detach_handshake(n, way);
     if (holder_takes(n, way)) {
-        replica_disconnect(n->replica);
+        replica_disconnect(n->replica, n->link);
         answer[0] = (uint8_t)MIN(answer[0], REPLICA_PROTOCOL);
         randombytes_buf(salt, sizeof(salt));
-        replica_greet(n->replica, answer[0], salt, answer + 1);
+        replica_greet(n->replica, n->link, answer[0], salt, answer + 1);
         rc = send_handshake(&h, slice_of(answer, sizeof(answer)));
         take_connection(n, &h, way);
     }
@@ -377,7 +383,7 @@ static int send_preface(struct network *n, struct handshake *h)
     int rc;
 
     memcpy(be_put(preface, h->is_of_holder ? RECORD_MIRROR_MARK : RECORD_HOLDER_MARK, 2),
-           replica_peer(n->replica)->id.text, ID_LEN);
+           replica_peer(n->replica, n->link)->id.text, ID_LEN);
     rc = send_whole(h->fd, preface, sizeof(preface));
     h->stage = AWAITS_NONCE;
     return rc == 0 && h->is_of_holder ? begin_noise(n, h, NULL) : rc;
@@ -407,8 +413,8 @@ static int continue_handshake(struct network *n, enum network_way way)
 static bool may_dial(const struct network *n)
 {
     return n->handshakes[WAY_DIALLED].fd < 0 && n->addresses.count > 0 &&
-           (replica_wants_to_dial(n->replica) || replica_misses_holder(n->replica) ||
-            network_is_relayed(n));
+           (replica_wants_to_dial(n->replica, n->link) ||
+            (n->link == LINK_PEER && replica_misses_holder(n->replica)) || network_is_relayed(n));
 }
 
 mono_ns network_prepare(const struct network *n, struct pollfd out[NETWORK_POLLS])

@@ -29,6 +29,7 @@ struct handshake {
 
 struct network {
     struct replica *replica;
+    enum replica_link link;
     const uint8_t *secret;
     struct str_list addresses; /* the addresses of the other copy's node; the caller sets them */
     int dial_error;            /* the error of the last attempt to connect */
@@ -48,11 +49,14 @@ struct network {
 
 /* Initialises `n`, which borrows `r` and `secret` for the life of the process. Returns 0 or
  * -ENOMEM. */
-NODISCARD int network_init(struct network *n, struct replica *r, const uint8_t *secret);
+NODISCARD int network_init(struct network *n, struct replica *r, enum replica_link link,
+                           const uint8_t *secret);
 /* The next three functions take ownership of the socket. */
 void network_accept_holder(struct network *n, int fd);
 void network_accept_mirror(struct network *n, int fd);
 void network_accept_relay(struct network *n, int fd);
+/* Whether a holder would take a connection that the other copy has dialled. */
+bool network_awaits_call(const struct network *n);
 bool network_is_relayed(const struct network *n);
 
 /* Fills in the descriptors to poll. Returns the time by which to call network_read() even without

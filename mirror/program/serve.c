@@ -48,7 +48,7 @@
 #define SAVED_GROUPS 16384
 
 enum {
-    AT_DEVICE = NETWORK_POLLS,
+    AT_DEVICE = LINK_COUNT * NETWORK_POLLS,
     AT_DISK,
     AT_LISTENER,
     AT_CLIENTS,
@@ -67,7 +67,7 @@ static struct {
     struct point_log *points;
     uint8_t (*bitmaps)[MIRROR_MARKS_LEN];
     struct replica *replica;
-    struct network network;
+    struct network networks[LINK_COUNT];
     struct client clients[CLIENTS_MAX];
     mono_ns step_at;
     bool departs, exits;
@@ -128,19 +128,31 @@ static void keep(UNUSED void *ctx, uint64_t offset, struct slice data)
     mirror_image_keep(&server.image, offset, data);
 }
 
-static void send_message(UNUSED void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+static void send_message(UNUSED void *ctx, enum replica_link link,
+                         const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
 {
-    network_send(&server.network, head, data);
+    network_send(&server.networks[link], head, data);
 }
 
-static bool can_send(UNUSED void *ctx)
+static bool can_send(UNUSED void *ctx, enum replica_link link)
 {
-    return network_can_send(&server.network);
+    return network_can_send(&server.networks[link]);
 }
 
-static void disconnect(UNUSED void *ctx)
+static void disconnect(UNUSED void *ctx, enum replica_link link)
 {
-    network_disconnect(&server.network);
+    network_disconnect(&server.networks[link]);
+}
+
+static void exchange_links(UNUSED void *ctx)
+{
+    struct network of_mirror = server.networks[LINK_PEER];
+
+    server.networks[LINK_PEER] = server.networks[LINK_SPARE];
+    server.networks[LINK_PEER].link = LINK_PEER;
+    server.networks[LINK_SPARE] = of_mirror;
+    server.networks[LINK_SPARE].link = LINK_SPARE;
+    sodium_memzero(&of_mirror, sizeof(of_mirror));
 }
 
 static void detach(UNUSED void *ctx)
@@ -163,14 +175,30 @@ static void release(UNUSED void *ctx, struct slice memory)
 
 /* --- The daemon */
 
+static void swap_lists(struct str_list *a, struct str_list *b)
+{
+    const struct str_list former = *a;
+
+    *a = *b;
+    *b = former;
+}
+
 static void take_command(struct client *c, struct mirror_command *command)
 {
-    const struct str_list former = server.network.addresses;
-
-    server.network.addresses = command->addresses;
-    command->addresses = former;
     replica_command(server.replica, command);
+    swap_lists(&server.networks[LINK_PEER].addresses, &command->addresses);
+    swap_lists(&server.networks[LINK_SPARE].addresses, &command->spare_addresses);
     c->has_asked = true;
+}
+
+/* A copy that dials its holder does not say who it is. A wrong guess fails the handshake, and it dials again. */
+static struct network *guess_caller(void)
+{
+    const bool is_spare =
+        network_awaits_call(&server.networks[LINK_SPARE]) &&
+        (!network_awaits_call(&server.networks[LINK_PEER]) || randombytes_uniform(2) == 0);
+
+    return &server.networks[is_spare ? LINK_SPARE : LINK_PEER];
 }
 
 static void read_client(struct client *c)
@@ -184,11 +212,13 @@ static void read_client(struct client *c)
         return;
     }
     if (packet.kind == MIRROR_CONNECTION && fd >= 0)
-        network_accept_holder(&server.network, fd);
+        network_accept_holder(&server.networks[LINK_PEER], fd);
     else if (packet.kind == MIRROR_CALL_BACK && fd >= 0)
-        network_accept_mirror(&server.network, fd);
+        network_accept_mirror(guess_caller(), fd);
     else if (packet.kind == MIRROR_RELAY && fd >= 0)
-        network_accept_relay(&server.network, fd);
+        network_accept_relay(&server.networks[LINK_PEER], fd);
+    else if (packet.kind == MIRROR_RELAY_SPARE && fd >= 0)
+        network_accept_relay(&server.networks[LINK_SPARE], fd);
     else if (packet.kind == MIRROR_ATTACH && fd >= 0)
         device_attach(server.replica, fd);
     else
@@ -218,11 +248,15 @@ static void inform(struct client *c)
     struct mirror_status s = replica_status(server.replica);
 
     s.is_attached = device_is_attached();
-    s.dial_error = s.is_serving ? server.network.dial_error : 0;
-    s.is_relayed = network_is_relayed(&server.network);
-    if (!c->has_asked && s.wish == c->told.wish && s.is_attached == c->told.is_attached &&
-        s.is_connected == c->told.is_connected && s.is_behind == c->told.is_behind &&
-        s.comparison == c->told.comparison && s.points.current == c->told.points.current &&
+    s.dial_error = s.is_serving ? server.networks[LINK_PEER].dial_error : 0;
+    s.is_relayed = network_is_relayed(&server.networks[LINK_PEER]);
+    if (replica_wants_to_dial(server.replica, LINK_SPARE))
+        s.spare.dial_error = server.networks[LINK_SPARE].dial_error;
+    s.spare.is_relayed = network_is_relayed(&server.networks[LINK_SPARE]);
+    if (!c->has_asked && s.wish == c->told.wish && s.spare.wish == c->told.spare.wish &&
+        s.is_attached == c->told.is_attached && s.is_connected == c->told.is_connected &&
+        s.is_behind == c->told.is_behind && s.comparison == c->told.comparison &&
+        s.points.current == c->told.points.current &&
         s.points.mark_served == c->told.points.mark_served &&
         s.points.lacks_past == c->told.points.lacks_past)
         return;
@@ -252,8 +286,10 @@ static void end_requests(void)
 static void read_events(void)
 {
     struct pollfd polls[POLLS];
-    const mono_ns now = clock_mono(), dial_at = network_prepare(&server.network, polls);
-    const mono_ns wake_at = MAX(MIN(dial_at, server.step_at), now);
+    const mono_ns now = clock_mono(), dial_at = network_prepare(&server.networks[LINK_PEER], polls);
+    const mono_ns dial_spare_at =
+        network_prepare(&server.networks[LINK_SPARE], polls + NETWORK_POLLS);
+    const mono_ns wake_at = MAX(MIN(MIN(dial_at, dial_spare_at), server.step_at), now);
     struct client *vacant = NULL;
 
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
@@ -267,7 +303,8 @@ static void read_events(void)
         return;
     if (polls[AT_DISK].revents != 0)
         end_requests();
-    network_read(&server.network, polls);
+    network_read(&server.networks[LINK_PEER], polls);
+    network_read(&server.networks[LINK_SPARE], polls + NETWORK_POLLS);
     if (polls[AT_DEVICE].revents != 0)
         device_read();
     for (size_t i = 0; i < CLIENTS_MAX; i++)
@@ -281,11 +318,15 @@ static void read_events(void)
  * replica is stepped again, because it may have been waiting for that room. */
 static void step(void)
 {
-    for (bool was_full = true; was_full;) {
+    for (bool has_new_room = true; has_new_room;) {
         server.step_at = replica_step(server.replica, clock_mono());
-        was_full = !network_can_send(&server.network);
-        network_write(&server.network);
-        was_full = was_full && network_can_send(&server.network);
+        has_new_room = false;
+        for (struct network *n = server.networks; n < server.networks + LINK_COUNT; n++) {
+            const bool was_full = !network_can_send(n);
+
+            network_write(n);
+            has_new_room = has_new_room || (was_full && network_can_send(n));
+        }
     }
     /* Start the local disk I/O only after sending to the mirror. Both then work in parallel, and
      * the slower one, the mirror, has a head start. */
@@ -361,7 +402,8 @@ static int open_replica(const char *dir)
                                           .disconnect = disconnect,
                                           .detach = detach,
                                           .wall_time = wall_time,
-                                          .release = release };
+                                          .release = release,
+                                          .exchange_links = exchange_links };
     struct replica_config cfg = { .io = &io,
                                   .sector_len = MIRROR_SECTOR_LEN,
                                   .block_sectors = BLOCK_SECTORS,
@@ -392,7 +434,9 @@ static int open_replica(const char *dir)
     memcpy(cfg.key, server.image.key, sizeof(cfg.key));
     if (rc == 0)
         rc = replica_new(&cfg, &server.replica);
-    return rc < 0 ? rc : network_init(&server.network, server.replica, server.image.header.secret);
+    for (enum replica_link link = 0; link < LINK_COUNT && rc == 0; link++)
+        rc = network_init(&server.networks[link], server.replica, link, server.image.header.secret);
+    return rc;
 }
 
 /* Returns whether this process is a mirror that has announced its shutdown but is still connected

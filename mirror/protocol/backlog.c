@@ -212,7 +212,7 @@ static enum readiness apply_first(struct replica *r)
     if (r->is_serving)
         r->applied += holder_apply_write(r, &e, now);
     else if (!mirror_apply(r, &e))
-        replica_disconnect(r);
+        replica_disconnect(r, LINK_PEER);
     free_entry(r, &e);
     return READY;
 }

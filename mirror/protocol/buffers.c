@@ -12,9 +12,10 @@
 
 static size_t pool_sectors(const struct replica_config *cfg, enum pool_name pool)
 {
-    /* The background pool holds COMPARE_WINDOW extents for comparisons, plus four more: one for
+    /* The background pool holds COMPARE_WINDOW extents for each connection's comparison, plus four more: one for
      * computing checksums, and three as room for small reads. */
-    const size_t background = (COMPARE_WINDOW + 4) * cfg->extent_blocks * cfg->block_sectors;
+    const size_t background =
+        (LINK_COUNT * COMPARE_WINDOW + 4) * cfg->extent_blocks * cfg->block_sectors;
 
     return pool == POOL_BACKGROUND ? background : cfg->queue_len / cfg->sector_len;
 }

@@ -80,6 +80,7 @@ void checksums_init(struct replica *r)
     c->of_zeros = checksum_of(r, r->block);
     c->summed_extents = r->cfg.state.summed_extents;
     bits_copy(c->stale, r->cfg.bitmaps[BITMAP_DIRTY], r->cfg.bitmap_len);
+    bits_copy(c->unproven, c->stale, r->cfg.bitmap_len);
     for (size_t i = 0; i < r->cfg.bitmap_len; i++)
         c->stale_count += c->stale[i] == 0 ? 0 : (uint64_t)__builtin_popcount(c->stale[i]);
 }

@@ -5,7 +5,7 @@
  * after the same writes. A window of extents is under way, so that both disks and the link work at once. The procedure
  * has two uses:
  *
- *     catching up         the extents that either replica has marked, when a connection begins
+ *     catching up         the extents that either replica has marked, when a connection begins; for a spare, all
  *     a full comparison   all extents, when the managers ask
  *
  * A full comparison compares an extent a second time after it has sent blocks of it, and after both disks
@@ -25,7 +25,8 @@
  * hashes to `out_hashes`. Returns a bit mask of the blocks that have a damaged sector. The hashes
  * are keyed with the connection's secret salt, so an application cannot craft two different blocks
  * with the same hash. */
-uint64_t compare_hash_extent(struct replica *r, const struct buffer *load, uint8_t *out_hashes)
+uint64_t compare_hash_extent(struct replica *r, const struct session *s, const struct buffer *load,
+                             uint8_t *out_hashes)
 {
     const size_t len = block_len(r);
     uint64_t damaged = 0;
@@ -43,31 +44,43 @@ uint64_t compare_hash_extent(struct replica *r, const struct buffer *load, uint8
         if (is_all_zeros(block, len))
             memset(hash, 0, BLOCK_HASH_LEN);
         else
-            (void)crypto_shorthash_siphashx24(hash, block, len, r->session.salt); /* always 0 */
+            (void)crypto_shorthash_siphashx24(hash, block, len, s->salt); /* always 0 */
     }
     return damaged;
 }
 
-/* Starts to compare the extents of `to_compare`, from `extent` on. */
-void compare_begin(struct replica *r, uint64_t extent)
+static bool is_to_compare(const struct replica *r, const struct session *s, uint64_t extent)
 {
-    struct comparison *c = &r->session.comparison;
+    return s != &r->session || has_bit(r->to_compare, extent);
+}
+
+/* Starts to compare the extents of `to_compare`, from `extent` on. */
+void compare_begin(struct replica *r, struct session *s, uint64_t extent)
+{
+    struct comparison *c = &s->comparison;
 
     *c = (struct comparison){ .next = extent,
                               .end = extent_count(r),
-                              .is_full = r->session.stage == STAGE_CAUGHT_UP };
+                              .is_full = s->stage == STAGE_CAUGHT_UP };
     for (uint64_t i = extent; i < c->end; i++)
-        c->remaining += has_bit(r->to_compare, i);
+        c->remaining += is_to_compare(r, s, i);
 }
 
 /* Releases the comparison's buffers when the connection closes. */
-void compare_abandon(struct replica *r)
+void compare_abandon(struct replica *r, struct session *s)
 {
-    struct comparison *c = &r->session.comparison;
+    struct comparison *c = &s->comparison;
 
     for (size_t i = 0; i < c->count; i++)
         load_release(r, &c->window[i].load);
     load_release(r, &c->checksums_load);
+}
+
+/* Ends a full comparison once the extents that are under way are done. */
+void compare_end_early(struct session *s)
+{
+    s->comparison.remaining = s->comparison.count;
+    s->comparison.is_full = false;
 }
 
 static uint64_t first_unfinished(const struct comparison *c)
@@ -94,10 +107,13 @@ static struct compared_extent *find_extent(struct comparison *c, uint64_t extent
 
 void compare_note_unrepaired(struct replica *r, uint64_t block)
 {
-    struct compared_extent *x = find_extent(&r->session.comparison, block / extent_len(r));
+    for (enum replica_link link = 0; link < LINK_COUNT; link++) {
+        struct compared_extent *x =
+            find_extent(&session_of(r, link)->comparison, block / extent_len(r));
 
-    if (x != NULL)
-        x->unrepaired |= UINT64_C(1) << block % extent_len(r) / block_len(r);
+        if (x != NULL)
+            x->unrepaired |= UINT64_C(1) << block % extent_len(r) / block_len(r);
+    }
 }
 
 /* --- One extent */
@@ -116,55 +132,62 @@ static void end_extent(struct replica *r, struct compared_extent *x)
 /* Starts to repair the next damaged block of extent `x`, or returns false if none is left.
  * `damaged` has a bit for each damaged block. Blocks whose repair has already failed are skipped.
  * After the repair, the extent is read again, because the damage may have been transient. */
-static bool must_repair(struct replica *r, struct compared_extent *x, uint64_t damaged)
+static bool must_repair(struct replica *r, struct session *s, struct compared_extent *x,
+                        uint64_t damaged)
 {
     const uint64_t untried = damaged & ~x->unrepaired;
 
     if (untried == 0)
         return false;
     repair_begin(r, x->extent * extent_len(r) + (uint64_t)__builtin_ctzll(untried) * block_len(r));
+    /* A spare waits for the repair as a read does, so it is filled even if the mirror stays away. */
+    r->repair.has_reader = r->repair.has_reader || s != &r->session;
     load_release(r, &x->load);
     return true;
 }
 
-static void send_hashes(struct replica *r, struct compared_extent *x)
+static void send_hashes(struct replica *r, struct session *s, struct compared_extent *x)
 {
     uint8_t hashes[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN];
-    const uint64_t damaged = compare_hash_extent(r, x->load, hashes);
+    const uint64_t damaged = compare_hash_extent(r, s, x->load, hashes);
 
-    if (!is_connected(r) || must_repair(r, x, damaged))
+    if (!session_is_open(s) || must_repair(r, s, x, damaged))
         return;
-    replica_send(
-        r, (struct message){ .kind = MESSAGE_COMPARE,
-                             .at = x->extent,
-                             .data = slice_of(hashes, r->cfg.extent_blocks * BLOCK_HASH_LEN) });
+    session_send(
+        r, s,
+        (struct message){ .kind = MESSAGE_COMPARE,
+                          .at = x->extent,
+                          .value = s == &r->session && has_bit(r->checksums.unproven, x->extent) &&
+                                   !has_bit(r->recent, x->extent),
+                          .data = slice_of(hashes, r->cfg.extent_blocks * BLOCK_HASH_LEN) });
     x->state = EXTENT_AWAITS_ANSWER;
 }
 
 /* Sends only the undamaged sectors of a block. This is for a mirror of an older release, which
  * would serve a tombstone as data, and which may still have a good copy of the damaged sector. */
-static void send_intact_sectors(struct replica *r, uint64_t offset, uint64_t damaged)
+static void send_intact_sectors(struct replica *r, struct session *s, uint64_t offset,
+                                uint64_t damaged)
 {
     const size_t len = r->cfg.sector_len;
 
     for (size_t i = 0; i < r->cfg.block_sectors; i++)
         if ((damaged >> i & 1) == 0)
-            holder_send_write(r, offset + i * len, slice_of(r->block + i * len, len));
+            holder_send_write(r, s, offset + i * len, slice_of(r->block + i * len, len));
 }
 
-static void send_differing_block(struct replica *r, struct compared_extent *x)
+static void send_differing_block(struct replica *r, struct session *s, struct compared_extent *x)
 {
     const int index = __builtin_ctzll(x->differing);
     const uint64_t offset = x->extent * extent_len(r) + (uint64_t)index * block_len(r);
     const uint64_t damaged = checksums_read(r, x->load, offset, r->block, block_len(r));
 
-    if (!is_connected(r) || (damaged != 0 && must_repair(r, x, UINT64_C(1) << index)))
+    if (!session_is_open(s) || (damaged != 0 && must_repair(r, s, x, UINT64_C(1) << index)))
         return;
-    if (damaged != 0 && r->session.protocol < 2)
-        send_intact_sectors(r, offset, damaged);
+    if (damaged != 0 && s->protocol < 2)
+        send_intact_sectors(r, s, offset, damaged);
     else
-        holder_send_write(r, offset, slice_of(r->block, block_len(r)));
-    if (r->session.comparison.is_full) {
+        holder_send_write(r, s, offset, slice_of(r->block, block_len(r)));
+    if (s->comparison.is_full) {
         x->sent |= UINT64_C(1) << index;
         r->scrub.mended += block_len(r);
         r->scrub.undecided += (x->undecided >> index & 1) * block_len(r);
@@ -173,7 +196,7 @@ static void send_differing_block(struct replica *r, struct compared_extent *x)
     if (x->differing != 0)
         return;
     end_extent(r, x);
-    if (r->session.comparison.is_full) {
+    if (s->comparison.is_full) {
         x->sent_flush = holder_request_flush(r);
         x->state = EXTENT_NEEDS_HASHES;
     }
@@ -190,9 +213,9 @@ static void count_unmended(struct replica *r, const struct compared_extent *x, u
     r->scrub.unmended += len;
 }
 
-static bool receive_differences(struct replica *r, const struct message *m)
+static bool receive_differences(struct replica *r, struct session *s, const struct message *m)
 {
-    struct compared_extent *x = find_extent(&r->session.comparison, m->at);
+    struct compared_extent *x = find_extent(&s->comparison, m->at);
 
     /* Reject an answer that was not expected, or that names a block beyond the extent. */
     if (x == NULL || x->state != EXTENT_AWAITS_ANSWER || m->value >> (r->cfg.extent_blocks - 1) > 1)
@@ -211,25 +234,25 @@ static bool receive_differences(struct replica *r, const struct message *m)
 
 /* --- The window */
 
-static void skip_extents(struct replica *r, uint64_t count)
+static void skip_extents(struct replica *r, struct session *s, uint64_t count)
 {
-    struct comparison *c = &r->session.comparison;
+    struct comparison *c = &s->comparison;
 
     for (; count > 0; count--)
-        c->remaining -= has_bit(r->to_compare, c->next++);
+        c->remaining -= is_to_compare(r, s, c->next++);
 }
 
-bool compare_receive(struct replica *r, const struct message *m)
+bool compare_receive(struct replica *r, struct session *s, const struct message *m)
 {
-    struct comparison *c = &r->session.comparison;
+    struct comparison *c = &s->comparison;
 
     if (m->kind == MESSAGE_DIFFER)
-        return receive_differences(r, m);
+        return receive_differences(r, s, m);
     if (m->kind != MESSAGE_BLANK || c->blank_run == 0 || m->at != c->next ||
         m->value > c->blank_run)
         return false;
-    skip_extents(r, m->value);
-    c->is_peer_written = m->value < c->blank_run && has_bit(r->to_compare, c->next);
+    skip_extents(r, s, m->value);
+    c->is_peer_written = m->value < c->blank_run && is_to_compare(r, s, c->next);
     c->blank_run = 0;
     return true;
 }
@@ -237,12 +260,12 @@ bool compare_receive(struct replica *r, const struct message *m)
 /* Tries to compare the next extents without reading their data. If the holder's checksums show only
  * zeros there, the mirror just has to confirm the same from its own checksums. Returns false if the
  * next extent must be read and hashed instead. */
-static bool ask_about_blanks(struct replica *r)
+static bool ask_about_blanks(struct replica *r, struct session *s)
 {
-    struct comparison *c = &r->session.comparison;
+    struct comparison *c = &s->comparison;
     const uint64_t offset = c->next * extent_len(r), most = MIN(c->end - c->next, BLANK_RUN_MAX);
 
-    if (c->is_full || c->is_peer_written || r->session.protocol < 2)
+    if (c->is_full || c->is_peer_written || s->protocol < 2)
         return false;
     if (!load_checksums(r, POOL_BACKGROUND, &c->checksums_load, offset, extent_len(r)))
         return true;
@@ -252,60 +275,62 @@ static bool ask_about_blanks(struct replica *r)
         return true;
     c->blank_run = checksums_blank_run(r, c->next, most);
     if (c->blank_run > 0)
-        replica_send(
-            r, (struct message){ .kind = MESSAGE_BLANK, .at = c->next, .value = c->blank_run });
+        session_send(
+            r, s, (struct message){ .kind = MESSAGE_BLANK, .at = c->next, .value = c->blank_run });
     return true;
 }
 
-static bool is_leisurely(const struct replica *r)
+static bool is_leisurely(const struct replica *r, const struct session *s)
 {
-    return r->session.comparison.is_full && !r->is_comparison_urgent;
+    return s->comparison.is_full && !r->is_comparison_urgent;
 }
 
-static void fill_window(struct replica *r)
+static void fill_window(struct replica *r, struct session *s)
 {
-    struct comparison *c = &r->session.comparison;
-    const size_t width = is_leisurely(r) ? 1 : is_in_use(r) ? COMPARE_WINDOW / 2 : COMPARE_WINDOW;
+    struct comparison *c = &s->comparison;
+    const size_t width = is_leisurely(r, s) ? 1
+                         : is_in_use(r)     ? COMPARE_WINDOW / 2
+                                            : COMPARE_WINDOW;
 
     while (c->count < width && c->remaining > c->count && c->blank_run == 0) {
         if (r->now < c->continue_at) {
             replica_wake_at(r, c->continue_at);
             return;
         }
-        while (!has_bit(r->to_compare, c->next))
+        while (!is_to_compare(r, s, c->next))
             c->next++;
-        if (ask_about_blanks(r))
+        if (ask_about_blanks(r, s))
             return;
         c->window[c->count] = (struct compared_extent){ .extent = c->next++ };
         (void)load_extent(r, &c->window[c->count++]);
         c->is_peer_written = false;
         /* If the comparison is not urgent, pause after each extent to leave disk time to the
          * application. */
-        if (is_leisurely(r))
+        if (is_leisurely(r, s))
             c->continue_at = r->now + EXTENT_PAUSE_NS;
     }
 }
 
 /* Advances each extent that is being compared. At most one is hashed per call, because hashing
  * delays the application's requests. */
-static void advance_window(struct replica *r)
+static void advance_window(struct replica *r, struct session *s)
 {
-    struct comparison *c = &r->session.comparison;
+    struct comparison *c = &s->comparison;
     bool has_hashed = false;
 
     for (size_t i = 0; i < c->count && !r->repair.is_running; i++) {
         struct compared_extent *x = &c->window[i];
 
-        while (x->state == EXTENT_DIFFERS && !r->repair.is_running && holder_can_send_write(r) &&
+        while (x->state == EXTENT_DIFFERS && !r->repair.is_running && holder_can_send_to(r, s) &&
                load_extent(r, x))
-            send_differing_block(r, x);
-        if (!is_connected(r) || x->state != EXTENT_NEEDS_HASHES ||
-            r->session.common < x->sent_flush || !load_extent(r, x))
+            send_differing_block(r, s, x);
+        if (!session_is_open(s) || x->state != EXTENT_NEEDS_HASHES || s->common < x->sent_flush ||
+            !load_extent(r, x))
             continue;
         if (has_hashed)
             replica_wake_at(r, r->now);
         else
-            send_hashes(r, x);
+            send_hashes(r, s, x);
         has_hashed = true;
     }
     while (c->count > 0 && c->window[0].state == EXTENT_IS_DONE) {
@@ -338,7 +363,7 @@ static void begin_full_comparison(struct replica *r)
         substitutes_remove_refused(r);
     }
     memset(r->to_compare, 0xff, bitmap_used(r));
-    compare_begin(r, r->scrub.next_extent);
+    compare_begin(r, &r->session, r->scrub.next_extent);
     past_begin_check(r);
     replica_wake_at(r, r->now);
 }
@@ -352,32 +377,36 @@ static void end_full_comparison(struct replica *r)
     r->session.comparison.is_full = false;
 }
 
-void compare_step(struct replica *r)
+void compare_step(struct replica *r, struct session *s)
 {
-    struct session *s = &r->session;
     struct comparison *c = &s->comparison;
 
-    advance_window(r);
+    advance_window(r, s);
     if (c->remaining > 0) {
         if (!r->repair.is_running)
-            fill_window(r);
+            fill_window(r, s);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
         /* All differences have been sent. Once the mirror confirms the flush below, the managers
          * may promote it to holder. So from now on, every flush must wait for the mirror, even if
          * the mirror had earlier announced a shutdown (`has_mirror_left`). */
         s->stage = STAGE_CAUGHT_UP;
-        r->has_mirror_left = false;
+        if (s == &r->session) {
+            r->has_mirror_left = false;
+            memset(r->checksums.unproven, 0, bitmap_used(r));
+        } else {
+            r->spare.has_left = false;
+        }
         /* Save a rewind point now on both nodes, so that the mirror can fetch the older points that
          * it has missed. Each point is stored as differences from the next newer one, so fetching
          * must start from a point that both nodes have. */
-        if (past_is_exchanged(r))
+        if (past_is_exchanged(r, s))
             points_take_now(r);
-        points_send_current(r);
+        points_send_current(r, s);
         s->first_whole = holder_request_flush(r);
     } else if (c->is_full) {
         if (substitutes_are_checked(r) && past_end_check(r))
             end_full_comparison(r);
-    } else if (is_full_comparison_due(r)) {
+    } else if (s == &r->session && is_full_comparison_due(r)) {
         begin_full_comparison(r);
     }
 }

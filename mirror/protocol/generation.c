@@ -159,7 +159,7 @@ static bool is_idle_holder(const struct replica *r)
 bool generation_must_inquire(const struct replica *r)
 {
     return is_idle_holder(r) && !r->generations.is_trusted && !r->generations.has_inquired &&
-           mirror_copy_is_made(replica_peer(r));
+           mirror_copy_is_made(replica_peer(r, LINK_PEER));
 }
 
 /* --- When the replicas meet */

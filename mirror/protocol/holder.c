@@ -74,10 +74,15 @@ uint64_t holder_request_flush(struct replica *r)
     r->has_written = false;
     r->requested++;
     note_open_flush(r);
-    if (is_connected(r))
-        replica_send(r, (struct message){ .kind = MESSAGE_FLUSH,
-                                          .at = r->requested,
-                                          .value = r->session.stage == STAGE_CAUGHT_UP });
+    for (enum replica_link link = 0; link < LINK_COUNT; link++) {
+        struct session *s = session_of(r, link);
+
+        if (session_is_open(s))
+            session_send(r, s,
+                         (struct message){ .kind = MESSAGE_FLUSH,
+                                           .at = r->requested,
+                                           .value = s->stage == STAGE_CAUGHT_UP });
+    }
     return r->requested;
 }
 
@@ -90,7 +95,7 @@ uint64_t holder_request_flush(struct replica *r)
 void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
-    r->has_mirror_left = false;
+    r->has_mirror_left = r->spare.has_left = false;
     r->repair = (struct repair){ .count = r->repair.count };
     points_begin(r);
     r->first_flush = holder_request_flush(r);
@@ -125,7 +130,7 @@ uint64_t replica_flushed(const struct replica *r)
 
 bool holder_has_whole_mirror(const struct replica *r)
 {
-    return r->session.stage == STAGE_CAUGHT_UP && r->session.answered >= r->session.first_whole;
+    return session_is_whole(&r->session);
 }
 
 /* Returns whether the managers might regard the mirror as in sync. Either they have said so, or the
@@ -154,22 +159,27 @@ static bool may_go_alone(const struct replica *r)
 /* Decides which flushes have succeeded. If neither branch applies, flushes wait. */
 static void acknowledge(struct replica *r)
 {
+    const uint64_t limit = spare_limit_flushes(r);
+
     /* A mirror with all the data may take over if the holder fails. With such a mirror, a flush
      * succeeds only when both disks have finished it. */
     if (holder_has_whole_mirror(r)) {
         r->offered_in = r->cfg.state.set.version;
         r->whole_at = r->session.heard_at;
-        r->flushed = MAX(r->flushed, r->session.common);
+        r->flushed = MAX(r->flushed, MIN(r->session.common, limit));
     } else if (may_go_alone(r)) {
         DCHECK(r->has_mirror_left ||
                (!r->cfg.state.set.is_in_sync && r->offered_in != r->cfg.state.set.version));
-        r->flushed = r->synced;
+        r->flushed = MAX(r->flushed, MIN(r->synced, limit));
     }
     acknowledge_writes(r);
 }
 
 enum mirror_wish holder_wish(const struct replica *r)
 {
+    /* Managers that know of no spare ignore a wish about it. Any new version ends the wait for it. */
+    if (r->spare.is_forgotten && spare_may_count(r))
+        return WISH_DROP;
     if (!holder_may_count_mirror(r))
         return WISH_NONE;
     /* Flushes are waiting for a mirror that cannot confirm them. Allow it a moment to reconnect,
@@ -192,9 +202,8 @@ enum mirror_wish holder_wish(const struct replica *r)
  * The function tracks when the slower of the two disks last made progress. A slow disk that still
  * makes progress only delays the writers. A mirror older than 0.15.0 does not report its disk's
  * progress, so only its answers to flushes count. */
-static void watch_disks(struct replica *r)
+static void watch_disks(struct replica *r, struct session *s)
 {
-    struct session *s = &r->session;
     const uint64_t common = MIN(r->synced, s->answered);
     const uint64_t progress = s->answered < r->synced ? s->peer_progress : r->queue.progress;
 
@@ -206,25 +215,38 @@ static void watch_disks(struct replica *r)
     if (s->answered < r->synced && r->now - s->moved_at >= MIRROR_LAG_NS) {
         /* Backdate the last contact to the start of the stall, so that holder_wish() asks the
          * managers at once to drop the mirror. */
-        r->whole_at = MIN(r->whole_at, s->moved_at);
-        replica_disconnect(r);
+        if (s == &r->session)
+            r->whole_at = MIN(r->whole_at, s->moved_at);
+        replica_disconnect(r, link_of(r, s));
     }
 }
 
 /* --- Writes */
 
+bool holder_can_send_to(const struct replica *r, const struct session *s)
+{
+    return r->paced_len < r->cfg.sync_every && (!session_is_open(s) || session_can_send(r, s));
+}
+
 bool holder_can_send_write(const struct replica *r)
 {
-    return r->paced_len < r->cfg.sync_every &&
-           (!is_connected(r) || r->cfg.io->can_send(r->cfg.ctx));
+    return holder_can_send_to(r, &r->session) && holder_can_send_to(r, &r->spare.session);
+}
+
+/* Returns the newest flush that is on the disks of all connected copies. */
+static uint64_t synced_everywhere(const struct replica *r)
+{
+    const struct session *spare = &r->spare.session;
+
+    return MIN(is_connected(r) ? r->session.common : r->synced,
+               session_is_open(spare) ? spare->common : r->synced);
 }
 
 /* Requests a flush after every `sync_every` bytes, and holds writers back until the previous such
  * flush is on disk. Without this limit, one sync could take so long that a healthy disk would count as hanging. */
 static void pace(struct replica *r)
 {
-    if (r->paced_len < r->cfg.sync_every ||
-        (is_connected(r) ? r->session.common : r->synced) < r->pace_flush)
+    if (r->paced_len < r->cfg.sync_every || synced_everywhere(r) < r->pace_flush)
         return;
     r->paced_len = 0;
     r->pace_flush = holder_request_flush(r);
@@ -232,15 +254,21 @@ static void pace(struct replica *r)
     replica_wake_at(r, r->now);
 }
 
-void holder_send_write(struct replica *r, uint64_t offset, struct slice data)
+static void send_data(struct replica *r, struct session *s, uint64_t offset, struct slice data)
+{
+    for (size_t at = 0; session_is_open(s) && at < data.len; at += REPLICA_DATA_LEN_MAX)
+        session_send(
+            r, s,
+            (struct message){
+                .kind = MESSAGE_WRITE,
+                .at = offset + at,
+                .data = slice_of(data.ptr + at, MIN(data.len - at, REPLICA_DATA_LEN_MAX)) });
+}
+
+void holder_send_write(struct replica *r, struct session *s, uint64_t offset, struct slice data)
 {
     r->paced_len += data.len;
-    for (size_t at = 0; is_connected(r) && at < data.len; at += REPLICA_DATA_LEN_MAX)
-        replica_send(
-            r, (struct message){
-                   .kind = MESSAGE_WRITE,
-                   .at = offset + at,
-                   .data = slice_of(data.ptr + at, MIN(data.len - at, REPLICA_DATA_LEN_MAX)) });
+    send_data(r, s, offset, data);
 }
 
 bool replica_can_write(const struct replica *r)
@@ -267,21 +295,22 @@ bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
     DCHECK(bits_are_durable(r, BITMAP_MARKS, e->message.at, e->message.data.len));
     if (!points_note_write(r, now) || !checksums_write(r, e))
         return false;
-    r->has_written = true;
+    r->has_written = r->parting.has_written_since = true;
     repair_note_write(r, e->message.at, e->message.data.len);
-    holder_send_write(r, e->message.at, e->message.data);
+    holder_send_write(r, &r->session, e->message.at, e->message.data);
+    send_data(r, &r->spare.session, e->message.at, e->message.data);
     return true;
 }
 
 /* Clears the marks of the extents that were not written since the previous sweep, to keep the next
  * catch-up short. `sweep_flush` covers all writes before that sweep, so those extents are equal on
- * both disks once both replicas have finished that flush. */
+ * both disks once both replicas have finished that flush. It waits for a spare too: see spare.c. */
 static void sweep(struct replica *r)
 {
     uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS];
     struct session *s = &r->session;
 
-    if (r->now < s->sweep_at || s->common < s->sweep_flush)
+    if (r->now < s->sweep_at || synced_everywhere(r) < s->sweep_flush)
         return;
     if (s->sweep_flush != 0 && memcmp(marks, r->recent, bitmap_used(r)) != 0) {
         memcpy(marks, r->recent, bitmap_used(r));
@@ -295,26 +324,37 @@ static void sweep(struct replica *r)
 
 /* --- Events */
 
-static bool receive_ready(struct replica *r, const struct message *m)
+/* Chooses the extents to compare with the mirror. `to_compare` has the mirror's marks, which cover the writes
+ * that it made as the former holder. Returns false once the disk has failed. */
+static bool choose_extents(struct replica *r, const struct message *ready)
 {
     const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS];
 
-    if (!generation_check_own(r, m->value) || !generation_check_mirror(r, m->at))
+    if (ready->at >= r->generations.heard && parting_is_shared(r, ready->data)) {
+        memcpy(r->to_compare, r->recent, bitmap_used(r));
+        return true;
+    }
+    if (!generation_check_mirror(r, ready->at))
         return false;
-    /* Compare what either replica has marked. The peer's marks cover the writes that it made as the
-     * former holder, which may never have arrived here. */
     for (size_t i = 0; i < bitmap_used(r); i++)
         r->to_compare[i] |= marks[i];
-    r->session.stage = STAGE_CATCHING_UP;
-    /* Earlier flushes were not sent on this connection, so do not wait for their answers. This
-     * acknowledges nothing, because the mirror is not whole yet. */
-    r->session.answered = r->requested;
-    points_connected(r);
-    compare_begin(r, 0);
     return true;
 }
 
-static bool receive_greeting(struct replica *r, const struct message *m)
+static bool receive_ready(struct replica *r, struct session *s, const struct message *m)
+{
+    if (!generation_check_own(r, m->value) || (s == &r->session && !choose_extents(r, m)))
+        return false;
+    s->stage = STAGE_CATCHING_UP;
+    /* Earlier flushes were not sent on this connection, so do not wait for their answers. This
+     * acknowledges nothing, because the mirror is not whole yet. */
+    s->answered = r->requested;
+    points_connected(r, s);
+    compare_begin(r, s, 0);
+    return true;
+}
+
+static bool receive_greeting(struct replica *r, struct session *s, const struct message *m)
 {
     if (m->kind == MESSAGE_REFUSED) {
         /* The peer knows a later epoch, so this replica has been replaced as the holder. */
@@ -329,20 +369,30 @@ static bool receive_greeting(struct replica *r, const struct message *m)
         return false;
     if (m->kind == MESSAGE_MARKS && m->at < bitmap_used(r) &&
         m->data.len <= bitmap_used(r) - m->at) {
-        memcpy(r->to_compare + m->at, m->data.ptr, m->data.len);
+        if (s == &r->session)
+            memcpy(r->to_compare + m->at, m->data.ptr, m->data.len);
         return true;
     }
     if (m->kind == MESSAGE_POINT)
-        return points_answer_mirror(r, m);
-    return m->kind == MESSAGE_READY && receive_ready(r, m);
+        return points_answer_mirror(r, s, m);
+    return m->kind == MESSAGE_READY && receive_ready(r, s, m);
 }
 
-bool holder_receive(struct replica *r, const struct message *m)
+static void note_leaving(struct replica *r, const struct session *s)
 {
-    struct session *s = &r->session;
+    if (s == &r->session) {
+        r->has_mirror_left = true;
+        r->dial_at = r->now + SILENCE_NS;
+    } else {
+        r->spare.has_left = true;
+        r->spare.dial_at = r->now + SILENCE_NS;
+    }
+}
 
+bool holder_receive(struct replica *r, struct session *s, const struct message *m)
+{
     if (s->stage == STAGE_GREETED)
-        return receive_greeting(r, m);
+        return receive_greeting(r, s, m);
     switch (m->kind) {
     case MESSAGE_FLUSHED:
         if (m->at <= s->answered || m->at > r->requested)
@@ -351,13 +401,12 @@ bool holder_receive(struct replica *r, const struct message *m)
         return true;
     case MESSAGE_LEAVE:
         /* Closing the connection tells the mirror that its process may exit. */
-        r->has_mirror_left = true;
-        r->dial_at = r->now + SILENCE_NS;
+        note_leaving(r, s);
         return false;
     case MESSAGE_BLOCK:
-        return repair_receive(r, m);
+        return s == &r->session && repair_receive(r, m);
     default:
-        return compare_receive(r, m);
+        return compare_receive(r, s, m);
     }
 }
 
@@ -370,15 +419,17 @@ static void check_invariants(const struct replica *r)
 
 void holder_step(struct replica *r)
 {
-    if (is_connected(r))
-        watch_disks(r);
+    for (enum replica_link link = 0; link < LINK_COUNT; link++)
+        if (session_is_open(session_of(r, link)))
+            watch_disks(r, session_of(r, link));
     acknowledge(r);
     backlog_step(r);
     /* If applied writes are waiting to be flushed, request one flush that covers them all. */
     if (r->is_serving && r->covered < MIN(r->to_flush, r->applied))
         (void)holder_request_flush(r);
-    if (is_connected(r))
-        compare_step(r);
+    for (enum replica_link link = 0; link < LINK_COUNT; link++)
+        if (session_is_open(session_of(r, link)))
+            compare_step(r, session_of(r, link));
     if (r->is_serving)
         repair_step(r);
     if (holder_has_whole_mirror(r))

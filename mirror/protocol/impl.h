@@ -42,14 +42,17 @@ enum message_kind {
     MESSAGE_MARKS = 3,
     /* The mirror has sent its last MESSAGE_MARKS. The two numbers are change counters that reveal a
      * rolled-back disk (see generation.c). `at`: the mirror's shared generation. `value`: the
-     * newest generation that the mirror has received from the holder. */
+     * newest generation that the mirror has received from the holder. `data`: the name of the last
+     * connection's end (parting.c), or nothing. */
     MESSAGE_READY = 4,
     MESSAGE_WRITE = 5, /* write `data` to the disk image at offset `at` */
     /* Asks the mirror to flush. `at`: the flush's sequence number. `value`: 1 if the holder has
      * sent all the data that the mirror lacked. */
     MESSAGE_FLUSH = 6,
     MESSAGE_FLUSHED = 7, /* flush number `at` is on the mirror's disk */
-    MESSAGE_COMPARE = 8, /* compare extent `at` with the block hashes in `data` */
+    /* Compare extent `at` with the block hashes in `data`. `value`: 1 if the holder's checksums there were
+     * computed after a crash, and so would not show damage. */
+    MESSAGE_COMPARE = 8,
     /* Answers COMPARE for extent `at`. `value`: a bit for each block that differs. `data`: an
      * 8-byte mask of the differing blocks that are undamaged on the mirror. */
     MESSAGE_DIFFER = 9,
@@ -152,6 +155,8 @@ struct past_exchange {
     /* How many more bytes this copy may send before it must pause the transfer. */
     size_t credit;
     bool is_sending;
+    bool is_displaced; /* the mirror has taken the only sender from the spare */
+    mono_ns granted_at;
     struct point sent;
 
     enum { CHECK_NONE, CHECK_RUNNING, CHECK_ANSWERED } check;
@@ -165,6 +170,8 @@ struct session {
     uint8_t salt[REPLICA_SALT_LEN];
     bool was_heard; /* a message has arrived since the last replica_step() */
     mono_ns heard_at, ping_at;
+    uint64_t write_count; /* of MESSAGE_WRITE: sent by the holder, or applied by the mirror */
+    uint64_t heard;       /* the generation in the last ping */
 
     /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
@@ -201,11 +208,30 @@ struct session {
      * then, the mirror does not report the connection, because the holder may yet answer that the
      * mirror's disk was rolled back (MESSAGE_BEHIND). */
     bool has_heard_holder;
+    unsigned unproven_kept; /* blocks */
+};
+
+/* What a holder knows of its spare (spare.c). The members mean what those of struct replica do for the mirror. */
+struct spare {
+    struct session session;
+    uint64_t offered_in;
+    bool has_left;
+    mono_ns dial_at;
+    bool is_forgotten; /* by the managers, without a new version */
+};
+
+/* How the last connection ended, if the mirror had caught up (parting.c). */
+#define PARTING_LEN (REPLICA_SALT_LEN + 8)
+
+struct parting {
+    bool is_known, has_written_since;
+    uint8_t name[PARTING_LEN];
 };
 
 /* checksums.c */
 struct checksums {
-    uint8_t *stale; /* extents whose checksums must be recomputed, as after a crash */
+    uint8_t *stale;    /* extents whose checksums must be recomputed, as after a crash */
+    uint8_t *unproven; /* those that were stale at the start, until a mirror has caught up */
     /* A bitmap of the extents whose data or checksums were written since the last periodic cleanup
      * of BITMAP_DIRTY (see SWEEP_NS). */
     uint8_t *written;
@@ -384,6 +410,8 @@ struct replica {
     struct saved_bitmap bitmaps[BITMAP_COUNT];
     struct streams streams;
     struct session session;
+    struct spare spare;
+    struct parting parting;
     struct checksums checksums;
     struct generations generations;
     struct points points;
@@ -474,13 +502,36 @@ static inline bool is_in_use(const struct replica *r)
     return r->now - r->used_at < IN_USE_NS;
 }
 
+static inline bool session_is_open(const struct session *s)
+{
+    return s->stage >= STAGE_CATCHING_UP;
+}
+
 static inline bool is_connected(const struct replica *r)
 {
-    return r->session.stage >= STAGE_CATCHING_UP;
+    return session_is_open(&r->session);
+}
+
+static inline struct session *session_of(struct replica *r, enum replica_link link)
+{
+    return link == LINK_SPARE ? &r->spare.session : &r->session;
+}
+
+static inline enum replica_link link_of(const struct replica *r, const struct session *s)
+{
+    return s == &r->session ? LINK_PEER : LINK_SPARE;
+}
+
+/* Returns whether the other copy has confirmed a flush that followed all the data that it lacked. */
+static inline bool session_is_whole(const struct session *s)
+{
+    return s->stage == STAGE_CAUGHT_UP && s->answered >= s->first_whole;
 }
 
 /* replica.c. Those that return bool return false once the disk has failed. */
-void replica_send(struct replica *r, struct message m);
+void session_send(struct replica *r, struct session *s, struct message m);
+bool session_can_send(const struct replica *r, const struct session *s);
+void replica_send(struct replica *r, struct message m); /* to the peer */
 bool replica_check(struct replica *r, int err);
 bool replica_save_state(struct replica *r, const struct replica_state *state);
 bool replica_prepare_bits(struct replica *r, uint64_t offset, size_t len);
@@ -559,9 +610,9 @@ wall_ns points_take_due(struct replica *r);
 bool points_note_write(struct replica *r, wall_ns now);
 void points_follow_marker(struct replica *r, struct slice data);
 void points_take_now(struct replica *r);
-void points_send_current(struct replica *r);
-bool points_answer_mirror(struct replica *r, const struct message *m);
-void points_connected(struct replica *r);
+void points_send_current(struct replica *r, struct session *s);
+bool points_answer_mirror(struct replica *r, struct session *s, const struct message *m);
+void points_connected(struct replica *r, struct session *s);
 bool points_message_is_valid(const struct message *m);
 bool points_receive(struct replica *r, const struct message *m);
 struct points_status points_status(const struct replica *r);
@@ -571,39 +622,52 @@ enum readiness points_prepare(struct replica *r, struct entry *e);
 bool points_save(struct replica *r, const struct entry *e);
 
 /* past.c */
-bool past_is_exchanged(const struct replica *r);
+bool past_is_exchanged(const struct replica *r, const struct session *s);
 bool past_is_message(const struct replica *r, const struct message *m);
-bool past_receive(struct replica *r, const struct message *m);
+bool past_receive(struct replica *r, struct session *s, const struct message *m);
 void past_step(struct replica *r);
 void past_begin_check(struct replica *r);
 bool past_end_check(struct replica *r);
 bool past_is_lacking(const struct replica *r);
 
-/* holder.c, mirror.c, compare.c, repair.c. The *_receive() functions return false if the connection
+/* holder.c, spare.c, parting.c, mirror.c, compare.c, repair.c. The *_receive() functions return false if the connection
  * must be closed, as after a protocol violation. */
-bool holder_receive(struct replica *r, const struct message *m);
+bool holder_receive(struct replica *r, struct session *s, const struct message *m);
 void holder_begin(struct replica *r);
 void holder_step(struct replica *r);
 enum mirror_wish holder_wish(const struct replica *r);
 uint64_t holder_request_flush(struct replica *r);
 void holder_flush_writes(struct replica *r);
 bool holder_can_send_write(const struct replica *r);
+bool holder_can_send_to(const struct replica *r, const struct session *s);
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now);
-void holder_send_write(struct replica *r, uint64_t offset, struct slice data);
+void holder_send_write(struct replica *r, struct session *s, uint64_t offset, struct slice data);
 bool holder_has_whole_mirror(const struct replica *r);
 bool holder_may_count_mirror(const struct replica *r);
+
+bool spare_may_count(const struct replica *r);
+bool spare_wants_to_dial(const struct replica *r);
+uint64_t spare_limit_flushes(struct replica *r);
+bool spare_follow_set(struct replica *r, const struct mirror_set *next);
+struct spare_status spare_status(const struct replica *r);
+
+void parting_note(struct replica *r);
+struct slice parting_name(const struct replica *r);
+bool parting_is_shared(const struct replica *r, struct slice name);
 
 bool mirror_receive(struct replica *r, const struct message *m);
 enum readiness mirror_prepare(struct replica *r, struct entry *e);
 bool mirror_apply(struct replica *r, struct entry *e);
 void mirror_step(struct replica *r);
 
-uint64_t compare_hash_extent(struct replica *r, const struct buffer *load, uint8_t *out_hashes);
-void compare_begin(struct replica *r, uint64_t extent);
-void compare_abandon(struct replica *r);
+uint64_t compare_hash_extent(struct replica *r, const struct session *s, const struct buffer *load,
+                             uint8_t *out_hashes);
+void compare_begin(struct replica *r, struct session *s, uint64_t extent);
+void compare_abandon(struct replica *r, struct session *s);
+void compare_end_early(struct session *s);
 void compare_note_unrepaired(struct replica *r, uint64_t block);
-bool compare_receive(struct replica *r, const struct message *m);
-void compare_step(struct replica *r);
+bool compare_receive(struct replica *r, struct session *s, const struct message *m);
+void compare_step(struct replica *r, struct session *s);
 bool compare_is_equal(const struct replica *r, uint64_t offset);
 
 void repair_begin(struct replica *r, uint64_t block);

@@ -17,6 +17,9 @@
 #include "base/invariant.h"
 #include "mirror/protocol/impl.h"
 
+/* Keeping a block waits for the disk, and a mirror that was away has many blocks that are merely older. */
+#define UNPROVEN_KEPT_MAX 64
+
 /* --- The holder's questions */
 
 /* Saves the mirror's version of some blocks before the holder's version overwrites them. `blocks`
@@ -32,6 +35,15 @@ static void keep_undecided(struct replica *r, const struct buffer *load, uint64_
     }
 }
 
+/* Keeps blocks that the holder replaces after its crash, because its own may be damaged. */
+static void keep_unproven(struct replica *r, const struct buffer *load, uint64_t blocks)
+{
+    for (; blocks != 0 && r->session.unproven_kept < UNPROVEN_KEPT_MAX; blocks &= blocks - 1) {
+        keep_undecided(r, load, UINT64_C(1) << __builtin_ctzll(blocks));
+        r->session.unproven_kept++;
+    }
+}
+
 /* Compares an extent (a fixed-size range of the disk image) with the holder's block hashes in `m`,
  * and tells the holder which blocks differ. `load` has the extent's content, or is NULL if the
  * extent is all zeros. */
@@ -39,13 +51,15 @@ static void answer_compare(struct replica *r, const struct message *m, const str
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };
     uint8_t own[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN] = { 0 }, undecided[sizeof(uint64_t)];
-    const uint64_t damaged = load == NULL ? 0 : compare_hash_extent(r, load, own);
+    const uint64_t damaged = load == NULL ? 0 : compare_hash_extent(r, &r->session, load, own);
 
     for (size_t i = 0; i < r->cfg.extent_blocks; i++)
         if (memcmp(own + i * BLOCK_HASH_LEN, m->data.ptr + i * BLOCK_HASH_LEN, BLOCK_HASH_LEN) != 0)
             answer.value |= UINT64_C(1) << i;
     if (r->session.stage == STAGE_CAUGHT_UP && load != NULL)
         keep_undecided(r, load, answer.value & ~damaged);
+    else if (m->value == 1 && load != NULL)
+        keep_unproven(r, load, answer.value & ~damaged);
     if (r->session.protocol >= 2) {
         (void)be_put(undecided, answer.value & ~damaged, sizeof(undecided));
         answer.data = slice_of(undecided, sizeof(undecided));
@@ -81,6 +95,7 @@ static bool apply_write(struct replica *r, struct entry *e)
             return false;
     }
     DCHECK(IMPLIES(r->session.stage == STAGE_CATCHING_UP, r->cfg.state.is_partial));
+    r->session.write_count++;
     return checksums_write(r, e);
 }
 
@@ -203,10 +218,11 @@ static void send_marks(struct replica *r)
                                  .at = at,
                                  .data = slice_of(r->to_compare + at, MIN(bitmap_used(r) - at,
                                                                           REPLICA_DATA_LEN_MAX)) });
-    points_send_current(r);
+    points_send_current(r, &r->session);
     replica_send(r, (struct message){ .kind = MESSAGE_READY,
                                       .at = r->cfg.state.shared_generation,
-                                      .value = r->generations.heard });
+                                      .value = r->generations.heard,
+                                      .data = parting_name(r) });
     r->session.stage = STAGE_CATCHING_UP;
 }
 

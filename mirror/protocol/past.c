@@ -6,7 +6,10 @@
  * is sent in small portions, so that it does not hold up flushes on the same connection:
  *   - The receiver requests the point with ASK.
  *   - The sender replies with one portion: some RECORD messages, and then an ANSWER.
- *   - If the ANSWER says "paused", the receiver requests the next portion with MORE. */
+ *   - If the ANSWER says "paused", the receiver requests the next portion with MORE.
+ *
+ * A spare asks the holder too, which asks only its mirror. The holder sends one point at a time, and the mirror
+ * comes first. */
 #include "base/byte_order.h"
 #include "mirror/points/transfer.h"
 #include "mirror/protocol/impl.h"
@@ -20,9 +23,9 @@
  * that it does not delay the application's flushes. */
 #define PORTION_WRITES 4
 
-bool past_is_exchanged(const struct replica *r)
+bool past_is_exchanged(const struct replica *r, const struct session *s)
 {
-    return r->cfg.points != NULL && r->session.protocol >= 4;
+    return r->cfg.points != NULL && s->protocol >= 4;
 }
 
 static bool are_both_whole(const struct replica *r)
@@ -34,7 +37,7 @@ static bool are_both_whole(const struct replica *r)
  * includes a mirror that is still catching up, which cannot know yet what it has missed. */
 bool past_is_lacking(const struct replica *r)
 {
-    if (r->points.command.keep == 0 || (is_connected(r) && !past_is_exchanged(r)))
+    if (r->points.command.keep == 0 || (is_connected(r) && !past_is_exchanged(r, &r->session)))
         return false;
     return point_log_lacks_past(r->cfg.points) ||
            (point_log_was_absent(r->cfg.points) && !are_both_whole(r));
@@ -65,12 +68,12 @@ static void ask(struct replica *r)
     replica_send(r, (struct message){ MESSAGE_ASK, ++x->asked, 0, slice_of(data, sizeof(data)) });
 }
 
-static bool is_awaited(const struct replica *r, const struct message *m)
+static bool is_awaited(const struct replica *r, const struct session *s, const struct message *m)
 {
-    return m->at == r->session.past.asked && point_fetch_is_open(r->cfg.points);
+    return s == &r->session && m->at == s->past.asked && point_fetch_is_open(r->cfg.points);
 }
 
-static bool receive_record(struct replica *r, const struct message *m)
+static bool receive_record(struct replica *r, struct session *s, const struct message *m)
 {
     const struct point_record record = { .sector = m->value >> COUNT_BITS,
                                          .count = m->value % (1u << COUNT_BITS),
@@ -80,12 +83,12 @@ static bool receive_record(struct replica *r, const struct message *m)
         record.count > POINT_RECORD_SECTORS - record.sector % POINT_RECORD_SECTORS ||
         (m->data.len != 0 && m->data.len != record.count * r->cfg.sector_len))
         return false;
-    if (is_awaited(r, m))
+    if (is_awaited(r, s, m))
         point_fetch_add(r->cfg.points, &record);
     return true;
 }
 
-static bool receive_answer(struct replica *r, const struct message *m)
+static bool receive_answer(struct replica *r, struct session *s, const struct message *m)
 {
     struct point sent = { 0 };
 
@@ -99,31 +102,46 @@ static bool receive_answer(struct replica *r, const struct message *m)
         if (sent.since <= 0)
             return false;
     }
-    if (is_awaited(r, m) && m->value == POINT_PAUSED)
-        r->session.past.is_paused = true;
-    else if (is_awaited(r, m))
+    if (is_awaited(r, s, m) && m->value == POINT_PAUSED)
+        s->past.is_paused = true;
+    else if (is_awaited(r, s, m))
         point_fetch_end(r->cfg.points, (enum point_answer)m->value, &sent);
     return true;
 }
 
 /* --- Answering */
 
-static void answer(struct replica *r, enum point_answer how)
+static void answer(struct replica *r, struct session *s, enum point_answer how)
 {
-    struct past_exchange *x = &r->session.past;
+    struct past_exchange *x = &s->past;
     uint8_t data[ANSWER_LEN];
     uint8_t *at = be_put(be_put(data, (uint64_t)x->sent.since, 8), (uint64_t)x->sent.until, 8);
 
     (void)be_put(be_put(at, x->sent.epoch, 8), point_flags(&x->sent), 4);
     x->is_sending = how == POINT_PAUSED;
     x->credit = 0;
-    replica_send(r, (struct message){ MESSAGE_ANSWER, x->answered, how,
-                                      slice_of(data, how == POINT_SENT ? sizeof(data) : 0) });
+    session_send(r, s,
+                 (struct message){ MESSAGE_ANSWER, x->answered, how,
+                                   slice_of(data, how == POINT_SENT ? sizeof(data) : 0) });
 }
 
-static void grant_portion(struct replica *r)
+static void grant_portion(struct replica *r, struct session *s)
 {
-    r->session.past.credit = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
+    s->past.credit = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
+    s->past.granted_at = r->now;
+}
+
+/* Returns whether `s` gets the sender. A receiver that gives up a fetch does not say so, so a transfer that
+ * has stood still does not count. */
+static bool take_sender(struct replica *r, struct session *s)
+{
+    struct past_exchange *other = s == &r->session ? &r->spare.session.past : &r->session.past;
+
+    if (s != &r->session && other->is_sending && r->now - other->granted_at < SILENCE_NS)
+        return false;
+    other->is_displaced = true;
+    s->past.is_displaced = false;
+    return true;
 }
 
 static struct point_name name_at(const uint8_t *data, size_t index)
@@ -132,29 +150,33 @@ static struct point_name name_at(const uint8_t *data, size_t index)
                                 be_get(data + index * NAME_LEN + 8, 8) };
 }
 
-static bool receive_request(struct replica *r, const struct message *m)
+static bool receive_request(struct replica *r, struct session *s, const struct message *m)
 {
     const uint8_t *data = m->data.ptr;
     enum point_answer how;
 
     if (m->data.len != REQUEST_LEN)
         return false;
-    r->session.past.answered = m->at;
+    s->past.answered = m->at;
+    if (!take_sender(r, s)) {
+        answer(r, s, POINT_FAILED);
+        return true;
+    }
     how = point_send_begin(
         r->cfg.points,
         &(struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) },
-        &r->session.past.sent);
-    r->session.past.is_sending = true;
+        &s->past.sent);
+    s->past.is_sending = true;
     if (how == POINT_PAUSED)
-        grant_portion(r);
+        grant_portion(r, s);
     else
-        answer(r, how);
+        answer(r, s, how);
     return true;
 }
 
-static void send_record(struct replica *r, const struct point_record *record)
+static void send_record(struct replica *r, struct session *s, const struct point_record *record)
 {
-    struct past_exchange *x = &r->session.past;
+    struct past_exchange *x = &s->past;
     const size_t len = r->cfg.sector_len;
     const size_t most = record->data == NULL
                             ? record->count
@@ -163,26 +185,28 @@ static void send_record(struct replica *r, const struct point_record *record)
     for (size_t i = 0; i < record->count; i += most) {
         const size_t count = MIN(record->count - i, most);
 
-        replica_send(r, (struct message){
-                            MESSAGE_RECORD, x->answered, (record->sector + i) << COUNT_BITS | count,
-                            record->data == NULL ? slice_of(NULL, 0)
-                                                 : slice_of(record->data + i * len, count * len) });
+        session_send(r, s,
+                     (struct message){
+                         MESSAGE_RECORD, x->answered, (record->sector + i) << COUNT_BITS | count,
+                         record->data == NULL ? slice_of(NULL, 0)
+                                              : slice_of(record->data + i * len, count * len) });
     }
     x->credit -= MIN(x->credit, (record->data == NULL ? 1 : record->count) * len);
 }
 
-static void send_portion(struct replica *r)
+static void send_portion(struct replica *r, struct session *s)
 {
-    struct past_exchange *x = &r->session.past;
+    struct past_exchange *x = &s->past;
 
-    while (x->is_sending && x->credit > 0 && r->cfg.io->can_send(r->cfg.ctx)) {
+    while (x->is_sending && x->credit > 0 && session_can_send(r, s)) {
         struct point_record record;
-        const enum point_answer how = point_send_next(r->cfg.points, &record);
+        const enum point_answer how =
+            x->is_displaced ? POINT_FAILED : point_send_next(r->cfg.points, &record);
 
         if (how == POINT_PAUSED)
-            send_record(r, &record);
+            send_record(r, s, &record);
         if (how != POINT_PAUSED || x->credit == 0)
-            answer(r, how);
+            answer(r, s, how);
     }
 }
 
@@ -197,12 +221,12 @@ void past_begin_check(struct replica *r)
 {
     if (r->cfg.points == NULL)
         return;
-    if (replica_is_holder(r) && past_is_exchanged(r)) {
+    if (replica_is_holder(r) && past_is_exchanged(r, &r->session)) {
         points_take_now(r);
         replica_send(r, (struct message){ .kind = MESSAGE_CHECK });
     }
     point_log_begin_check(r->cfg.points);
-    r->session.past.check = past_is_exchanged(r) ? CHECK_RUNNING : CHECK_ANSWERED;
+    r->session.past.check = past_is_exchanged(r, &r->session) ? CHECK_RUNNING : CHECK_ANSWERED;
 }
 
 static bool has_checked_and_repaired(const struct replica *r)
@@ -241,23 +265,23 @@ bool past_is_message(const struct replica *r, const struct message *m)
 }
 
 /* Returns false if the message violates the protocol. */
-bool past_receive(struct replica *r, const struct message *m)
+bool past_receive(struct replica *r, struct session *s, const struct message *m)
 {
-    struct past_exchange *x = &r->session.past;
+    struct past_exchange *x = &s->past;
 
-    if (!past_is_exchanged(r) || !is_connected(r))
+    if (!past_is_exchanged(r, s) || !session_is_open(s))
         return false;
-    if (r->session.stage == STAGE_LEFT)
+    if (s->stage == STAGE_LEFT)
         return true;
     switch (m->kind) {
     case MESSAGE_ASK:
-        return receive_request(r, m);
+        return receive_request(r, s, m);
     case MESSAGE_RECORD:
-        return receive_record(r, m);
+        return receive_record(r, s, m);
     case MESSAGE_ANSWER:
-        return receive_answer(r, m);
+        return receive_answer(r, s, m);
     case MESSAGE_MORE:
-        grant_portion(r);
+        grant_portion(r, s);
         return m->at == x->answered && x->is_sending;
     default:
         x->damaged_at_mirror = (uint32_t)MIN(m->value, UINT16_MAX);
@@ -269,10 +293,13 @@ void past_step(struct replica *r)
 {
     struct past_exchange *x = &r->session.past;
 
-    if (!past_is_exchanged(r) || r->disk_error < 0 || r->is_closing ||
-        r->session.stage != STAGE_CAUGHT_UP)
+    if (r->disk_error < 0 || r->is_closing)
         return;
-    send_portion(r);
+    if (r->spare.session.stage == STAGE_CAUGHT_UP)
+        send_portion(r, &r->spare.session);
+    if (!past_is_exchanged(r, &r->session) || r->session.stage != STAGE_CAUGHT_UP)
+        return;
+    send_portion(r, &r->session);
     if (are_both_whole(r))
         ask(r);
     if (!replica_is_holder(r) && x->check == CHECK_RUNNING && has_checked_and_repaired(r)) {

@@ -49,36 +49,42 @@ enum {
 
 /* --- Messages */
 
-static void send_point(struct replica *r, const struct point *p, bool is_present)
+static void send_point(struct replica *r, struct session *s, const struct point *p, bool is_present)
 {
     static const unsigned of_purpose[] = {
         [POINT_FOR_JOB] = POINT_IS_FOR_JOB, [POINT_FOR_REWIND] = POINT_IS_FOR_REWIND
     };
     uint8_t data[POINT_DATA_LEN];
 
-    if (p == NULL || r->session.protocol < 3)
+    if (p == NULL || s->protocol < 3)
         return;
     (void)be_put(be_put(data, p->epoch, 8),
                  (p->is_marked ? POINT_IS_MARKED | of_purpose[p->purpose] : 0u) |
                      (is_present ? POINT_IS_PRESENT : 0u),
                  1);
-    replica_send(r, (struct message){ MESSAGE_POINT, (uint64_t)p->since, (uint64_t)p->until,
-                                      slice_of(data, sizeof(data)) });
+    session_send(r, s,
+                 (struct message){ MESSAGE_POINT, (uint64_t)p->since, (uint64_t)p->until,
+                                   slice_of(data, sizeof(data)) });
 }
 
-static void announce(struct replica *r, const struct point *p)
+/* A point that is repeated each minute may be left out on a connection that is full. */
+static void announce(struct replica *r, const struct point *p, bool is_optional)
 {
-    if (is_connected(r))
-        send_point(r, p, r->session.stage == STAGE_CAUGHT_UP);
+    for (enum replica_link link = 0; link < LINK_COUNT; link++) {
+        struct session *s = session_of(r, link);
+
+        if (session_is_open(s) && (!is_optional || session_can_send(r, s)))
+            send_point(r, s, p, s->stage == STAGE_CAUGHT_UP);
+    }
 }
 
-void points_send_current(struct replica *r)
+void points_send_current(struct replica *r, struct session *s)
 {
     if (r->cfg.points == NULL)
         return;
     if (!replica_is_holder(r))
         point_log_set_absent(r->cfg.points, true);
-    send_point(r, point_log_current(r->cfg.points), r->session.stage == STAGE_CAUGHT_UP);
+    send_point(r, s, point_log_current(r->cfg.points), s->stage == STAGE_CAUGHT_UP);
 }
 
 static bool is_named_by(const struct point *p, const struct message *m)
@@ -93,7 +99,7 @@ static bool is_named_by(const struct point *p, const struct message *m)
  * A rewind point covers the whole period up to the next write. For example, one from Monday also
  * covers Thursday if the next write comes on Friday. The mirror may have been offline for that
  * write, so points_connected() tells it when the period ended. */
-bool points_answer_mirror(struct replica *r, const struct message *m)
+bool points_answer_mirror(struct replica *r, struct session *s, const struct message *m)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
 
@@ -101,17 +107,17 @@ bool points_answer_mirror(struct replica *r, const struct message *m)
         return false;
     for (size_t i = 0; all != NULL && i < all->count; i++)
         if (is_named_by(&all->items[i], m))
-            r->session.point_of_mirror = all->items[i].number;
+            s->point_of_mirror = all->items[i].number;
     return true;
 }
 
-void points_connected(struct replica *r)
+void points_connected(struct replica *r, struct session *s)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
 
     for (size_t i = 0; all != NULL && i < all->count; i++)
-        if (all->items[i].number == r->session.point_of_mirror)
-            send_point(r, &all->items[i], /*is_present=*/false);
+        if (all->items[i].number == s->point_of_mirror)
+            send_point(r, s, &all->items[i], /*is_present=*/false);
 }
 
 bool points_message_is_valid(const struct message *m)
@@ -341,9 +347,8 @@ static void take(struct replica *r, wall_ns time, const enum point_purpose *purp
             return;
         streams_forget_lengths(r);
     }
-    if ((purpose == NULL || replica_check(r, point_log_mark(log, *purpose))) &&
-        r->cfg.io->can_send(r->cfg.ctx))
-        announce(r, point_log_current(log));
+    if (purpose == NULL || replica_check(r, point_log_mark(log, *purpose)))
+        announce(r, point_log_current(log), /*is_optional=*/true);
 }
 
 static bool may_take_points(const struct replica *r)
@@ -444,9 +449,14 @@ static void redate(struct replica *r, int64_t step)
         if (p->number < r->points.first_after_step || p->epoch != r->cfg.state.set.epoch)
             continue;
         (void)be_put(epoch, p->epoch, sizeof(epoch));
-        if (is_connected(r) && past_is_exchanged(r))
-            replica_send(r, (struct message){ MESSAGE_REDATE, (uint64_t)p->since, (uint64_t)step,
-                                              slice_of(epoch, sizeof(epoch)) });
+        for (enum replica_link link = 0; link < LINK_COUNT; link++) {
+            struct session *s = session_of(r, link);
+
+            if (session_is_open(s) && past_is_exchanged(r, s))
+                session_send(r, s,
+                             (struct message){ MESSAGE_REDATE, (uint64_t)p->since, (uint64_t)step,
+                                               slice_of(epoch, sizeof(epoch)) });
+        }
         (void)replica_check(r, point_log_redate(r->cfg.points, p->number, step));
     }
 }
@@ -540,7 +550,7 @@ bool points_note_write(struct replica *r, wall_ns now)
     ended = *current;
     ended.until = MAX(now, ended.since);
     r->points.due_at = next_full_interval(r, now);
-    announce(r, &ended);
+    announce(r, &ended, /*is_optional=*/false);
     return replica_check(r, point_log_end_current(r->cfg.points, ended.until));
 }
 

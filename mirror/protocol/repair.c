@@ -301,7 +301,7 @@ void repair_step(struct replica *r)
          * into the damaged sectors yet. Cancel the repair, because it would also hold up reads of
          * the block's intact sectors. It starts again after the mirror reconnects. */
         repair_reset(r);
-    } else if ((is_connected(r) || !mirror_copy_is_made(replica_peer(r)) ||
+    } else if ((is_connected(r) || !mirror_copy_is_made(replica_peer(r, LINK_PEER)) ||
                 !mirror_may_connect(r)) &&
                load_block(r)) {
         /* Give up on the mirror: its release is too old to supply blocks, or it does not exist, or

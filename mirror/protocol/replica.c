@@ -57,7 +57,7 @@ int replica_new(const struct replica_config *cfg, struct replica **out)
     const size_t one_block = cfg->sector_len * cfg->block_sectors;
     struct replica *r = calloc(1, sizeof(*r) + backlog_len + buffers_memory_len(cfg) +
                                       (3 + SUBSTITUTE_BLOCKS) * one_block + entries_len +
-                                      (4 + 2 * BITMAP_COUNT) * cfg->bitmap_len);
+                                      (5 + 2 * BITMAP_COUNT) * cfg->bitmap_len);
     uint8_t *at;
 
     if (r == NULL)
@@ -75,6 +75,7 @@ int replica_new(const struct replica_config *cfg, struct replica **out)
     r->substitutes.data = take_bytes(&at, SUBSTITUTE_BLOCKS * one_block);
     r->checksums.entries = take_bytes(&at, entries_len);
     r->checksums.stale = take_bytes(&at, cfg->bitmap_len);
+    r->checksums.unproven = take_bytes(&at, cfg->bitmap_len);
     r->checksums.written = take_bytes(&at, cfg->bitmap_len);
     r->recent = take_bytes(&at, cfg->bitmap_len);
     r->to_compare = take_bytes(&at, cfg->bitmap_len);
@@ -102,7 +103,8 @@ void replica_stop_serving(struct replica *r)
     if (r->is_serving)
         r->cfg.io->detach(r->cfg.ctx);
     r->is_serving = false;
-    replica_disconnect(r);
+    replica_disconnect(r, LINK_PEER);
+    replica_disconnect(r, LINK_SPARE);
     r->accepted = r->to_flush = r->applied;
     r->substitutes.count = 0;
     load_release(r, &r->substitutes.load);
@@ -196,9 +198,9 @@ static const struct mirror_copy *peer_in(const struct replica *r, const struct m
     return is_own(r, &s->holder) ? &s->mirror : &s->holder;
 }
 
-const struct mirror_copy *replica_peer(const struct replica *r)
+const struct mirror_copy *replica_peer(const struct replica *r, enum replica_link link)
 {
-    return peer_in(r, &r->cfg.state.set);
+    return link == LINK_SPARE ? &r->cfg.state.set.spare : peer_in(r, &r->cfg.state.set);
 }
 
 bool replica_is_holder(const struct replica *r)
@@ -226,13 +228,21 @@ void replica_command(struct replica *r, const struct mirror_command *command)
 {
     const struct mirror_set *s = &command->set;
     const bool holds = is_own(r, &s->holder), is_new_epoch = s->epoch != r->cfg.state.set.epoch;
-    const bool has_new_peer = memcmp(replica_peer(r)->key, peer_in(r, s)->key, MIRROR_KEY_LEN) != 0;
+    const bool has_new_peer =
+        memcmp(replica_peer(r, LINK_PEER)->key, peer_in(r, s)->key, MIRROR_KEY_LEN) != 0;
     const bool may_serve = holds && is_new_epoch && generation_may_serve(r, s);
     struct replica_state next = r->cfg.state;
+    bool has_exchanged;
 
     r->comparison_due = command->comparison;
     r->is_comparison_urgent = command->is_comparison_urgent;
     points_command(r, command);
+    /* Managers that were restored or downgraded forget the spare, and so does a downgraded daemon. */
+    if (s->version == next.set.version && mirror_copy_is_made(&next.set.spare) &&
+        !mirror_copy_is_made(&s->spare) && !r->spare.is_forgotten) {
+        r->spare.is_forgotten = true;
+        replica_disconnect(r, LINK_SPARE);
+    }
     /* `s` assigns the roles of holder and mirror. Ignore it unless it is newer than the saved
      * assignment, because a delayed command must not undo a failover. Also ignore it if it gives
      * this replica no role, or if the volume would be too large for the bitmaps. */
@@ -249,19 +259,22 @@ void replica_command(struct replica *r, const struct mirror_command *command)
      * succeed afterwards. */
     if (is_new_epoch)
         replica_stop_serving(r);
-    if (has_new_peer) {
-        replica_disconnect(r);
+    has_exchanged = spare_follow_set(r, s);
+    if (has_new_peer && !has_exchanged) {
+        replica_disconnect(r, LINK_PEER);
         r->has_mirror_left = false;
         /* The marks record differences from the previous peer, and say nothing about the new peer,
          * so every extent must be compared. If the previous peer was never created, no mark has
          * been cleared on its account, and the marks already cover all data. */
-        if (mirror_copy_is_made(replica_peer(r)) && !replica_mark_all(r))
+        if (mirror_copy_is_made(replica_peer(r, LINK_PEER)) && !replica_mark_all(r))
             return;
     }
     if (holds && is_own(r, &next.set.mirror) && !replica_mark_dirty(r))
         return;
     next.set = *s;
     generation_change_set(r, &next, has_new_peer);
+    if (has_exchanged)
+        next.peer_generation = r->generations.heard = r->session.heard;
     /* A holder's image is the reference for both copies, so it never counts as partial. */
     if (holds && !next.is_behind)
         next.is_partial = false;
@@ -317,6 +330,7 @@ struct mirror_status replica_status(const struct replica *r)
                                .unrepaired = substitutes_refused(r) * r->cfg.sector_len,
                                .unmended = r->unmended,
                                .losses = r->losses,
+                               .spare = spare_status(r),
                                .points = points_status(r) };
 
     /* The managers decide on restarts and promotions by the exact generation. While the copy is in
@@ -334,41 +348,57 @@ static void put_head(uint8_t out[REPLICA_HEAD_LEN], const struct message *m)
     (void)be_put(be_put(be_put(out, m->kind, 1), m->at, 8), m->value, 8);
 }
 
-void replica_send(struct replica *r, struct message m)
+void session_send(struct replica *r, struct session *s, struct message m)
 {
     uint8_t head[REPLICA_HEAD_LEN];
 
     /* A disk error may have ended the connection while the message was put together. */
-    if (r->session.stage == STAGE_ALONE)
+    if (s->stage == STAGE_ALONE)
         return;
+    s->write_count += m.kind == MESSAGE_WRITE;
     put_head(head, &m);
-    r->cfg.io->send(r->cfg.ctx, head, m.data);
+    r->cfg.io->send(r->cfg.ctx, link_of(r, s), head, m.data);
 }
 
-static void abandon_session(struct replica *r)
+bool session_can_send(const struct replica *r, const struct session *s)
 {
-    compare_abandon(r);
+    return r->cfg.io->can_send(r->cfg.ctx, link_of(r, s));
+}
+
+void replica_send(struct replica *r, struct message m)
+{
+    session_send(r, &r->session, m);
+}
+
+static void abandon_session(struct replica *r, enum replica_link link)
+{
+    compare_abandon(r, session_of(r, link));
+    if (link == LINK_SPARE)
+        return;
+    parting_note(r);
     if (r->cfg.points != NULL)
         point_fetch_cancel(r->cfg.points);
 }
 
-void replica_disconnect(struct replica *r)
+void replica_disconnect(struct replica *r, enum replica_link link)
 {
-    r->cfg.io->disconnect(r->cfg.ctx);
+    r->cfg.io->disconnect(r->cfg.ctx, link);
     /* A mirror discards the messages that it has received but not yet processed. This is safe,
      * because they could just as well have been lost with the connection. A holder that has stopped
      * serving discards its queued writes here. */
-    if (!r->is_serving)
+    if (!r->is_serving && link == LINK_PEER)
         backlog_clear(r);
-    abandon_session(r);
-    r->session = (struct session){ .stage = STAGE_ALONE };
+    abandon_session(r, link);
+    *session_of(r, link) = (struct session){ .stage = STAGE_ALONE };
 }
 
-bool replica_wants_to_dial(const struct replica *r)
+bool replica_wants_to_dial(const struct replica *r, enum replica_link link)
 {
     const bool needs_mirror =
-        r->is_serving && !r->cfg.state.went_back && mirror_copy_is_made(replica_peer(r));
+        r->is_serving && !r->cfg.state.went_back && mirror_copy_is_made(replica_peer(r, LINK_PEER));
 
+    if (link == LINK_SPARE)
+        return spare_wants_to_dial(r);
     return r->session.stage == STAGE_ALONE && r->now >= r->dial_at &&
            (needs_mirror || generation_must_inquire(r));
 }
@@ -379,20 +409,22 @@ bool replica_misses_holder(const struct replica *r)
            r->disk_error == 0 && !r->is_departing && !r->is_closing;
 }
 
-static void begin_session(struct replica *r, unsigned protocol,
+static void begin_session(struct replica *r, enum replica_link link, unsigned protocol,
                           const uint8_t salt[REPLICA_SALT_LEN])
 {
-    abandon_session(r);
-    r->session =
-        (struct session){ .stage = STAGE_GREETED, .protocol = protocol, .was_heard = true };
-    memcpy(r->session.salt, salt, REPLICA_SALT_LEN);
+    struct session *s = session_of(r, link);
+
+    abandon_session(r, link);
+    *s = (struct session){ .stage = STAGE_GREETED, .protocol = protocol, .was_heard = true };
+    memcpy(s->salt, salt, REPLICA_SALT_LEN);
 }
 
-void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPLICA_SALT_LEN],
-                   uint8_t out_hello[REPLICA_HELLO_LEN])
+void replica_greet(struct replica *r, enum replica_link link, unsigned protocol,
+                   const uint8_t salt[REPLICA_SALT_LEN], uint8_t out_hello[REPLICA_HELLO_LEN])
 {
-    begin_session(r, protocol, salt);
-    memset(r->to_compare, 0, bitmap_used(r));
+    begin_session(r, link, protocol, salt);
+    if (link == LINK_PEER)
+        memset(r->to_compare, 0, bitmap_used(r));
     /* A holder that is not yet serving connects only to learn whether its own data is outdated. It
      * can tell from two counters (the epoch and the generation), which the peer sends whenever it
      * refuses a connection. So such a holder provokes a refusal by sending the invalid epoch
@@ -415,8 +447,8 @@ bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[RE
         return false;
     if (!generation_accepts_holder(r, protocol))
         return false;
-    replica_disconnect(r);
-    begin_session(r, protocol, hello + 8);
+    replica_disconnect(r, LINK_PEER);
+    begin_session(r, LINK_PEER, protocol, hello + 8);
     return true;
 }
 
@@ -425,26 +457,34 @@ bool replica_can_receive(const struct replica *r)
     return replica_is_holder(r) || backlog_has_room(r);
 }
 
-void replica_receive(struct replica *r, struct slice message)
+static bool dispatch(struct replica *r, struct session *s, const struct message *m)
 {
+    if (past_is_message(r, m))
+        return past_receive(r, s, m);
+    return replica_is_holder(r) ? holder_receive(r, s, m) : mirror_receive(r, m);
+}
+
+void replica_receive(struct replica *r, enum replica_link link, struct slice message)
+{
+    struct session *s = session_of(r, link);
     struct message m;
 
-    if (r->session.stage == STAGE_ALONE || message.len < REPLICA_HEAD_LEN) {
-        replica_disconnect(r);
+    if (s->stage == STAGE_ALONE || message.len < REPLICA_HEAD_LEN) {
+        replica_disconnect(r, link);
         return;
     }
     m = (struct message){ message.ptr[0], be_get(message.ptr + 1, 8), be_get(message.ptr + 9, 8),
                           slice_of(message.ptr + REPLICA_HEAD_LEN,
                                    message.len - REPLICA_HEAD_LEN) };
-    r->session.was_heard = true;
-    r->session.has_heard_holder = is_connected(r);
+    s->was_heard = true;
+    s->has_heard_holder = session_is_open(s);
     if (m.kind == MESSAGE_PING) {
-        r->generations.heard = MAX(r->generations.heard, m.at);
-        r->session.peer_progress = m.value;
-    } else if (!(past_is_message(r, &m) ? past_receive
-                 : replica_is_holder(r) ? holder_receive
-                                        : mirror_receive)(r, &m)) {
-        replica_disconnect(r);
+        s->heard = MAX(s->heard, m.at);
+        if (link == LINK_PEER)
+            r->generations.heard = MAX(r->generations.heard, m.at);
+        s->peer_progress = m.value;
+    } else if (!dispatch(r, s, &m)) {
+        replica_disconnect(r, link);
     }
 }
 
@@ -464,27 +504,45 @@ static void check_invariants(const struct replica *r)
     CHECK(!r->is_serving || (replica_is_holder(r) && !r->cfg.state.is_behind));
     DCHECK(IMPLIES(r->disk_error < 0, !r->is_serving));
     DCHECK(IMPLIES(r->substitutes.count > 0, r->is_serving));
+    DCHECK(IMPLIES(r->spare.session.stage != STAGE_ALONE, r->is_serving));
+}
+
+static void watch_silence(struct replica *r, enum replica_link link)
+{
+    struct session *s = session_of(r, link);
+
+    /* A mirror stops reading from the socket while its queue of messages is full. That time must
+     * not count towards the timeout for a silent peer. */
+    if (s->was_heard || !replica_can_receive(r))
+        s->heard_at = r->now;
+    s->was_heard = false;
+    /* A connection that has caught up or is catching up carries a ping at every tick, so silence
+     * means that the peer or the network has failed. */
+    if (s->stage != STAGE_ALONE && r->now - s->heard_at >= SILENCE_NS)
+        replica_disconnect(r, link);
+}
+
+static void ping(struct replica *r, struct session *s)
+{
+    if (!session_is_open(s) || r->now < s->ping_at || !session_can_send(r, s))
+        return;
+    session_send(r, s,
+                 (struct message){ .kind = MESSAGE_PING,
+                                   .at = r->cfg.state.shared_generation,
+                                   .value = r->queue.progress });
+    s->ping_at = r->now + REPLICA_TICK_NS;
 }
 
 mono_ns replica_step(struct replica *r, mono_ns now)
 {
-    struct session *s = &r->session;
-
     r->now = now;
     r->wake_at = now + REPLICA_TICK_NS;
-    /* A mirror stops reading from the socket while its queue of messages is full. That time must
-     * not count towards the timeout for a silent peer. */
-    if (s->was_heard || !replica_can_receive(r))
-        s->heard_at = now;
-    s->was_heard = false;
-    /* A connection that has caught up or is catching up carries a ping at every tick, so silence
-     * means that the peer or the network has failed. */
-    if (s->stage != STAGE_ALONE && now - s->heard_at >= SILENCE_NS)
-        replica_disconnect(r);
+    watch_silence(r, LINK_PEER);
+    watch_silence(r, LINK_SPARE);
     points_step(r);
     if (r->is_serving)
         holder_step(r);
-    else if (s->stage != STAGE_ALONE && !replica_is_holder(r))
+    else if (r->session.stage != STAGE_ALONE && !replica_is_holder(r))
         mirror_step(r);
     past_step(r);
     checksums_step(r);
@@ -497,12 +555,8 @@ mono_ns replica_step(struct replica *r, mono_ns now)
     buffers_step(r);
     if (wish(r) == WISH_RESTART)
         r->generations.wished_restart_in = r->cfg.state.set.version;
-    if (is_connected(r) && now >= s->ping_at && r->cfg.io->can_send(r->cfg.ctx)) {
-        replica_send(r, (struct message){ .kind = MESSAGE_PING,
-                                          .at = r->cfg.state.shared_generation,
-                                          .value = r->queue.progress });
-        s->ping_at = now + REPLICA_TICK_NS;
-    }
+    ping(r, &r->session);
+    ping(r, &r->spare.session);
     check_invariants(r);
     return r->wake_at;
 }

@@ -43,6 +43,9 @@ FIELDS_STRUCT(replica_state, REPLICA_STATE_FIELDS);
 
 #define REPLICA_ALL_SUMMED UINT64_MAX
 
+/* A replica's connections. Only a holder has the second, and only while its mirror is being replaced. */
+enum replica_link { LINK_PEER, LINK_SPARE, LINK_COUNT };
+
 /* The I/O callbacks of a replica. They are provided by the driver (the code that runs the replica).
  * Those that return int return 0 or a negative errno. No callback takes ownership of its
  * arguments. */
@@ -76,15 +79,18 @@ struct replica_io {
      *     replaced with a "data lost" pattern on the mirror. */
     void (*keep)(void *ctx, uint64_t offset, struct slice data);
 
-    void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
+    void (*send)(void *ctx, enum replica_link link, const uint8_t head[REPLICA_HEAD_LEN],
+                 struct slice data);
     /* Whether the send buffer has room for a write of the largest size. */
-    bool (*can_send)(void *ctx);
-    void (*disconnect)(void *ctx);
+    bool (*can_send)(void *ctx, enum replica_link link);
+    void (*disconnect)(void *ctx, enum replica_link link);
     void (*detach)(void *ctx); /* fails all pending flushes, and stops serving the mounted volume */
     wall_ns (*wall_time)(void *ctx); /* needed only with points */
     /* Tells the driver that `memory` is unused and may be reclaimed. Afterwards, any part of it may
      * read as zeros. This callback may be NULL. */
     void (*release)(void *ctx, struct slice memory);
+    /* The spare has become the mirror: each connection goes on under the other's name. */
+    void (*exchange_links)(void *ctx);
 };
 
 struct replica_config {
@@ -190,16 +196,16 @@ void replica_cancel_read(struct replica *r, struct replica_read *read);
  * the key of replica_peer(). The holder sends the hello, whichever copy has dialled. `protocol` is
  * the highest version that both copies support. */
 
-const struct mirror_copy *replica_peer(const struct replica *r);
+const struct mirror_copy *replica_peer(const struct replica *r, enum replica_link link);
 bool replica_is_holder(const struct replica *r);
 /* Returns whether this copy is the holder and should connect to its peer now. */
-bool replica_wants_to_dial(const struct replica *r);
+bool replica_wants_to_dial(const struct replica *r, enum replica_link link);
 bool replica_misses_holder(const struct replica *r);
 
 /* Begins a connection on the holder, and puts the first message to send into `out_hello`. `salt`
  * must be random: it is the key for the hashes that are used to compare the two copies. */
-void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPLICA_SALT_LEN],
-                   uint8_t out_hello[REPLICA_HELLO_LEN]);
+void replica_greet(struct replica *r, enum replica_link link, unsigned protocol,
+                   const uint8_t salt[REPLICA_SALT_LEN], uint8_t out_hello[REPLICA_HELLO_LEN]);
 
 /* Handles the first message that the holder sends on a new connection (`hello`). Returns true if
  * the connection is accepted; it replaces any existing connection from the next replica_step() on.
@@ -209,7 +215,7 @@ bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[RE
 
 bool replica_can_receive(const struct replica *r);
 /* Handles a message from the peer. An invalid message closes the connection. */
-void replica_receive(struct replica *r, struct slice message);
-void replica_disconnect(struct replica *r);
+void replica_receive(struct replica *r, enum replica_link link, struct slice message);
+void replica_disconnect(struct replica *r, enum replica_link link);
 
 #endif /* MIRROR_PROTOCOL_REPLICA_H */

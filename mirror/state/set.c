@@ -31,6 +31,7 @@ FIELDS_DEFINE(fsck_result, FSCK_RESULT_FIELDS);
 FIELDS_DEFINE(mirror_command, MIRROR_COMMAND_FIELDS);
 FIELDS_DEFINE(mirror_scrub, MIRROR_SCRUB_FIELDS);
 FIELDS_DEFINE(mirror_losses, MIRROR_LOSSES_FIELDS);
+FIELDS_DEFINE(spare_status, SPARE_STATUS_FIELDS);
 FIELDS_DEFINE(mirror_status, MIRROR_STATUS_FIELDS);
 
 bool mirror_copy_is_made(const struct mirror_copy *c)
@@ -102,7 +103,7 @@ void mirror_set_begin_epoch(struct mirror_set *s)
 {
     s->epoch++;
     s->version++;
-    s->is_in_sync = false;
+    s->is_in_sync = s->is_spare_in_sync = false;
 }
 
 /* Applies the holder's request to change the list of in-sync copies.
@@ -114,7 +115,8 @@ void mirror_set_begin_epoch(struct mirror_set *s)
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
 {
     /* A wish for another version was made without knowledge of a change, such as a promotion. */
-    if (holder->set.version != s->version || holder->wish == WISH_NONE)
+    if (holder->set.version != s->version ||
+        (holder->wish == WISH_NONE && holder->spare.wish == WISH_NONE))
         return false;
     if (holder->wish == WISH_RESIGN) {
         /* The holder asks for a failover, which needs a mirror that is in the in-sync list. This
@@ -130,7 +132,10 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
     } else if (holder->wish == WISH_RESTART) {
         mirror_set_begin_epoch(s);
     } else {
-        s->is_in_sync = holder->wish == WISH_ADD;
+        if (holder->wish != WISH_NONE)
+            s->is_in_sync = holder->wish == WISH_ADD;
+        if (holder->spare.wish != WISH_NONE)
+            s->is_spare_in_sync = holder->spare.wish == WISH_ADD && mirror_copy_is_made(&s->spare);
         s->version++;
     }
     return true;
@@ -176,4 +181,37 @@ void mirror_set_replace(struct mirror_set *s, const struct mirror_copy *mirror)
     s->mirror = *mirror;
     s->is_in_sync = false;
     s->version++;
+}
+
+/* --- The spare */
+
+void mirror_set_replace_spare(struct mirror_set *s, const struct mirror_copy *spare)
+{
+    s->spare = *spare;
+    s->is_spare_in_sync = false;
+    s->version++;
+}
+
+/* The holder waits for both copies, so the epoch goes on, and a copy can take over at all times. */
+bool mirror_set_exchange(struct mirror_set *s)
+{
+    const struct mirror_copy former = s->mirror;
+
+    if (!s->is_spare_in_sync)
+        return false;
+    s->mirror = s->spare;
+    s->spare = former;
+    s->is_spare_in_sync = s->is_in_sync;
+    s->is_in_sync = true;
+    s->version++;
+    return true;
+}
+
+struct mirror_set mirror_set_for_spare(const struct mirror_set *s)
+{
+    return (struct mirror_set){ .epoch = s->epoch,
+                                .version = s->version,
+                                .size = s->size,
+                                .holder = s->holder,
+                                .mirror = s->spare };
 }

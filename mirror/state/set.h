@@ -8,7 +8,9 @@
  *     of "drop", "promote" and a delayed "add", only one takes effect.
  *   - Each epoch begins with its holder alone in the list.
  *   - One exception to the first: a mirror that shuts down leaves the list by a record on its own
- *     disk. It then refuses to serve, so promoting it loses nothing. */
+ *     disk. It then refuses to serve, so promoting it loses nothing.
+ *   - While the mirror is being replaced, a third copy, the spare, gets the writes too. It joins and leaves
+ *     the list by the mirror's rules, and takes over only after it has become the mirror. */
 #ifndef MIRROR_STATE_SET_H
 #define MIRROR_STATE_SET_H
 
@@ -40,6 +42,8 @@ FIELDS_STRUCT(mirror_copy, MIRROR_COPY_FIELDS);
     X(S, 4, STRUCT, mirror_copy, holder, "Holder", ALWAYS)        \
     X(S, 5, STRUCT, mirror_copy, mirror, "Mirror", ALWAYS)        \
     X(S, 6, BOOL, ANY, is_in_sync, "InSync", ALWAYS)              \
+    X(S, 8, STRUCT, mirror_copy, spare, "Spare", OPTIONAL)        \
+    X(S, 9, BOOL, ANY, is_spare_in_sync, "SpareInSync", OPTIONAL) \
     X(S, 7, BOOL, ANY, needs_both, "NeedsBoth", ALWAYS) /* without a mirror, flushes wait */
 FIELDS_STRUCT(mirror_set, MIRROR_SET_FIELDS);
 
@@ -99,6 +103,7 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     /* As in struct volume_mirror, but at least 1. A leader before 0.16.0 sends 0, and any */    \
     /* new mirror then counts as a user's choice. */                                             \
     X(S, 16, U64, ANY, chosen_in, NULL, OPTIONAL)                                                \
+    X(S, 17, LIST_STR, COUNT_LEN(8, 64), spare_addresses, NULL, OPTIONAL)                        \
     X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                     \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
@@ -128,6 +133,17 @@ void mirror_losses_remove(struct mirror_losses *l, uint64_t sector);
 bool mirror_losses_get(const struct mirror_losses *l, size_t slot, uint64_t *out_sector);
 bool mirror_losses_have(const struct mirror_losses *l, uint64_t sector);
 bool mirror_losses_are_none(const struct mirror_losses *l);
+
+/* What a holder says of its connection to the spare. The members mean what they do for the mirror. */
+#define SPARE_STATUS_FIELDS(X, S)                               \
+    X(S, 1, BOOL, ANY, is_supported, NULL,                      \
+      OPTIONAL) /* by its process, which outlives an upgrade */ \
+    X(S, 2, ENUM, mirror_wish, wish, NULL, OPTIONAL)            \
+    X(S, 3, BOOL, ANY, is_connected, NULL, OPTIONAL)            \
+    X(S, 4, U64, ANY, remaining, NULL, OPTIONAL)                \
+    X(S, 5, I32, ANY, dial_error, NULL, OPTIONAL)               \
+    X(S, 6, BOOL, ANY, is_relayed, NULL, OPTIONAL)
+FIELDS_STRUCT(spare_status, SPARE_STATUS_FIELDS);
 
 /* What a node says of its copy. It owns no memory either. */
 #define MIRROR_STATUS_FIELDS(X, S)                                                                 \
@@ -171,6 +187,7 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
     /* The two copies have no direct connection, so the daemons relay their traffic. */            \
     X(S, 52, BOOL, ANY, is_relayed, NULL, OPTIONAL)                                                \
+    X(S, 53, STRUCT, spare_status, spare, NULL, OPTIONAL)                                          \
     X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
@@ -199,5 +216,13 @@ void mirror_set_begin_epoch(struct mirror_set *s);
 /* Neither the epoch nor the members change: the added space is zeros in both copies. */
 void mirror_set_grow(struct mirror_set *s, uint64_t size);
 void mirror_set_replace(struct mirror_set *s, const struct mirror_copy *mirror);
+
+/* A copy of zeros removes the spare. */
+void mirror_set_replace_spare(struct mirror_set *s, const struct mirror_copy *spare);
+/* The spare becomes the mirror, and the mirror the spare. False: the spare is not in sync, and the set is
+ * unchanged. */
+bool mirror_set_exchange(struct mirror_set *s);
+/* Returns the set that the spare is told: it acts as a mirror outside the list, so any release can be one. */
+struct mirror_set mirror_set_for_spare(const struct mirror_set *s);
 
 #endif /* MIRROR_STATE_SET_H */

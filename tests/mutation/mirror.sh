@@ -55,6 +55,13 @@ plant 'a wish counts for any version' $sets 'holder->set.version != s->version' 
 plant 'no wait for a mirror that was offered' $protocol/holder.c \
     'r->has_mirror_left || !holder_may_count_mirror(r)' 'r->has_mirror_left || !r->cfg.state.set.is_in_sync'
 plant 'a mark is not saved' $protocol/bits.c 'return are_durable;' 'return are_durable || which == BITMAP_MARKS;'
+plant 'no wait for a spare that was offered' $protocol/spare.c '|| r->spare.offered_in == s->version' ''
+plant 'no wait for a spare in sync' $protocol/spare.c 'return s->common;' 'return UINT64_MAX;'
+plant 'a spare gets only the marked extents' $protocol/compare.c 's != &r->session || has_bit' 'has_bit'
+plant 'a mirror outside the list becomes a spare in it' $sets $'s->is_spare_in_sync = s->is_in_sync;' 's->is_spare_in_sync = true;'
+plant 'flushes wait for a forgotten spare' $protocol/holder.c 'r->spare.is_forgotten && spare_may_count(r)' 'false'
+plant 'copies part as equal with writes under way' $protocol/parting.c 's->write_count, 8' '0, 8'
+plant 'a former holder hides its writes since the parting' $protocol/parting.c '&& !r->parting.has_written_since' ''
 plant "the holder's marks are ignored" $protocol/holder.c 'r->to_compare[i] |= marks[i];' ';'
 plant 'a new mirror gets only the marked extents' $protocol/replica.c 'if (mirror_copy_is_made(' 'if (0 && ('
 plant 'a failed sync counts' $protocol/replica.c $'replica_synced(struct replica *r, int err)\n{' \

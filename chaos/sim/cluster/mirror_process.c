@@ -125,18 +125,22 @@ static bool is_cut(const struct sim_image *a, const struct sim_image *b)
            net->cut[b->computer->index][a->computer->index];
 }
 
-static bool is_open(const struct sim_image *m)
+/* Returns the other end of the connection; NULL: it is closed. */
+static struct sim_link *far_end(const struct sim_link *l)
 {
-    return m->connection != 0 && m->peer->connection == m->connection;
+    for (enum replica_link link = 0; link < LINK_COUNT && l->connection != 0; link++)
+        if (l->peer->links[link].connection == l->connection)
+            return &l->peer->links[link];
+    return NULL;
 }
 
-static void send_message(void *image, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+static void send_message(void *image, enum replica_link link, const uint8_t head[REPLICA_HEAD_LEN],
+                         struct slice data)
 {
-    const struct sim_image *m = image;
-    struct sim_image *to = m->peer;
+    struct sim_link *to = far_end(&((const struct sim_image *)image)->links[link]);
     size_t at;
 
-    if (!is_open(m))
+    if (to == NULL)
         return;
     at = (to->inbox_first + to->inbox_count++) % IMAGE_INBOX_LEN;
     CHECK(to->inbox_count <= IMAGE_INBOX_LEN);
@@ -147,59 +151,73 @@ static void send_message(void *image, const uint8_t head[REPLICA_HEAD_LEN], stru
         memcpy(to->inbox[at].bytes + REPLICA_HEAD_LEN, data.ptr, data.len);
 }
 
-static bool can_send(void *image)
+static bool can_send(void *image, enum replica_link link)
 {
-    const struct sim_image *m = image;
+    const struct sim_link *to = far_end(&((const struct sim_image *)image)->links[link]);
 
-    return !is_open(m) || m->peer->inbox_count < IMAGE_INBOX_LEN / 2;
+    return to == NULL || to->inbox_count < IMAGE_INBOX_LEN / 2;
 }
 
-static void disconnect(void *image)
+static void disconnect(void *image, enum replica_link link)
 {
     struct sim_image *m = image;
 
-    m->connection = 0;
-    m->inbox_count = 0;
+    m->links[link].connection = 0;
+    m->links[link].inbox_count = 0;
 }
 
-static bool is_peer_of(const struct sim_image *m, const struct sim_image *other)
+static void exchange_links(void *image)
+{
+    struct sim_link *links = ((struct sim_image *)image)->links;
+    const struct sim_link of_mirror = links[LINK_PEER];
+
+    links[LINK_PEER] = links[LINK_SPARE];
+    links[LINK_SPARE] = of_mirror;
+}
+
+static bool is_peer_of(const struct sim_image *m, enum replica_link link,
+                       const struct sim_image *other)
 {
     return m->replica != NULL &&
-           memcmp(replica_peer(m->replica)->key, other->key, MIRROR_KEY_LEN) == 0;
+           memcmp(replica_peer(m->replica, link)->key, other->key, MIRROR_KEY_LEN) == 0;
 }
 
 /* The daemon of the other computer accepts the connection, and passes it to the process. */
-static void dial(struct sim_image *m)
+static void dial(struct sim_image *m, enum replica_link link)
 {
     struct mirrors *all = m->computer->world->mirrors;
     uint8_t salt[REPLICA_SALT_LEN], hello[REPLICA_HELLO_LEN], refusal[REPLICA_HEAD_LEN];
     struct sim_image *to = all->images;
 
-    while (to != NULL && !(is_peer_of(m, to) && is_peer_of(to, m)))
+    while (to != NULL && !(is_peer_of(m, link, to) && is_peer_of(to, LINK_PEER, m)))
         to = to->next;
     if (to == NULL || is_cut(m, to) || to->computer->daemon == NULL ||
         !computer_may_dial(m->computer, to->computer))
         return;
     prng_bytes(&all->prng, salt, sizeof(salt));
-    replica_greet(m->replica, REPLICA_PROTOCOL, salt, hello);
+    replica_greet(m->replica, link, REPLICA_PROTOCOL, salt, hello);
     if (!replica_accept(to->replica, REPLICA_PROTOCOL, hello, refusal)) {
-        replica_receive(m->replica, slice_of(refusal, sizeof(refusal)));
+        replica_receive(m->replica, link, slice_of(refusal, sizeof(refusal)));
         return;
     }
-    m->peer = to;
-    to->peer = m;
-    m->connection = to->connection = ++all->connections;
+    m->links[link].peer = to;
+    to->links[LINK_PEER].peer = m;
+    m->links[link].connection = to->links[LINK_PEER].connection = ++all->connections;
 }
 
-static void receive_all(struct sim_image *m)
+static void use_link(struct sim_image *m, enum replica_link link)
 {
-    while (m->inbox_count > 0 && !is_cut(m, m->peer) && replica_can_receive(m->replica)) {
-        size_t at = m->inbox_first;
+    struct sim_link *l = &m->links[link];
 
-        m->inbox_first = (at + 1) % IMAGE_INBOX_LEN;
-        m->inbox_count--;
-        replica_receive(m->replica, slice_of(m->inbox[at].bytes, m->inbox[at].len));
+    while (l->inbox_count > 0 && !is_cut(m, l->peer) && replica_can_receive(m->replica)) {
+        size_t at = l->inbox_first;
+
+        l->inbox_first = (at + 1) % IMAGE_INBOX_LEN;
+        l->inbox_count--;
+        replica_receive(m->replica, link, slice_of(l->inbox[at].bytes, l->inbox[at].len));
     }
+    if (replica_wants_to_dial(m->replica, link))
+        dial(m, link);
 }
 
 /* --- The process */
@@ -225,7 +243,8 @@ static void start(struct sim_image *m)
                                           .send = send_message,
                                           .can_send = can_send,
                                           .disconnect = disconnect,
-                                          .detach = detach };
+                                          .detach = detach,
+                                          .exchange_links = exchange_links };
     struct replica_config cfg = { .io = &io,
                                   .ctx = m,
                                   .sector_len = sizeof(uint64_t),
@@ -262,7 +281,8 @@ void image_stop(struct sim_image *m)
     m->replica = NULL;
     m->sync = NULL;
     m->cache = m->disk;
-    disconnect(m);
+    disconnect(m, LINK_PEER);
+    disconnect(m, LINK_SPARE);
     detach(m);
 }
 
@@ -302,9 +322,9 @@ static void step_images(struct world *w)
             continue;
         if (m->sync != NULL)
             end_sync(m);
-        receive_all(m);
-        if (replica_wants_to_dial(m->replica))
-            dial(m);
+        use_link(m, LINK_PEER);
+        if (w->clock.now >= w->mirrors->spare_stalls_until)
+            use_link(m, LINK_SPARE);
         run_replica(m);
         run_application(m);
     }

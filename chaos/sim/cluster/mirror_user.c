@@ -8,11 +8,11 @@
 #include "chaos/sim/cluster/mirrors.h"
 #include "node/manager/storage/survival/survival.h"
 
-#define STEP_NS        (25 * NS_PER_MS)
-#define FAILOVER_NS    (10 * NS_PER_S)
-#define PROTECT_NS     (30 * NS_PER_S)
-#define EXITS_PER_SEED 4
-#define SECRET_NAME    "password"
+#define STEP_NS         (25 * NS_PER_MS)
+#define FAILOVER_NS     (10 * NS_PER_S)
+#define PROTECT_NS      (30 * NS_PER_S)
+#define DRILLS_PER_SEED 4
+#define SECRET_NAME     "password"
 
 void mirrors_narrow(struct cluster_options *o)
 {
@@ -21,7 +21,7 @@ void mirrors_narrow(struct cluster_options *o)
     drill_narrow(o);
     o->services = 0;
     o->power = MAX(o->power, UINT64_C(2));
-    o->duration_ms = o->mirrors == 2 ? o->duration_ms / 8 : o->duration_ms * 2;
+    o->duration_ms = o->mirrors >= 2 ? o->duration_ms / 8 : o->duration_ms * 2;
     o->fault_gap_ms *= 3;
 }
 
@@ -285,9 +285,9 @@ void mirrors_drill(struct world *w)
 {
     if (w->options.mirrors == 0)
         return;
-    if (w->options.mirrors == 2) {
-        for (unsigned i = 0; i < EXITS_PER_SEED; i++)
-            run_drill(w, exits_drill);
+    if (w->options.mirrors >= 2) {
+        for (unsigned i = 0; i < DRILLS_PER_SEED; i++)
+            run_drill(w, w->options.mirrors == 2 ? exits_drill : moves_drill);
         return;
     }
     run_drill(w, lose_holder);

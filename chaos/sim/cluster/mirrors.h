@@ -4,6 +4,7 @@
  *     mirror_commands.c    the daemon's part, as in node/worker/storage/replication/mirror.c
  *     mirror_rules.c       what must hold for each volume
  *     mirror_user.c        a user of one volume, and the drills
+ *     mirror_moves.c       drains and moves that lose the holder
  *     mirror_exits.c       steps that fail for good, and an owner who does what `doctor` says */
 #ifndef SIM_CLUSTER_MIRRORS_H
 #define SIM_CLUSTER_MIRRORS_H
@@ -49,14 +50,15 @@ struct sim_image {
     bool is_attached, has_mount; /* a mount that is not attached has died */
     uint64_t flush; /* the number of the write that the application waits for; 0: none */
 
-    /* The connection */
-    struct sim_image *peer;
-    uint64_t connection; /* the same number at both ends; 0: none */
-    struct {
-        uint8_t bytes[64];
-        size_t len;
-    } inbox[IMAGE_INBOX_LEN];
-    size_t inbox_first, inbox_count;
+    struct sim_link {
+        struct sim_image *peer;
+        uint64_t connection; /* the same number at both ends; 0: none */
+        struct {
+            uint8_t bytes[64];
+            size_t len;
+        } inbox[IMAGE_INBOX_LEN];
+        size_t inbox_first, inbox_count;
+    } links[LINK_COUNT];
 };
 
 struct sim_mirrored {
@@ -91,6 +93,7 @@ struct mirrors {
     struct prng prng;
     struct sim_image *images; /* owned */
     uint64_t connections;
+    mono_ns spare_stalls_until; /* no holder reaches a spare before */
     struct sim_mirrored volumes[VOLUMES_MAX];
     struct computer *holder, *mirror; /* at the beginning of the present drill */
 };
@@ -111,6 +114,9 @@ const struct volume *mirror_claim(struct world *w); /* NULL: there is no leader,
 const char *
 mirror_unprotected(struct world *w); /* NULL: a task runs, and the mirror could take over */
 int mirror_request_restore(struct admit *a, const void *node); /* a struct id; NULL: the holder */
+
+/* --- mirror_moves.c */
+void moves_drill(struct world *w);
 
 /* --- mirror_exits.c */
 void exits_drill(struct world *w);

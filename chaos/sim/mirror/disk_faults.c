@@ -17,7 +17,7 @@ bool has_damage(const struct host *h, size_t at, size_t count)
 
 static bool is_unhindered(const struct host *h)
 {
-    if (h == NULL || h->replica == NULL || h->connection == 0 || h->is_departing ||
+    if (h == NULL || h->replica == NULL || h->links[LINK_PEER].connection == 0 || h->is_departing ||
         h->has_gone_back)
         return false;
     for (size_t i = 0; i < STALL_COUNT; i++)
@@ -33,9 +33,17 @@ static bool is_calm(struct mirror_world *w)
     const struct host *holder = host_with(w, &s->holder), *mirror = host_with(w, &s->mirror);
 
     return s->is_in_sync && is_unhindered(holder) && is_unhindered(mirror) &&
-           holder->epoch == s->epoch && holder->connection == mirror->connection &&
+           holder->epoch == s->epoch &&
+           holder->links[LINK_PEER].connection == mirror->links[LINK_PEER].connection &&
            holder->disk.state.set.version == s->version && !mirror->disk.state.is_behind &&
            !mirror->disk.state.is_partial;
+}
+
+bool host_is_in_pair(const struct host *h)
+{
+    const struct mirror_set *s = &h->world->command.set;
+
+    return h == host_with(h->world, &s->holder) || h == host_with(h->world, &s->mirror);
 }
 
 /* A snapshot may be restored once a later flush has succeeded, and the copies have had time to record it. */
@@ -90,9 +98,9 @@ static bool is_on_both_disks(const struct host *h, size_t sector)
 
     return h->disk.files.image.sectors[sector] == write &&
            h->cache.image.sectors[sector] == write &&
-           host_image(h->peer).sectors[sector] == write &&
-           h->peer->cache.image.sectors[sector] == write &&
-           h->peer->disk.files.image.sectors[sector] == write;
+           host_image(h->links[LINK_PEER].peer).sectors[sector] == write &&
+           h->links[LINK_PEER].peer->cache.image.sectors[sector] == write &&
+           h->links[LINK_PEER].peer->disk.files.image.sectors[sector] == write;
 }
 
 /* A copy follows a step that lasts for five intervals, or for as long as its process had run. */
@@ -163,7 +171,8 @@ void add_disk_faults(struct mirror_world *w, struct host *h)
     if (o->interval_ms != 0)
         disturb_points(w, h);
     take_points_away(w, h);
-    if (!is_calm(w) || h->connection == 0 || is_any_damaged(w))
+    if (!is_calm(w) || h->links[LINK_PEER].connection == 0 || is_any_damaged(w) ||
+        !host_is_in_pair(h))
         return;
     /* After a crash, a damaged sector has no checksum that could expose it, or confirm the mirror's, until it is summed. */
     if (is_on_both_disks(h, sector) && host_has_summed(h, sector) &&

@@ -218,7 +218,7 @@ static void drill_loss_and_outdated_mirror(struct mirror_world *w)
     world_write(holder, sector, 1, /*flushes=*/true);
     world_run_steps(w, 3 * DRILL_STEPS);
     w->keeps_stalls = holder->is_stalled[STALL_NETWORK] = true;
-    replica_disconnect(holder->replica);
+    replica_disconnect(holder->replica, LINK_PEER);
     /* A read waits five minutes for a mirror. They pass before the write, whose checksum a sweep would save. */
     w->now += 300 * NS_PER_S;
     world_run_steps(w, 200);
@@ -243,7 +243,7 @@ static void drill_damage_and_reboot(struct mirror_world *w)
     struct host *holder = holder_of(w);
 
     w->keeps_stalls = holder->is_stalled[STALL_NETWORK] = true;
-    replica_disconnect(holder->replica);
+    replica_disconnect(holder->replica, LINK_PEER);
     damage(holder, sector);
     world_demand(w, read_sector(w, sector) == -EAGAIN,
                  "a read does not wait for a mirror that reboots");
@@ -280,7 +280,7 @@ static void drill_late_greeting(struct mirror_world *w)
     struct host *holder = holder_of(w);
     uint8_t hello[REPLICA_HELLO_LEN], refusal[REPLICA_HEAD_LEN];
 
-    memcpy(hello, holder->hello, sizeof(hello));
+    memcpy(hello, holder->links[LINK_PEER].hello, sizeof(hello));
     host_stop_replica(holder, /*loses_power=*/false);
     world_run_steps(w, 100);
     await_health(w, "the volume does not return after a restart of its holder");

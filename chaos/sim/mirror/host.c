@@ -8,9 +8,13 @@
 
 /* --- The connection. An end that closes tells the other nothing. */
 
-static bool is_heard(const struct host *h)
+/* Returns the other end of the connection; NULL: it is closed. */
+static struct link *far_end(const struct link *l)
 {
-    return h->connection != 0 && h->peer->connection == h->connection;
+    for (enum replica_link link = 0; link < LINK_COUNT && l->connection != 0; link++)
+        if (l->peer->links[link].connection == l->connection)
+            return &l->peer->links[link];
+    return NULL;
 }
 
 static void put(struct wire *w, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
@@ -24,27 +28,37 @@ static void put(struct wire *w, const uint8_t head[REPLICA_HEAD_LEN], struct sli
         memcpy(w->messages[at].bytes + REPLICA_HEAD_LEN, data.ptr, data.len);
 }
 
-static void send(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+static void send(void *ctx, enum replica_link link, const uint8_t head[REPLICA_HEAD_LEN],
+                 struct slice data)
 {
-    const struct host *h = ctx;
+    struct link *to = far_end(&((const struct host *)ctx)->links[link]);
 
-    if (is_heard(h))
-        put(&h->peer->inbox, head, data);
+    if (to != NULL)
+        put(&to->inbox, head, data);
 }
 
-static bool can_send(void *ctx)
+static bool can_send(void *ctx, enum replica_link link)
 {
-    const struct host *h = ctx;
+    const struct link *to = far_end(&((const struct host *)ctx)->links[link]);
 
-    return !is_heard(h) || h->peer->inbox.count < 8;
+    return to == NULL || to->inbox.count < 8;
 }
 
-static void disconnect(void *ctx)
+static void disconnect(void *ctx, enum replica_link link)
 {
-    struct host *h = ctx;
+    struct link *l = &((struct host *)ctx)->links[link];
 
-    h->connection = h->inbox.count = 0;
-    h->is_greeting = false;
+    l->connection = l->inbox.count = 0;
+    l->is_greeting = false;
+}
+
+static void exchange_links(void *ctx)
+{
+    struct link *links = ((struct host *)ctx)->links;
+    const struct link of_mirror = links[LINK_PEER];
+
+    links[LINK_PEER] = links[LINK_SPARE];
+    links[LINK_SPARE] = of_mirror;
 }
 
 struct host *host_with(struct mirror_world *w, const struct mirror_copy *c)
@@ -55,42 +69,49 @@ struct host *host_with(struct mirror_world *w, const struct mirror_copy *c)
     return NULL;
 }
 
-static void deliver_hello(struct host *h)
+static void deliver_hello(struct host *h, enum replica_link link)
 {
-    struct host *to = host_with(h->world, replica_peer(h->replica));
+    struct host *to = host_with(h->world, replica_peer(h->replica, link));
+    struct link *l = &h->links[link];
     uint8_t refusal[REPLICA_HEAD_LEN];
 
-    h->is_greeting = false;
-    if (to == NULL || to->replica == NULL || host_with(h->world, replica_peer(to->replica)) != h) {
-        replica_disconnect(h->replica);
-    } else if (replica_accept(to->replica, REPLICA_PROTOCOL, h->hello, refusal)) {
-        h->peer = to;
-        to->peer = h;
-        h->connection = to->connection = ++h->world->connections;
+    l->is_greeting = false;
+    if (to == NULL || to->replica == NULL ||
+        host_with(h->world, replica_peer(to->replica, LINK_PEER)) != h) {
+        replica_disconnect(h->replica, link);
+    } else if (replica_accept(to->replica, REPLICA_PROTOCOL, l->hello, refusal)) {
+        l->peer = to;
+        to->links[LINK_PEER].peer = h;
+        l->connection = to->links[LINK_PEER].connection = ++h->world->connections;
     } else {
-        put(&h->inbox, refusal, slice_of(NULL, 0));
+        put(&l->inbox, refusal, slice_of(NULL, 0));
+    }
+}
+
+static void use_link(struct host *h, enum replica_link link)
+{
+    struct link *l = &h->links[link];
+    struct wire *in = &l->inbox;
+    uint8_t salt[REPLICA_SALT_LEN];
+    size_t at = in->first;
+
+    if (replica_wants_to_dial(h->replica, link)) {
+        prng_bytes(&h->world->random, salt, sizeof(salt));
+        replica_greet(h->replica, link, REPLICA_PROTOCOL, salt, l->hello);
+        l->is_greeting = true;
+    } else if (l->is_greeting) {
+        deliver_hello(h, link);
+    } else if (in->count > 0 && replica_can_receive(h->replica)) {
+        in->first = (at + 1) % WIRE_LEN;
+        in->count--;
+        replica_receive(h->replica, link, slice_of(in->messages[at].bytes, in->messages[at].len));
     }
 }
 
 void host_use_network(struct host *h)
 {
-    struct wire *in = &h->inbox;
-    uint8_t salt[REPLICA_SALT_LEN];
-    size_t at = in->first;
-
-    if (h->is_stalled[STALL_NETWORK])
-        return;
-    if (replica_wants_to_dial(h->replica)) {
-        prng_bytes(&h->world->random, salt, sizeof(salt));
-        replica_greet(h->replica, REPLICA_PROTOCOL, salt, h->hello);
-        h->is_greeting = true;
-    } else if (h->is_greeting) {
-        deliver_hello(h);
-    } else if (in->count > 0 && replica_can_receive(h->replica)) {
-        in->first = (at + 1) % WIRE_LEN;
-        in->count--;
-        replica_receive(h->replica, slice_of(in->messages[at].bytes, in->messages[at].len));
-    }
+    for (enum replica_link link = 0; link < LINK_COUNT && !h->is_stalled[STALL_NETWORK]; link++)
+        use_link(h, link);
 }
 
 /* --- The process */
@@ -156,7 +177,8 @@ void host_start_replica(struct host *h)
                                     .disconnect = disconnect,
                                     .detach = detach,
                                     .wall_time = wall_time,
-                                    .release = release };
+                                    .release = release,
+                                    .exchange_links = exchange_links };
     struct replica_config cfg = { .io = &io,
                                   .ctx = h,
                                   .sector_len = SECTOR_LEN,
@@ -197,7 +219,8 @@ void host_stop_replica(struct host *h, bool loses_power)
     memset(h->syncing_points, 0, sizeof(h->syncing_points));
     h->is_departing = false;
     h->good_calls = 0;
-    disconnect(h);
+    disconnect(h, LINK_PEER);
+    disconnect(h, LINK_SPARE);
     detach(h);
     for (uint64_t n = loses_power ? prng_below(&h->world->random, SECTORS) : 0; n > 0; n--)
         host_write_back(h);

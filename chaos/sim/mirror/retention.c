@@ -43,7 +43,8 @@ static bool has_all(const struct host *h)
 /* One copy may lose points while the other says that it has them. */
 bool retention_allows_loss(struct host *h)
 {
-    return h->world->low_disks < LOW_DISKS_MAX && h->connection != 0 && has_all(h->peer);
+    return h->world->low_disks < LOW_DISKS_MAX && h->links[LINK_PEER].connection != 0 &&
+           has_all(h->links[LINK_PEER].peer);
 }
 
 /* The earlier points stay promised. */
@@ -65,6 +66,13 @@ bool retention_allows_replacement(struct mirror_world *w)
         return false;
     s = replica_status(holder->replica);
     return s.is_serving && s.set.epoch == w->command.set.epoch && has_all(holder);
+}
+
+/* The managers keep a mirror until its spare has the points. */
+bool retention_allows_exchange(struct host *spare)
+{
+    return spare->world->options.has_room == 0 ||
+           (retention_allows_replacement(spare->world) && has_all(spare));
 }
 
 static bool is_among_last_deploys(const struct mirror_world *w, const struct seen_point *s)

@@ -50,8 +50,9 @@ static void check_members(struct mirror_world *w)
     const struct mirror_set *s = &w->command.set;
 
     for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++) {
-        const bool is_member =
-            h == host_with(w, &s->holder) || (s->is_in_sync && h == host_with(w, &s->mirror));
+        const bool is_member = h == host_with(w, &s->holder) ||
+                               (s->is_in_sync && h == host_with(w, &s->mirror)) ||
+                               (s->is_spare_in_sync && h == host_with(w, &s->spare));
 
         if (is_member && !h->has_gone_back && !h->disk.state.is_behind)
             world_demand(
@@ -196,6 +197,8 @@ static void make_copy(struct host *h)
 
 void world_replace_mirror(struct host *h)
 {
+    if (mirror_copy_is_made(&h->world->command.set.spare))
+        mirror_set_replace_spare(&h->world->command.set, &(struct mirror_copy){ 0 });
     make_copy(h);
     mirror_set_replace(&h->world->command.set, &h->copy);
 }
@@ -205,12 +208,16 @@ static void command(struct host *h)
     struct mirror_world *w = h->world;
     struct mirror_command *c = &w->commands[prng_below(&w->random, HISTORY_LEN)];
     const uint64_t epoch = h->disk.state.set.epoch;
+    struct mirror_command own;
 
     if (prng_chance(&w->random, 0.7))
         *c = w->command;
     if (h->is_stalled[STALL_COMMANDS])
         return;
-    replica_command(h->replica, c);
+    own = *c;
+    if (h == host_with(w, &c->set.spare))
+        own.set = mirror_set_for_spare(&c->set);
+    replica_command(h->replica, &own);
     if (h->log != NULL)
         point_log_set_disk_low(h->log, h->is_disk_low);
     if (h->disk.state.set.epoch != epoch)
@@ -260,10 +267,12 @@ static void follow_refusal(struct host *h, const struct mirror_status *s)
     world_note(h, "refuses its mirror");
     if (c->set.is_in_sync)
         fail_over(h->world);
-    else if (host_with(h->world, peer) != NULL)
-        mirror_set_replace(&c->set, peer);
-    else
+    else if (host_with(h->world, peer) == NULL)
         c->chosen_in = ++c->set.version;
+    else if (host_with(h->world, peer) == host_with(h->world, &c->set.spare))
+        mirror_set_replace_spare(&c->set, &(struct mirror_copy){ 0 });
+    else
+        mirror_set_replace(&c->set, peer);
 }
 
 static void report(struct host *h)
@@ -316,6 +325,29 @@ static bool can_fill_mirror(struct mirror_world *w, const struct host *target)
     return true;
 }
 
+/* A former mirror may stay as the spare, and return. */
+static void change_spare(struct mirror_world *w, struct host *h)
+{
+    struct mirror_set *s = &w->command.set;
+
+    if (h != host_with(w, &s->spare)) {
+        if (!host_is_in_pair(h) && can_fill_mirror(w, h) &&
+            world_happens(h, w->options.spare, "is the spare")) {
+            make_copy(h);
+            mirror_set_replace_spare(s, &h->copy);
+        }
+    } else if (s->is_spare_in_sync && can_fill_mirror(w, host_with(w, &s->mirror)) &&
+               retention_allows_exchange(h) &&
+               world_happens(h, 10 * w->options.spare, "takes the mirror's place")) {
+        w->exchanges += mirror_set_exchange(s);
+    } else if (world_happens(h, w->options.spare / 4, "is given up")) {
+        mirror_set_replace_spare(s, &(struct mirror_copy){ 0 });
+    } else if (world_happens(h, w->options.spare / 16, "is forgotten")) {
+        s->spare = (struct mirror_copy){ 0 };
+        s->is_spare_in_sync = false;
+    }
+}
+
 static void add_faults(struct mirror_world *w, struct host *h)
 {
     const struct mirror_options *o = &w->options;
@@ -331,7 +363,7 @@ static void add_faults(struct mirror_world *w, struct host *h)
                     : world_happens(h, o->stall, "stalls"))
         *is_stalled = !*is_stalled;
     if (h->replica != NULL && world_happens(h, o->reset, "loses its connection"))
-        replica_disconnect(h->replica);
+        replica_disconnect(h->replica, prng_chance(&w->random, 0.7) ? LINK_PEER : LINK_SPARE);
     if (world_happens(h, o->promote, "suspects the holder"))
         fail_over(w);
     if (w->command.set.size < FULL_SIZE && world_happens(h, o->grow, "grows the volume"))
@@ -340,6 +372,7 @@ static void add_faults(struct mirror_world *w, struct host *h)
     if (h != host_with(w, &w->command.set.holder) && can_fill_mirror(w, h) &&
         retention_allows_replacement(w) && world_happens(h, o->replace, "is the new mirror"))
         world_replace_mirror(h);
+    change_spare(w, h);
     if (world_happens(h, o->leap, NULL))
         w->now += prng_below(&w->random, 1500 * NS_PER_MS);
 }
@@ -403,6 +436,23 @@ void world_run_steps(struct mirror_world *w, uint64_t count)
     }
 }
 
+/* The drills are for two copies. */
+static void check_settled_spare(struct mirror_world *w, const struct host *holder)
+{
+    struct host *spare = host_with(w, &w->command.set.spare);
+
+    if (spare == NULL)
+        return;
+    world_demand(w,
+                 w->command.set.is_spare_in_sync &&
+                     memcmp(&holder->view, &spare->disk.files.image, sizeof(holder->view)) == 0,
+                 "the spare is not in sync after the faults");
+    world_demand(w, !replica_status(spare->replica).points.lacks_past,
+                 "the spare fetches points for ever");
+    points_check(spare);
+    mirror_set_replace_spare(&w->command.set, &(struct mirror_copy){ 0 });
+}
+
 static void check_settled(struct mirror_world *w)
 {
     struct host *holder = host_with(w, &w->command.set.holder),
@@ -424,6 +474,7 @@ static void check_settled(struct mirror_world *w)
             "an extent stays dirty for ever");
     }
     points_check_settled(holder, mirror);
+    check_settled_spare(w, holder);
     if (w->violation == NULL)
         run_drills(w);
 }

@@ -2,7 +2,7 @@
  * part of what was not synced and end their requests in any order, connections that stall and break, and managers that suspect at random.
  *
  * Sectors rot or become unreadable, disks go back to a snapshot, mirrors shut down, clocks are set, and the volume grows.
- * Disks run low, and a copy gives up points as for a rewind without an undo.
+ * A spare is filled, given up, forgotten, or exchanged with the mirror. Disks run low, and a copy gives up points as for a rewind without an undo.
  *
  * Each write puts a new number into its sectors. The rules:
  *   - At all times, the disk of each member of the in-sync list is a state that a crash could leave: each sector
@@ -45,7 +45,7 @@ struct mirror_options {
     uint64_t disk_pace,
         cold; /* percent: of its turns that the disk works, of checksums that are not cached */
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
-    uint64_t damage, snapshot, depart, grow, full, mark, clock, low, forgo;
+    uint64_t damage, snapshot, depart, grow, full, mark, clock, low, forgo, spare;
 };
 
 struct image {
@@ -147,11 +147,13 @@ struct host {
 
     unsigned good_calls; /* the disk fails when it reaches 1; 0: never */
 
-    struct host *peer;
-    uint64_t connection; /* 0: none; both ends have the same number */
-    struct wire inbox;
-    uint8_t hello[REPLICA_HELLO_LEN];
-    bool is_greeting;
+    struct link {
+        struct host *peer;
+        uint64_t connection; /* 0: none; both ends have the same number */
+        struct wire inbox;
+        uint8_t hello[REPLICA_HELLO_LEN];
+        bool is_greeting;
+    } links[LINK_COUNT];
 
     /* The file system */
     uint64_t epoch; /* 0: it is not mounted */
@@ -170,7 +172,7 @@ struct mirror_world {
     mono_ns now;
     const char *violation;
     struct host hosts[HOSTS];
-    uint64_t connections, acknowledged, promotions, restores, damages, departures;
+    uint64_t connections, acknowledged, promotions, restores, damages, departures, exchanges;
 
     struct mirror_command command; /* as committed */
     uint64_t generations[HOSTS];   /* as the managers have recorded them */
@@ -209,6 +211,7 @@ void world_write(struct host *h, size_t at, size_t count, bool flushes);
 
 /* disk_faults.c */
 void add_disk_faults(struct mirror_world *w, struct host *h);
+bool host_is_in_pair(const struct host *h); /* it is the holder or the mirror */
 void watch_calm(struct mirror_world *w);
 bool has_damage(const struct host *h, size_t at, size_t count);
 void restore_snapshot(struct host *h);
@@ -232,6 +235,7 @@ void retention_note(struct host *h, const struct point *p);
 bool retention_allows_loss(struct host *h);
 void retention_note_forgoing(struct mirror_world *w, const struct point *target);
 bool retention_allows_replacement(struct mirror_world *w);
+bool retention_allows_exchange(struct host *spare);
 void retention_check(struct host *h);
 
 /* drills.c */

@@ -80,8 +80,7 @@ struct home {
     bool has_volume, predecessor_stops;
     /* The node has pre-pulled the task's images: see node/manager/orchestrator/prepull.h. */
     bool has_images;
-    /* The last move of the task's volume has failed, so the task may run on a drained holder. */
-    bool move_has_failed;
+    bool ignores_drain; /* see volume_outlasts_drain() */
     /* The task counts in the home's service_tasks, so that other slots do not take its place. */
     bool is_kept;
 };

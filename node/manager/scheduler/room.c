@@ -66,7 +66,7 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
     struct candidate c = *h->candidate;
     enum homing how;
 
-    c.ignores_drain = h->move_has_failed;
+    c.ignores_drain = h->ignores_drain;
     if (h->has_volume) {
         c.service_tasks -= c.replaced;  /* the old and the new task count as one replica */
         c.entitlement = TAKES_ANY_ROOM; /* no other node has the task's data */

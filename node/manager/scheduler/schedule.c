@@ -692,8 +692,7 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
     if (v != NULL) {
         h.candidate = schedule_candidate(s, &v->node_id);
         h.has_volume = true;
-        h.move_has_failed = v == tying->volume && !id_is_none(&v->last_move.node_id) &&
-                            !str_is_empty(v->last_move.error);
+        h.ignores_drain = v == tying->volume && volume_outlasts_drain(v);
     }
     if (h.candidate == NULL || is_worth_moving(s, &h, c.candidate))
         return c;

@@ -176,9 +176,13 @@ struct volume_footprint {
     struct {
         const struct id *node; /* borrowed */
         bool is_made;
-    } copies[2];
+    } copies[3];
 };
 struct volume_footprint volume_footprint(const struct volume *v);
+
+/* Whether the volume's tasks may start on a drained holder: its move from there has failed, or it has failed
+ * over to that node. */
+bool volume_outlasts_drain(const struct volume *v);
 
 /* Whether the holder of a mirrored volume has needed a relay to reach `node`. */
 bool volume_was_relayed_to(const struct volume *v, const struct id *node);

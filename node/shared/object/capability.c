@@ -117,6 +117,7 @@ static const struct {
     [CAPABILITY_PINS] = { .name = "pins" },
     [CAPABILITY_LEAN_POINTS] = { .name = "lean-points" },
     [CAPABILITY_STACK_BACKUPS] = { .name = "stack-backups" },
+    [CAPABILITY_SPARES] = { .name = "mirror-spares" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

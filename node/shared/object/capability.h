@@ -86,6 +86,9 @@ enum capability {
     /* Supports backups of whole stacks. See stack_backups.h and struct backup_part. */
     CAPABILITY_STACK_BACKUPS,
 
+    /* Since 0.16.0 */
+    CAPABILITY_SPARES, /* it replaces a mirror by way of a spare: mirror/state/set.h */
+
     CAPABILITY_COUNT
 };
 

@@ -330,6 +330,20 @@ static int describe_rewind(struct operation *op, const struct volume *v)
     return operation_say(op, OUTCOME_DONE, "volume %s has the data of %s", v->name, time);
 }
 
+static int describe_catching_up(struct operation *op, const struct volume_mirror *m,
+                                bool is_connected, int dial_error, uint64_t remaining)
+{
+    if (!is_connected)
+        return operation_say(op, OUTCOME_IN_PROGRESS, "connecting to the mirror%s%s",
+                             dial_error < 0 ? ": " : "",
+                             dial_error < 0 ? err_text(dial_error) : "");
+    if (operation_count(op, "catching up", m->set.size - MIN(remaining, m->set.size), m->set.size,
+                        "bytes") < 0)
+        return -ENOMEM;
+    return operation_say(op, OUTCOME_IN_PROGRESS, "catching up: %.0f MB to compare",
+                         (double)remaining / 1e6);
+}
+
 int operation_of_mirror(struct operation *op, const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
@@ -345,9 +359,11 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
         return str_is_empty(op->instance)
                    ? 0
                    : operation_say(op, OUTCOME_DONE, "volume %s is a plain volume", v->name);
-    error = str_or(m->failure, m->size == 0 || m->phase == MIRROR_EXTRACTING
-                                   ? ""
-                                   : str_or(m->of_holder.error, m->of_mirror.error));
+    error = str_or(m->failure,
+                   m->size == 0 || m->phase == MIRROR_EXTRACTING
+                       ? ""
+                       : str_or(m->of_holder.error,
+                                mirror_has_spare(m) ? m->spare.view.error : m->of_mirror.error));
     if (!str_is_empty(error) || mirror_is_in_doubt(m))
         return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
                              str_or(error, MIRROR_IN_DOUBT));
@@ -355,26 +371,23 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
         return operation_say(op, OUTCOME_FAILED, "volume %s: " MIRROR_CANNOT_SYNC_WRITES, v->name);
     if (m->is_precopying || m->growth != GROWTH_NONE)
         return proceed(op, m->is_precopying ? "copying" : "growing");
+    if (mirror_is_rewound(m))
+        return describe_rewind(op, v);
     if (m->phase != MIRROR_ON || m->size != m->set.size)
         return proceed(op, m->phase == MIRROR_ON ? "preparing"
                                                  : enum_text(&mirror_phase_names, (int)m->phase));
-    if (mirror_is_rewound(m))
-        return describe_rewind(op, v);
     if (m->fsck_due != 0)
         return describe_fsck(op, v);
+    if (mirror_has_spare(m) && m->spare.cause != SPARE_FOR_RETURN)
+        return m->set.is_spare_in_sync
+                   ? proceed(op, "copying points")
+                   : describe_catching_up(op, m, m->spare.view.is_connected, m->spare.dial_error,
+                                          m->spare.remaining);
     if (m->set.is_in_sync)
         return !m->is_mounted || m->syncs_writes != m->of_holder.syncs_writes
                    ? proceed(op, "mounting")
                    : operation_say(op, OUTCOME_DONE, "volume %s is mirrored and in sync", v->name);
-    if (!m->of_holder.is_connected)
-        return operation_say(op, OUTCOME_IN_PROGRESS, "connecting to the mirror%s%s",
-                             m->dial_error < 0 ? ": " : "",
-                             m->dial_error < 0 ? err_text(m->dial_error) : "");
-    if (operation_count(op, "catching up", m->set.size - MIN(m->remaining, m->set.size),
-                        m->set.size, "bytes") < 0)
-        return -ENOMEM;
-    return operation_say(op, OUTCOME_IN_PROGRESS, "catching up: %.0f MB to compare",
-                         (double)m->remaining / 1e6);
+    return describe_catching_up(op, m, m->of_holder.is_connected, m->dial_error, m->remaining);
 }
 
 int operation_of_standby(struct operation *op, const struct volume *v)

@@ -89,7 +89,10 @@ static void visit_job(const struct visit *at, struct backup_job *job)
 
 static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
 {
-    struct mirror_command wanted = { .set = m->set, .addresses = m->addresses, .room = m->size };
+    struct mirror_command wanted = { .set = m->set,
+                                     .addresses = m->addresses,
+                                     .spare_addresses = m->spare.addresses,
+                                     .room = m->size };
     struct copy_command command = { .copy_id = m->set.holder.id,
                                     .volume = at->v->name,
                                     .action =
@@ -128,6 +131,11 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     command.action = COPY_MIRROR;
     if (is_made && !id_is_none(&command.copy_id))
         at->each(at->ctx, &m->set.mirror.node_id, &command);
+    wanted.set = mirror_set_for_spare(&m->set);
+    wanted.knows_of_lost_flush = false;
+    command.copy_id = m->set.spare.id;
+    if (mirror_has_spare(m))
+        at->each(at->ctx, &m->set.spare.node_id, &command);
     if (!id_is_none(&m->former.id))
         at->each(at->ctx, &m->former.node_id,
                  &(struct copy_command){ .copy_id = m->former.id, .volume = at->v->name });

@@ -4,6 +4,8 @@
 FIELDS_ENUM_DEFINE(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM_DEFINE(mirror_growth, MIRROR_GROWTH_LIST);
 FIELDS_DEFINE(mirror_view, MIRROR_VIEW_FIELDS);
+FIELDS_ENUM_DEFINE(spare_cause, SPARE_CAUSE_LIST);
+FIELDS_DEFINE(spare_record, SPARE_RECORD_FIELDS);
 FIELDS_DEFINE(volume_mirror, VOLUME_MIRROR_FIELDS);
 FIELDS_ENUM_DEFINE(write_mode, WRITE_MODE_LIST);
 FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
@@ -30,8 +32,11 @@ void mirror_doubt(struct volume_mirror *m)
     /* A requested repair of the file system is cancelled. The user has accepted its risk for the
      * data as it was at that time, and the data may have changed since. */
     m->fsck_due = 0;
-    /* The former mirror is forgotten, so that no command deletes it on outdated evidence. */
-    m->former = (struct mirror_copy){ 0 };
+    /* The former mirror and the spare are forgotten, so that no command deletes them on outdated
+     * evidence. The version stays, or a node's newer list might pass for this one. */
+    m->former = m->set.spare = (struct mirror_copy){ 0 };
+    m->set.is_spare_in_sync = false;
+    fields_deinit(&spare_record_type, &m->spare);
 }
 
 void mirror_view_follow_generation(struct mirror_view *view, const struct mirror_status *s)

@@ -55,8 +55,28 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 15, BOOL, ANY, refuses_mirror, NULL, OPTIONAL) /* see mirror_awaited_peer() */           \
     /* The volume is mounted by processes of a version before 0.15.0. */                          \
     X(S, 16, BOOL, ANY, has_old_mount, NULL, OPTIONAL)                                            \
+    X(S, 17, BOOL, ANY, refuses_spare, NULL, OPTIONAL) /* its process is older than 0.16.0 */     \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
+
+/* Why a volume has a spare. */
+#define SPARE_CAUSE_LIST(E)                                                                      \
+    E(SPARE_FOR_FITNESS, 0, "fitness") /* the mirror is drained, faulty, cramped or relayed */   \
+    E(SPARE_FOR_USER, 1, "request")                                                              \
+    E(SPARE_FOR_GROUP, 2, "group") /* the other volumes of its tasks have their mirrors there */ \
+    E(SPARE_FOR_MOVE, 3, "move")                                                                 \
+    E(SPARE_FOR_RETURN, 4, "return") /* it was the mirror before a move, which may yet fail */
+FIELDS_ENUM(spare_cause, SPARE_CAUSE_LIST);
+
+/* What the managers know of `set.spare`. */
+#define SPARE_RECORD_FIELDS(X, S)                                  \
+    X(S, 1, ENUM, spare_cause, cause, "Cause", OPTIONAL)           \
+    X(S, 2, STRUCT, mirror_view, view, "OfSpare", OPTIONAL)        \
+    X(S, 3, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) \
+    X(S, 4, U64, ANY, remaining, "Remaining", OPTIONAL)            \
+    X(S, 5, BOOL, ANY, lacks_past, "Copying", OPTIONAL)            \
+    X(S, 6, I32, ANY, dial_error, NULL, OPTIONAL)
+FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
 
 #define VOLUME_MIRROR_FIELDS(X, S)                                                                 \
     X(S, 1, STRUCT, mirror_set, set, "Set", ALWAYS)                                                \
@@ -77,7 +97,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 16, BOOL, ANY, is_comparing, NULL, OPTIONAL)                                              \
     X(S, 17, U64, ANY, mended, "Mended", OPTIONAL)                                                 \
     X(S, 18, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL)                                \
-    X(S, 20, STRUCT, mirror_copy, former, "Former", OPTIONAL) /* until the next is in sync */      \
+    /* A mirror that was replaced without a spare, until the next is in sync. */                   \
+    X(S, 20, STRUCT, mirror_copy, former, "Former", OPTIONAL)                                      \
     X(S, 21, U64, ANY, refused_size, NULL, OPTIONAL)                                               \
     X(S, 22, BOOL, ANY, is_verifying, "Verifying",                                                 \
       OPTIONAL) /* a user has asked for a comparison */                                            \
@@ -120,6 +141,7 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 47, LIST_ID, COUNT(MIRROR_RELAYED_MAX), relayed_nodes, NULL, OPTIONAL)                    \
     /* The version of `set` in which a user last chose a holder that may lack writes. */           \
     X(S, 52, U64, ANY, chosen_in, NULL, OPTIONAL)                                                  \
+    X(S, 53, STRUCT, spare_record, spare, "Spare", OPTIONAL)                                       \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -184,6 +206,11 @@ void mirror_doubt(struct volume_mirror *m);
 static inline bool mirror_is_in_doubt(const struct volume_mirror *m)
 {
     return m->of_holder.is_in_doubt || m->of_mirror.is_in_doubt;
+}
+
+static inline bool mirror_has_spare(const struct volume_mirror *m)
+{
+    return !id_is_none(&m->set.spare.id);
 }
 
 /* Accepts NULL. */

@@ -110,8 +110,11 @@ struct copy {
     uint64_t awaited_room;
     /* While direct connections to the mirror fail, this is the time of the next attempt to relay
      * the traffic through the daemons instead. It is 0 if no attempt is scheduled. */
-    mono_ns relay_at;
-    bool was_relayed;
+    struct relay_state {
+        mono_ns at;
+        bool was_relayed;
+    } to_mirror, to_spare;
+    mono_ns flushed_until; /* the last progress of the present mount's write-back; 0: none yet */
     bool may_serve;
     /* The protocol version that the volume's `shoal-mirror` process last reported. */
     unsigned protocol;

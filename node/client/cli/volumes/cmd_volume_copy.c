@@ -438,6 +438,7 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
     const char *const texts[][2] = { { m->failure, "the last change of its mirror failed" },
                                      { m->of_holder.error, "its holder has a fault" },
                                      { m->of_mirror.error, "its mirror has a fault" },
+                                     { m->spare.view.error, "its next mirror has a fault" },
                                      { m->obstacle, "it cannot fail over" },
                                      { m->lost_files, "it has blocks that cannot be read, in" } };
     char age[64];
@@ -454,6 +455,10 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
         else
             (void)printf(", and is not connected; it fell behind %s\n",
                          ago(exact_time(m->alone_since).text, age, sizeof(age)));
+    }
+    if (mirror_has_spare(m) && m->spare.cause != SPARE_FOR_RETURN) {
+        print_node(in, "its next mirror is being filled on", m->set.spare.node_id.text);
+        (void)printf(": %.0f MB to compare\n", (double)m->spare.remaining / 1e6);
     }
     if (m->is_precopying)
         (void)puts("its files are being copied into its first image, while its tasks run");

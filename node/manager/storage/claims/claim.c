@@ -233,6 +233,7 @@ void volume_discard_mirror(struct plan *p, struct volume *v)
 {
     volume_discard_copy(p, v, v->mirror->set.holder.id, v->mirror->set.holder.node_id);
     volume_discard_copy(p, v, v->mirror->set.mirror.id, v->mirror->set.mirror.node_id);
+    volume_discard_copy(p, v, v->mirror->set.spare.id, v->mirror->set.spare.node_id);
     volume_discard_copy(p, v, v->mirror->former.id, v->mirror->former.node_id);
 }
 

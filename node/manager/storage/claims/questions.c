@@ -34,6 +34,12 @@ const struct id *volume_mirror_node(const struct volume *v)
     return v->mirror == NULL ? &none : &v->mirror->set.mirror.node_id;
 }
 
+bool volume_outlasts_drain(const struct volume *v)
+{
+    return !id_is_none(&v->last_move.node_id) &&
+           (!str_is_empty(v->last_move.error) || v->last_move.is_failover);
+}
+
 bool volume_has_two_copies(const struct volume *v)
 {
     return v->mirror != NULL && v->mirror->set.is_in_sync;
@@ -99,7 +105,8 @@ struct volume_footprint volume_footprint(const struct volume *v)
         .wanted_size = m->size,
         .has_used_relay = m->is_relayed || m->relayed_nodes.count > 0,
         .copies = { { &m->set.holder.node_id, mirror_copy_is_made(&m->set.holder) },
-                    { &m->set.mirror.node_id, mirror_copy_is_made(&m->set.mirror) } },
+                    { &m->set.mirror.node_id, mirror_copy_is_made(&m->set.mirror) },
+                    { &m->set.spare.node_id, mirror_copy_is_made(&m->set.spare) } },
     };
 }
 

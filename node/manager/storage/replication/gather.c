@@ -181,9 +181,10 @@ void gather_mirrors(struct plan *p, const struct group *g, const struct volume *
     for (size_t i = 0; i < g->count && is_asked; i++) {
         const struct volume *each = plan_get_volume(p, &g->volumes[i]);
 
-        if (!volume_is_mirrored(each) || each->move != NULL || stays_rather_than(each, v))
+        if (!volume_is_mirrored(each) || each->move != NULL || mirror_has_spare(each->mirror) ||
+            stays_rather_than(each, v))
             return;
     }
     if (is_asked)
-        mirror_place_group(p, g, v->mirror->set.mirror.node_id);
+        mirror_place_group(p, g, v->mirror->set.mirror.node_id, SPARE_FOR_GROUP);
 }

@@ -261,6 +261,7 @@ static void accept_old_holder(struct plan *p, struct volume *v, struct id node)
 {
     struct mirror_view *holder = &v->mirror->of_holder;
 
+    spare_forget(v->mirror);
     mirror_abandon(p, v, node);
     v->mirror->chosen_in = v->mirror->set.version;
     holder->went_back = holder->is_behind = holder->refuses_mirror = false;
@@ -314,7 +315,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return errmsg_set(
             why, ERR_CONFLICT,
             "its holder has a fault, so the mirror cannot be replaced; see `shoal volume status`");
-    mirror_place_group(p, &g, on->id);
+    mirror_place_group(p, &g, on->id, SPARE_FOR_USER);
     return 0;
 }
 
@@ -391,10 +392,11 @@ static void step_growth(const struct plan *p, struct volume *v)
         mirror_set_grow(&m->set, m->size);
         m->growth = GROWTH_ANNOUNCED;
     }
-    /* The file system grows only once a connected mirror knows the new size. The mirror would close
+    /* The file system grows only once a connected mirror or spare knows the new size. The mirror would close
      * the connection at a write beyond the old size. */
     if (m->growth == GROWTH_ANNOUNCED &&
-        (!m->of_holder.is_connected || m->of_mirror.size == m->set.size))
+        (!m->of_holder.is_connected || m->of_mirror.size == m->set.size) &&
+        (!m->set.is_spare_in_sync || m->spare.view.size == m->set.size))
         m->growth = GROWTH_RESIZING;
 }
 
@@ -422,7 +424,7 @@ static void after_unmounting(struct volume_mirror *m)
 {
     if (m->size == 0 && m->points.pins.count == 0) {
         m->phase = MIRROR_EXTRACTING;
-        /* Extracting changes the image without replication, so the mirror must leave the in-sync
+        /* Extracting may change the image without replication, so the mirror must leave the in-sync
          * list. */
         mirror_set_begin_epoch(&m->set);
     } else if (can_grow(m)) {
@@ -483,6 +485,7 @@ static void follow_nodes(struct plan *p, struct volume *v)
     else if (node_is_down(n) && check_copies(n, &why) < 0)
         copy_set_error(p, &m->of_mirror.error, why.text); /* stays until the node's next report */
     copy_addresses(p, n, &m->addresses);
+    copy_addresses(p, plan_get_node(p, &m->set.spare.node_id), &m->spare.addresses);
     copy_addresses(p, plan_get_node(p, &v->node_id), &m->holder_addresses);
     if (check_mirrors(plan_get_node(p, &v->node_id), &why) == 0)
         return;

@@ -14,7 +14,9 @@ const struct node *mirror_choose_node(struct plan *p, const struct group *g, con
 /* The same for a mirror on a drained node, which is given up only for a node that has room. */
 const struct node *mirror_choose_successor(struct plan *p, const struct volume *v,
                                            struct errmsg *why);
-void mirror_place_group(struct plan *p, const struct group *g, struct id node);
+/* Puts the mirror of each volume in the group on `node`, as far as the mirrors may be replaced. */
+void mirror_place_group(struct plan *p, const struct group *g, struct id node,
+                        enum spare_cause cause);
 /* Tracks whether the mirror is fit to take over, and replaces a mirror that is missing, has been unfit for too
  * long, keeps the volume from growing, needs a relay, or is not on the target of a move. */
 void mirror_follow_fitness(struct plan *p, struct volume *v);
@@ -30,6 +32,21 @@ void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
 /* Forgets which nodes were rejected as mirrors because the holder could not reach them directly. */
 void mirror_forget_relays(struct volume_mirror *m);
+
+/* spare.c */
+
+/* Whether the mirror can stay until its successor is in sync. */
+bool spare_is_possible(const struct plan *p, const struct volume *v);
+void spare_begin(struct plan *p, struct volume *v, struct id node, enum spare_cause cause);
+void spare_discard(struct plan *p, struct volume *v); /* if there is one */
+/* The same, but its node keeps the data as a volume of its own. */
+void spare_forget(struct volume_mirror *m);
+/* Steps a volume that has a spare. `is_needed` says whether the mirror is still unfit. */
+void spare_reconcile(struct plan *p, struct volume *v, bool is_needed);
+void spare_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s);
+/* `s` is NULL if the report has only an error. */
+void spare_reported(struct plan *p, struct volume *v, const struct mirror_status *s,
+                    const char *error);
 
 /* gather.c */
 
@@ -66,6 +83,11 @@ bool marks_hold_installation(const struct plan *p, const struct volume *v);
 bool mirror_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,
                      const char *error);
 
+/* Records what any copy reports of itself. */
+void mirror_follow_view(const struct volume_mirror *m, struct mirror_view *view,
+                        const struct mirror_status *s);
+/* Stores the bytes that are left to compare, unless they have fallen only a little. */
+void mirror_follow_progress(const struct volume_mirror *m, uint64_t *stored, uint64_t remaining);
 void mirror_refuse_change(struct plan *p, struct volume_mirror *m, const char *error);
 
 /* For a move: 1 if the mirror is in sync on its target, 0 if it catches up there, or an error. */

@@ -109,7 +109,10 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
 {
     const struct volume_mirror *m = v->mirror;
     bool is_on_target = id_equal(&m->set.mirror.node_id, &v->move->copy.node_id);
-    const char *error = str_or(m->of_holder.error, is_on_target ? m->of_mirror.error : "");
+    bool has_spare_there = id_equal(&m->set.spare.node_id, &v->move->copy.node_id);
+    const char *error = str_or(m->of_holder.error, is_on_target      ? m->of_mirror.error
+                                                   : has_spare_there ? m->spare.view.error
+                                                                     : "");
 
     if (mirror_is_in_doubt(m) || !str_is_empty(error))
         return errmsg_set(why, ERR_CONFLICT, "%s", str_or(error, MIRROR_IN_DOUBT));
@@ -160,6 +163,7 @@ static struct id fail_over(struct plan *p, const struct group *g)
             /* A user has forced the failover. The former holder may have writes that the mirror
              * lacks, and would lose them by catching up as the new mirror. So its copy is dropped
              * from the in-sync list, and stays on its node. */
+            spare_forget(v->mirror);
             s->holder = s->mirror;
             mirror_set_replace(s, &(struct mirror_copy){ 0 });
             mirror_set_begin_epoch(s);
@@ -190,6 +194,20 @@ static int check_together(const struct plan *p, const struct group *g, const str
                 v->name, v->name, node_name(plan_get_node(p, node)));
     }
     return 0;
+}
+
+/* Fails unless the mirror's node `n` could take the group over. A drained node does so while its successor is
+ * being filled, and the drain then moves the volumes on. */
+static int check_taker(struct plan *p, const struct group *g, const struct volume *v,
+                       const struct node *n, struct errmsg *why)
+{
+    struct node active;
+
+    if (n == NULL || !node_is_drained(n) || !mirror_has_spare(v->mirror))
+        return check_mounting_target(p, g, n, why);
+    active = *n; /* borrows */
+    active.spec.availability = AVAILABILITY_ACTIVE;
+    return check_mounting_target(p, g, &active, why);
 }
 
 /* Returns whether the node has the condition now. A condition stays listed for a while after it is
@@ -298,7 +316,7 @@ int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errm
     const struct group g = group_by_tasks(p, v);
     struct volume *each;
 
-    if (check_mounting_target(p, &g, n, why) < 0 || check_together(p, &g, &n->id, why) < 0)
+    if (check_taker(p, &g, v, n, why) < 0 || check_together(p, &g, &n->id, why) < 0)
         return ERR_CONFLICT;
     if (!should_fail_over(p, &g, v))
         return errmsg_set(why, ERR_CONFLICT,
@@ -394,6 +412,7 @@ static void note_images(struct plan *p, const struct group *g, struct volume_mir
 static void set_newer_mirror_aside(struct plan *p, struct volume *v)
 {
     v->mirror->went_back_on = v->node_id;
+    spare_forget(v->mirror);
     mirror_abandon(p, v, v->mirror->set.mirror.node_id);
 }
 
@@ -455,7 +474,7 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     /* A failover to a node that cannot mount the volumes or run their tasks would not end the
      * outage. The reason is stored as the obstacle, so that users see it before the holder
      * fails. */
-    m->is_misplaced = check_mounting_target(p, &g, n, &why) < 0;
+    m->is_misplaced = check_taker(p, &g, v, n, &why) < 0;
     m->is_hindered = false;
     if (!m->is_misplaced && check_together(p, &g, &n->id, &why) == 0) {
         /* The failover does not wait until the tasks fit on the mirror's node: they start there as
@@ -464,7 +483,7 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         if (should_fail_over(p, &g, v)) {
             check_automatic_failover(p, &g, &n->id);
             (void)fail_over(p, &g);
-        } else if (check_fit(p, &g, n, FIT_AFTER_LOSS, &why) < 0) {
+        } else if (!node_is_drained(n) && check_fit(p, &g, n, FIT_AFTER_LOSS, &why) < 0) {
             m->is_hindered = true;
         } else {
             (void)check_quorum(p, v, &why);
@@ -603,6 +622,13 @@ static void recall_mirror(struct plan *p, struct volume *v, const struct mirror_
     m->of_holder.refuses_mirror = false;
 }
 
+/* Small advances are not stored, or every report would cause a log entry. */
+void mirror_follow_progress(const struct volume_mirror *m, uint64_t *stored, uint64_t remaining)
+{
+    if (remaining == 0 || remaining > *stored || *stored - remaining > m->set.size / PROGRESS_STEPS)
+        *stored = remaining;
+}
+
 /* Acts on a status from the holder. `unmounts` is set if the status answers a command to
  * unmount. */
 static void follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
@@ -622,10 +648,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     m->is_relayed = s->is_relayed;
     /* If the holder's image is lost but the mirror is in sync, the data still exists. */
     v->state = s->is_lost && !m->set.is_in_sync ? VOLUME_MISSING : VOLUME_BOUND;
-    /* Small advances are not stored, or every report would cause a log entry. */
-    if (s->remaining == 0 || s->remaining > m->remaining ||
-        m->remaining - s->remaining > m->set.size / PROGRESS_STEPS)
-        m->remaining = s->remaining;
+    mirror_follow_progress(m, &m->remaining, s->remaining);
+    spare_follow_holder(p, v, s);
     follow_damage(p, m, s);
     follow_file_system(m, s);
     /* Ignore the holder's requests while the state of the two disk images is unknown, as after a
@@ -750,27 +774,9 @@ static void end_extracting(struct plan *p, struct volume *v, const char *error)
     copy_set_error(p, &v->mirror->failure, WAS_CANCELLED);
 }
 
-static void take_status(struct plan *p, struct volume *v, const struct copy_report *r,
-                        const char *error)
+void mirror_follow_view(const struct volume_mirror *m, struct mirror_view *view,
+                        const struct mirror_status *s)
 {
-    struct volume_mirror *m = v->mirror;
-    const struct mirror_status *s = r->mirror;
-    bool holds = id_equal(&r->command.copy_id, &m->set.holder.id);
-    struct mirror_view *view = holds ? &m->of_holder : &m->of_mirror;
-
-    /* Only the managers create new versions of the in-sync list (the record of which copies are in
-     * sync). So a node can have a newer version only if the managers have lost state. */
-    if (view->is_in_doubt && s->set.version > m->set.version) {
-        take_newer_set(p, v, &s->set);
-        return;
-    }
-    view->refuses_mirror = holds && awaited_peer(m, s) != NULL;
-    /* Stop suspecting that this node has a newer in-sync list than the managers, in three cases:
-     * - The node reports the same version of the list.
-     * - The node keeps an older version, because it refuses the mirror in this one.
-     * - The node is the mirror, and has lost the list along with its disk image. */
-    if (s->set.version == m->set.version || view->refuses_mirror || (s->is_lost && !holds))
-        view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
     /* `room` is the disk space that the node's copy occupies. Count no more than the volume's
@@ -782,14 +788,42 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     view->has_old_mount = s->is_mounted && s->protocol < 4;
     view->lacks_points_before =
         s->points.oldest > m->points.aside.since ? m->points.aside.since : 0;
-    points_follow_copy(m, s, holds);
     mirror_view_follow_generation(view, s);
-    /* A copy has gone back if its disk was reset to an older state. The call above detects a reset
+    view->is_behind = s->is_behind;
+}
+
+static void take_status(struct plan *p, struct volume *v, const struct copy_report *r,
+                        const char *error)
+{
+    struct volume_mirror *m = v->mirror;
+    const struct mirror_status *s = r->mirror;
+    bool holds = id_equal(&r->command.copy_id, &m->set.holder.id);
+    struct mirror_view *view = holds ? &m->of_holder : &m->of_mirror;
+
+    /* Only the managers create new versions of the in-sync list (the record of which copies are in
+     * sync). So a node can have a newer version only if the managers have lost state. The list of a
+     * spare names it as the mirror, and gives way to the holder's list of that version. */
+    if (view->is_in_doubt &&
+        (s->set.version > m->set.version || (holds && s->set.version == m->set.version &&
+                                             id_equal(&s->set.holder.id, &m->set.holder.id) &&
+                                             !id_equal(&s->set.mirror.id, &m->set.mirror.id)))) {
+        take_newer_set(p, v, &s->set);
+        return;
+    }
+    view->refuses_mirror = holds && awaited_peer(m, s) != NULL;
+    /* Stop suspecting that this node has a newer in-sync list than the managers, in three cases:
+     * - The node reports the same version of the list.
+     * - The node keeps an older version, because it refuses the mirror in this one.
+     * - The node is the mirror, and has lost the list along with its disk image. */
+    if (s->set.version == m->set.version || view->refuses_mirror || (s->is_lost && !holds))
+        view->is_in_doubt = false;
+    mirror_follow_view(m, view, s);
+    points_follow_copy(m, s, holds);
+    /* A copy has gone back if its disk was reset to an older state. mirror_follow_view() detects a reset
      * from the copy's change counter (its generation), but can miss one, because the managers store
      * the counter only now and then. So the mirror's own report counts too: that copy may have
      * learned of the reset from its peer, while it was still the holder. */
     view->went_back = view->went_back || (!holds && s->went_back);
-    view->is_behind = s->is_behind;
     /* Record the reset for a warning. A mirror that was downgraded reports no generation, and so
      * only looks reset. It causes no warning, and is compared in full. */
     if (view->went_back && (holds || view->has_checksums))
@@ -836,6 +870,10 @@ bool mirror_reported(struct plan *p, const struct volume *seen, const struct cop
 
     if (v == NULL || (r->mirror == NULL && !r->has_ended))
         return r->command.mirror != NULL;
+    if (id_equal(&r->command.copy_id, &v->mirror->set.spare.id)) {
+        spare_reported(p, v, r->mirror, error);
+        return true;
+    }
     holds = id_equal(&r->command.copy_id, &v->mirror->set.holder.id);
     copy = holds ? &v->mirror->set.holder : &v->mirror->set.mirror;
     copy_set_error(p, holds ? &v->mirror->of_holder.error : &v->mirror->of_mirror.error, error);

@@ -6,7 +6,9 @@
  *   - A mirror is misplaced if its node could not mount the volumes or run their tasks at all. It is
  *     hindered if the tasks would not start there now, for example because the disk is full.
  *   - A node is cramped if a volume is due to grow, and the node's disk has no room for that.
- *   - The former mirror is a replaced copy that is kept while its successor catches up.
+ *   - A spare is a copy that is filled beside the mirror, and then takes its place: spare.c.
+ *   - A mirror is replaced at once if it is missing, or a node is too old for a spare. The former mirror is
+ *     such a copy that is kept while its successor catches up.
  *
  * Invariants:
  *   - The mirrors of a group are placed on one node, since its volumes can only fail over together.
@@ -72,6 +74,7 @@ static struct choice choose_for(struct plan *p, const struct group *g, const str
 
         if (c.node == NULL || id_equal(&c.node->id, &v->node_id) ||
             id_equal(&c.node->id, &v->mirror->set.mirror.node_id) ||
+            id_equal(&c.node->id, &v->mirror->set.spare.node_id) ||
             check_mounting_target(p, g, c.node, why) < 0)
             continue;
         c.rating = pair_rate(all, holder, c.node);
@@ -158,16 +161,29 @@ bool mirror_may_be_replaced(const struct plan *p, const struct volume *v)
            str_is_empty(v->mirror->of_holder.error);
 }
 
-/* Puts the mirror of each volume in the group on `node`, as far as the mirrors may be replaced. */
-void mirror_place_group(struct plan *p, const struct group *g, struct id node)
+static void place(struct plan *p, struct volume *v, struct id node, enum spare_cause cause)
+{
+    if (id_equal(&v->mirror->set.mirror.node_id, &node)) {
+        if (cause == SPARE_FOR_USER) /* this is how a user cancels a replacement */
+            spare_discard(p, v);
+    } else if (spare_is_possible(p, v)) {
+        spare_begin(p, v, node, cause);
+    } else {
+        spare_discard(p, v);
+        mirror_replace(p, v, node);
+    }
+}
+
+void mirror_place_group(struct plan *p, const struct group *g, struct id node,
+                        enum spare_cause cause)
 {
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *seen = plan_get_volume(p, &g->volumes[i]);
         struct volume *v;
 
-        if (volume_is_mirrored(seen) && !id_equal(&seen->mirror->set.mirror.node_id, &node) &&
-            mirror_may_be_replaced(p, seen) && (v = group_edit(p, g, i)) != NULL)
-            mirror_replace(p, v, node);
+        if (volume_is_mirrored(seen) && mirror_may_be_replaced(p, seen) &&
+            (v = group_edit(p, g, i)) != NULL)
+            place(p, v, node, cause);
     }
 }
 
@@ -193,12 +209,14 @@ static bool has_more_past(const struct plan *p, const struct group *g)
     return false;
 }
 
+/* Returns whether writes would wait until a new mirror is in sync. */
 static bool needs_both(const struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
 
-        if (volume_is_mirrored(v) && v->mirror->set.needs_both && v->mirror->set.is_in_sync)
+        if (volume_is_mirrored(v) && v->mirror->set.needs_both && v->mirror->set.is_in_sync &&
+            !spare_is_possible(p, v))
             return true;
     }
     return false;
@@ -250,7 +268,7 @@ static bool leave_drained_node(struct plan *p, const struct volume *v, const str
         return false;
     g = group_by_tasks(p, v);
     if (!has_more_past(p, &g))
-        mirror_place_group(p, &g, next->id);
+        mirror_place_group(p, &g, next->id, SPARE_FOR_FITNESS);
     return true;
 }
 
@@ -280,7 +298,7 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
     if (is_due ? !(is_working && next.rating.is_hindered)
                : next.rating.mirror_room <
                      pair_rate(all, plan_get_node(p, &v->node_id), present).mirror_room)
-        mirror_place_group(p, &g, next.node->id);
+        mirror_place_group(p, &g, next.node->id, SPARE_FOR_FITNESS);
 }
 
 /* Chooses a new mirror node for the volumes in `g`, with `holder` as their holder. The current
@@ -295,8 +313,9 @@ static struct choice choose_better(struct plan *p, const struct group *g, const 
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *each = plan_get_volume(p, &g->volumes[i]);
 
-        if (volume_is_mirrored(each) && (each->move != NULL || !mirror_may_be_replaced(p, each) ||
-                                         !id_is_none(&each->mirror->former.id)))
+        if (volume_is_mirrored(each) &&
+            (each->move != NULL || !mirror_may_be_replaced(p, each) ||
+             mirror_has_spare(each->mirror) || !id_is_none(&each->mirror->former.id)))
             return (struct choice){ 0 };
     }
     if (needs_both(p, g) || has_more_past(p, g))
@@ -316,7 +335,7 @@ static void replace_cramped(struct plan *p, const struct volume *v)
     const struct choice next = choose_better(p, &g, v, plan_get_node(p, &v->node_id));
 
     if (next.node != NULL)
-        mirror_place_group(p, &g, next.node->id);
+        mirror_place_group(p, &g, next.node->id, SPARE_FOR_FITNESS);
 }
 
 void mirror_forget_relays(struct volume_mirror *m)
@@ -345,7 +364,7 @@ static void replace_relayed(struct plan *p, struct volume *v)
         return;
     }
     *tried = present;
-    mirror_place_group(p, &g, next.node->id);
+    mirror_place_group(p, &g, next.node->id, SPARE_FOR_FITNESS);
 }
 
 static void place_missing(struct plan *p, struct volume *v)
@@ -355,11 +374,51 @@ static void place_missing(struct plan *p, struct volume *v)
     const struct node *n = mirror_choose_node(p, &g, v, &why);
 
     if (n != NULL) {
-        mirror_place_group(p, &g, n->id);
+        mirror_place_group(p, &g, n->id, SPARE_FOR_FITNESS);
         return;
     }
     errmsg_prefix(&why, 0, "no node can take its mirror");
     copy_set_error(p, &v->mirror->of_mirror.error, why.text);
+}
+
+/* A spare whose node could not create it goes only to a node with more room, as in replace_unfit(). */
+static void replace_refused_spare(struct plan *p, const struct volume *v)
+{
+    const struct node *present = plan_get_node(p, &v->mirror->set.spare.node_id);
+    const struct group g = group_by_tasks(p, v);
+    const struct choice next = choose(p, &g, v, &(struct errmsg){ "" });
+    const struct pairs *all = survey(p, &g, v, 0);
+
+    if (next.node != NULL && present != NULL && all != NULL &&
+        next.rating.mirror_room <
+            pair_rate(all, plan_get_node(p, &v->node_id), present).mirror_room)
+        mirror_place_group(p, &g, next.node->id, SPARE_FOR_FITNESS);
+}
+
+/* Returns whether the mirror of a volume in the group is still unfit, cramped or relayed. */
+static bool needs_other_mirrors(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *each = plan_get_volume(p, &g.volumes[i]);
+
+        if (volume_is_mirrored(each) &&
+            (each->mirror->unfit_since != 0 || each->mirror->is_relayed ||
+             is_cramped(p, each, plan_get_node(p, &each->mirror->set.mirror.node_id))))
+            return true;
+    }
+    return false;
+}
+
+static void follow_spare(struct plan *p, struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    spare_reconcile(p, v, needs_other_mirrors(p, v));
+    if (mirror_has_spare(m) && m->spare.cause == SPARE_FOR_FITNESS &&
+        !mirror_copy_is_made(&m->set.spare) && !str_is_empty(m->spare.view.error))
+        replace_refused_spare(p, v);
 }
 
 void mirror_follow_fitness(struct plan *p, struct volume *v)
@@ -376,14 +435,15 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
     if (m->set.is_in_sync && m->of_holder.is_connected && !m->is_relayed &&
         id_is_none(&m->former.id))
         mirror_forget_relays(m);
-    if (!mirror_may_be_replaced(p, v) || mirror_has_more_past(m))
-        return;
     /* A mirrored volume moves by exchanging roles with its mirror, so the mirror must be on the
      * target. No other placement may interfere during a move. */
-    if (v->move != NULL) {
-        if (volume_swaps(v) && v->move->copy.epoch == v->epoch &&
-            !id_equal(&v->move->copy.node_id, &m->set.mirror.node_id))
-            mirror_replace(p, v, v->move->copy.node_id);
+    if (volume_swaps(v) && v->move->copy.epoch == v->epoch && mirror_may_be_replaced(p, v) &&
+        !mirror_has_more_past(m))
+        place(p, v, v->move->copy.node_id, SPARE_FOR_MOVE);
+    if (mirror_has_spare(m)) {
+        follow_spare(p, v);
+    } else if (v->move != NULL || !mirror_may_be_replaced(p, v) || mirror_has_more_past(m)) {
+        return;
     } else if (n == NULL) {
         place_missing(p, v);
     } else if (!is_fit && leave_drained_node(p, v, n)) {

@@ -397,6 +397,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 static void enter(struct plan *p, struct volume *v, int phase)
 {
     if (phase == MOVE_HANDED_OVER) {
+        if (volume_swaps(v))
+            spare_discard(p, v);
         (volume_swaps(v) ? mirror_swap : hand_over)(p, v);
         end(p, v, NULL);
         return;

@@ -124,6 +124,11 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
             mirror.points = m->command->mirror->points;
         if (m->command->mirror->chosen_in == 0) /* nodes before 0.16 drop it */
             mirror.chosen_in = 0;
+        if (id_is_none(&m->command->mirror->set.spare.id)) { /* and these */
+            mirror.set.spare = (struct mirror_copy){ 0 };
+            mirror.set.is_spare_in_sync = false;
+            mirror.spare_addresses.count = 0;
+        }
         as_read.mirror = &mirror;
     }
     if (command->backup != NULL && m->command->backup != NULL) {

@@ -50,6 +50,9 @@ bool mirror_rehearse_going_alone(const struct volume *v);
  * "done", `text` says what it waits for, or why it has failed. */
 enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, const struct node *n,
                                       struct errmsg *text);
+/* Whether a volume that has left `n` has fewer points than it should; `text` then says so. */
+bool drain_has_cost_points(const struct plan *p, const struct volume *v, const struct node *n,
+                           struct errmsg *text);
 
 /* Fails unless the volume keeps points, and its holder is up. */
 NODISCARD int volume_check_points(const struct store *s, const struct volume *v,

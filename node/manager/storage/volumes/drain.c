@@ -22,6 +22,7 @@
 #include <string.h>
 
 #include "base/time/backoff.h"
+#include "base/time/time_text.h"
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/storage/replication/mirror.h"
 
@@ -65,6 +66,7 @@ struct rank {
     bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
     bool awaits_reboot; /* the node is yet to be rebooted, which would move the volume again */
     bool needs_copy;    /* false on the mirror's node, which has the data already */
+    bool lacks_spare;   /* false on the spare's node, which has a part of it */
     /* Rates the two nodes that a mirrored volume would use after the move: the target as its
      * holder, and the current holder as its mirror. */
     struct pair_rating pair;
@@ -77,14 +79,17 @@ static struct rank rank_of(const struct plan *p, const struct pairs *all, const 
     const struct volume_mirror *m = volume_is_mirrored(v) ? v->mirror : NULL;
     const struct node_step *step = reboot_step_of(p->store, &n->id);
     const bool has_mirror = m != NULL && id_equal(&m->set.mirror.node_id, &n->id);
+    const bool has_spare = m != NULL && id_equal(&m->set.spare.node_id, &n->id);
     const struct pair_rating pair =
         m == NULL ? (struct pair_rating){ 0 } : pair_rate(all, n, plan_get_node(p, &v->node_id));
 
     return (struct rank){
         .has_failed = !has_mirror && id_equal(&n->id, &v->last_move.node_id),
-        .lacks_room = m != NULL && !has_mirror && (m->set.needs_both || pair.holder_lacks_room),
+        .lacks_room = m != NULL && !has_mirror &&
+                      ((m->set.needs_both && !spare_is_possible(p, v)) || pair.holder_lacks_room),
         .awaits_reboot = step != NULL && step->phase == NODE_STEP_WAITING,
         .needs_copy = !has_mirror,
+        .lacks_spare = !has_spare,
         .pair = pair,
         .load = load_of(p, n),
     };
@@ -102,6 +107,8 @@ static bool ranks_before(const struct rank *a, const struct rank *b)
         return b->awaits_reboot;
     if (a->needs_copy != b->needs_copy)
         return b->needs_copy;
+    if (a->lacks_spare != b->lacks_spare)
+        return b->lacks_spare;
     return order != 0 ? order < 0 : a->load < b->load;
 }
 
@@ -260,6 +267,9 @@ static enum outcome_state judge_mirror(struct plan *p, const struct volume *v, c
 
     if (!volume_is_mirrored(v))
         return OUTCOME_DONE;
+    if (mirror_has_spare(m) &&
+        (id_equal(&m->set.mirror.node_id, &n->id) || id_equal(&m->set.spare.node_id, &n->id)))
+        return judge_new(v, "mirror", str_or(m->of_holder.error, m->spare.view.error), text);
     if (id_equal(&m->set.mirror.node_id, &n->id))
         return judge_old(v, n, "mirror", mirror_choose_successor(p, v, text), text);
     if (m->set.is_in_sync && id_equal(&m->former.node_id, &n->id)) {
@@ -298,4 +308,19 @@ enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, co
         return OUTCOME_DONE;
     state = judge_mirror(p, v, n, text);
     return state == OUTCOME_DONE ? judge_standby(p, v, n, text) : state;
+}
+
+bool drain_has_cost_points(const struct plan *p, const struct volume *v, const struct node *n,
+                           struct errmsg *text)
+{
+    char time[TIME_TEXT_MAX];
+
+    if (!volume_is_mirrored(v) || !v->mirror->points.is_short || !has_left(p, v, n))
+        return false;
+    time_format(v->mirror->points.oldest != 0 ? v->mirror->points.oldest : p->now.wall, time);
+    errmsg_set(text, 0,
+               "warning: volume %.100s can now go back only to %s, because %.64s has too little "
+               "free space for older points",
+               v->name, time, v->node_name);
+    return true;
 }

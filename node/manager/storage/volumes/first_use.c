@@ -134,7 +134,8 @@ static bool is_own_copy(const struct volume *v, const struct node *n)
 {
     return v != NULL &&
            (id_equal(volume_mirror_node(v), &n->id) || volume_has_leftover_on(v, &n->id) ||
-            (volume_is_mirrored(v) && id_equal(&v->mirror->former.node_id, &n->id)));
+            (volume_is_mirrored(v) && (id_equal(&v->mirror->former.node_id, &n->id) ||
+                                       id_equal(&v->mirror->set.spare.node_id, &n->id))));
 }
 
 static void warn_of_copy(struct search *f, const struct first_use *use, const struct node *n,

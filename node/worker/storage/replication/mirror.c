@@ -484,6 +484,7 @@ static void refresh(struct watch *w)
         fs = ext4_examine(w->data_dir.text);
         mounting_note_delay(&w->copy->mounting, fs.write_delay_s, w->command, clock_wall_exact());
     } else {
+        w->copy->flushed_until = 0;
         /* Reap the write-back process, which exits after an unmount. */
         IGNORE(process_child_poll(&w->copy->write_back, &(struct errmsg){ "" }));
     }

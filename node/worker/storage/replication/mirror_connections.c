@@ -27,10 +27,11 @@ void copier_pass_connection(struct copier *c, const struct id *copy, bool is_fro
 
 /* Hands the local socket of a relayed connection to the volume's server process on this node. The
  * relay lasts until the server on either node closes its socket. */
-static void pass_relay(const struct copy *c, struct relay *relay, int socket)
+static void pass_relay(const struct copy *c, enum mirror_packet_kind kind, struct relay *relay,
+                       int socket)
 {
     /* If this fails, the daemon that has opened the relay tries again. */
-    IGNORE(mirror_control_tell(mirror_dir(c).text, MIRROR_RELAY, socket));
+    IGNORE(mirror_control_tell(mirror_dir(c).text, kind, socket));
     close(socket);
     relay_release(relay);
 }
@@ -48,21 +49,23 @@ int mirror_accept_relay(const struct peer_call *call)
         return ERR_FORBIDDEN;
     rc = relay_accept(c->copier->cfg.loop, call->stream, &relay, &socket);
     if (rc == 0)
-        pass_relay(c, relay, socket);
+        pass_relay(c, MIRROR_RELAY, relay, socket);
     return rc;
 }
 
-static void open_relay(struct background_job *bg, UNUSED void *arg)
+static void open_relay(struct background_job *bg, void *state)
 {
     const struct copy *c = copy_of(bg);
-    const struct mirror_copy *mirror = &c->report.command.mirror->set.mirror;
+    const struct mirror_set *set = &c->report.command.mirror->set;
+    const bool is_spare = state == &c->to_spare;
+    const struct mirror_copy *mirror = is_spare ? &set->spare : &set->mirror;
     struct relay *relay;
     int socket;
 
     if (!bg->is_cancelled &&
         relay_open(c->copier->cfg.loop, c->copier->cfg.links, &mirror->node_id, PEER_MIRROR,
                    &(struct volume_files){ .copy_id = mirror->id }, NULL, &relay, &socket) == 0)
-        pass_relay(c, relay, socket);
+        pass_relay(c, is_spare ? MIRROR_RELAY_SPARE : MIRROR_RELAY, relay, socket);
     background_job_return(bg, 0);
 }
 
@@ -71,15 +74,26 @@ static void open_relay(struct background_job *bg, UNUSED void *arg)
 #define DIRECT_TRIAL_NS (4 * NS_PER_S)
 #define RELAY_RETRY_NS  (3 * NS_PER_S)
 
+static void follow_link(struct copy *c, struct relay_state *state, const struct spare_status *link,
+                        mono_ns now)
+{
+    if (link->is_connected || link->dial_error == 0) {
+        state->was_relayed = link->is_connected ? link->is_relayed : state->was_relayed;
+        state->at = 0;
+    } else if (state->at == 0 && !state->was_relayed) {
+        state->at = now + DIRECT_TRIAL_NS;
+    } else if (now >= state->at) {
+        state->at = now + RELAY_RETRY_NS;
+        (void)background_job_call(&c->job, open_relay, state);
+    }
+}
+
 void mirror_relay_if_cut_off(struct copy *c, const struct mirror_status *s, mono_ns now)
 {
-    if (s->is_connected || !s->is_serving || s->dial_error == 0) {
-        c->was_relayed = s->is_connected ? s->is_relayed : c->was_relayed;
-        c->relay_at = 0;
-    } else if (c->relay_at == 0 && !c->was_relayed) {
-        c->relay_at = now + DIRECT_TRIAL_NS;
-    } else if (now >= c->relay_at) {
-        c->relay_at = now + RELAY_RETRY_NS;
-        (void)background_job_call(&c->job, open_relay, NULL);
-    }
+    const struct spare_status to_mirror = { .is_connected = s->is_connected,
+                                            .dial_error = s->is_serving ? s->dial_error : 0,
+                                            .is_relayed = s->is_relayed };
+
+    follow_link(c, &c->to_mirror, &to_mirror, now);
+    follow_link(c, &c->to_spare, &s->spare, now);
 }

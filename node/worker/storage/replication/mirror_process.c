@@ -91,11 +91,13 @@ mono_ns mirror_keep_writing_back(struct copy *c, const char *target)
     if (state < 0)
         log_warn("volumes", "volume %s: its write-back has ended: %s", c->report.command.volume,
                  why.text);
-    if (progress != MONO_NEVER)
-        return progress;
-    /* The process has been started, but has not taken its lock yet. */
-    if (state > 0)
-        return clock_mono();
+    /* A process that has not flushed yet knows no more than the one before it. */
+    if (progress != 0 && progress != MONO_NEVER)
+        c->flushed_until = progress;
+    else if (c->flushed_until == 0)
+        c->flushed_until = clock_mono();
+    if (progress != MONO_NEVER || state > 0) /* it may not have taken its lock yet */
+        return c->flushed_until;
     if (process_child_start(&c->write_back,
                             (const char *[]){ process_companion(MIRROR_PROGRAM).text, "write-back",
                                               dir.text, target, NULL },
@@ -104,7 +106,7 @@ mono_ns mirror_keep_writing_back(struct copy *c, const char *target)
         return MONO_NEVER;
     }
     runtime_outlive_service(c->copier->cfg.runtime, c->write_back.pid);
-    return state < 0 ? MONO_NEVER : clock_mono();
+    return state < 0 ? MONO_NEVER : c->flushed_until;
 }
 
 /* --- The end of a mount */

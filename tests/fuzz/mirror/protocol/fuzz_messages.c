@@ -76,14 +76,19 @@ static void run(struct replica *r, struct replica_read *read, mono_ns now)
     }
 }
 
-static void send(UNUSED void *ctx, UNUSED const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+static void send(UNUSED void *ctx, UNUSED enum replica_link link,
+                 UNUSED const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
 {
     CHECK(data.len <= REPLICA_DATA_LEN_MAX);
 }
 
-static bool can_send(UNUSED void *ctx)
+static bool can_send(UNUSED void *ctx, UNUSED enum replica_link link)
 {
     return true;
+}
+
+static void disconnect(UNUSED void *ctx, UNUSED enum replica_link link)
+{
 }
 
 static void ignore(UNUSED void *ctx)
@@ -164,7 +169,7 @@ static struct point_log *open_points(void)
 /* --- The replica */
 
 /* Each message follows a byte with its length. */
-static void feed(uint8_t key, const uint8_t *data, size_t len)
+static void feed(uint8_t key, enum replica_link link, const uint8_t *data, size_t len)
 {
     static const struct replica_io io = { .submit = submit,
                                           .has_cached_checksums = has_cached_checksums,
@@ -176,7 +181,7 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
                                           .keep = keep,
                                           .send = send,
                                           .can_send = can_send,
-                                          .disconnect = ignore,
+                                          .disconnect = disconnect,
                                           .detach = ignore,
                                           .wall_time = wall_time };
     const struct replica_config cfg = { .io = &io,
@@ -193,7 +198,7 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
                                         .bitmaps = { bitmaps[BITMAP_MARKS], bitmaps[BITMAP_DIRTY] },
                                         .bitmap_len = sizeof(bitmaps[0]) };
     const struct mirror_command command = { .set = { 1, 1, sizeof(image), .holder.key = { 1 },
-                                                     .mirror.key = { 2 } },
+                                                     .mirror.key = { 2 }, .spare.key = { 3 } },
                                             .points = { .keep = 10000, .budget = 2048 } };
     uint8_t hello[REPLICA_HELLO_LEN] = { [7] = 1 }, other[REPLICA_HEAD_LEN] = { 0 };
     struct replica_read read = { .offset = 20, .len = 4 };
@@ -206,13 +211,13 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
     image[20] = 1; /* a damaged sector, so that the holder accepts an answer to FETCH */
     CHECK(replica_new(&cfg, &r) == 0);
     replica_command(r, &command);
-    if (replica_wants_to_dial(r))
-        replica_greet(r, REPLICA_PROTOCOL, other, hello);
+    if (replica_wants_to_dial(r, link))
+        replica_greet(r, link, REPLICA_PROTOCOL, other, hello);
     else
         CHECK(replica_accept(r, REPLICA_PROTOCOL, hello, other));
     for (size_t at = 0; at < len && data[at] < len - at; at += 1u + data[at]) {
         run(r, &read, at);
-        replica_receive(r, slice_of(data + at + 1, data[at]));
+        replica_receive(r, link, slice_of(data + at + 1, data[at]));
     }
     run(r, &read, len);
     replica_free(r);
@@ -221,7 +226,8 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    feed(1, data, len);
-    feed(2, data, len);
+    feed(1, LINK_PEER, data, len);
+    feed(1, LINK_SPARE, data, len);
+    feed(2, LINK_PEER, data, len);
     return 0;
 }

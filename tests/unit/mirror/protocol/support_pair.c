@@ -230,7 +230,8 @@ void pair_settle(struct side *s)
 
 /* --- The connection */
 
-static void send_message(void *side, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+static void send_message(void *side, UNUSED enum replica_link link,
+                         const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
 {
     struct side *s = side, *to = s == &pair.holder ? &pair.mirror : &pair.holder;
 
@@ -246,15 +247,17 @@ static void send_message(void *side, const uint8_t head[REPLICA_HEAD_LEN], struc
     to->inbox[to->inbox_count++].len = REPLICA_HEAD_LEN + data.len;
 }
 
-static bool can_send(UNUSED void *side)
+static bool can_send(UNUSED void *side, UNUSED enum replica_link link)
 {
     return !pair.is_congested;
 }
 
-static void disconnect(void *side)
+static void disconnect(void *side, enum replica_link link)
 {
     struct side *s = side;
 
+    if (link == LINK_SPARE)
+        return;
     s->is_connected = false;
     s->inbox_count = 0;
 }
@@ -278,17 +281,17 @@ static void dial(void)
 {
     uint8_t salt[REPLICA_SALT_LEN] = { 7 }, hello[REPLICA_HELLO_LEN], refusal[REPLICA_HEAD_LEN];
 
-    replica_greet(pair.holder.replica, pair.protocol, salt, hello);
+    replica_greet(pair.holder.replica, LINK_PEER, pair.protocol, salt, hello);
     if (replica_accept(pair.mirror.replica, pair.protocol, hello, refusal))
         pair.holder.is_connected = pair.mirror.is_connected = true;
     else
-        replica_receive(pair.holder.replica, slice_of(refusal, sizeof(refusal)));
+        replica_receive(pair.holder.replica, LINK_PEER, slice_of(refusal, sizeof(refusal)));
 }
 
 void pair_disconnect(void)
 {
-    replica_disconnect(pair.holder.replica);
-    replica_disconnect(pair.mirror.replica);
+    replica_disconnect(pair.holder.replica, LINK_PEER);
+    replica_disconnect(pair.mirror.replica, LINK_PEER);
 }
 
 void pair_deliver(struct side *to, struct message m)
@@ -298,7 +301,7 @@ void pair_deliver(struct side *to, struct message m)
 
     if (m.data.len > 0)
         memcpy(data, m.data.ptr, m.data.len);
-    replica_receive(to->replica, slice_of(bytes, REPLICA_HEAD_LEN + m.data.len));
+    replica_receive(to->replica, LINK_PEER, slice_of(bytes, REPLICA_HEAD_LEN + m.data.len));
 }
 
 /* --- Steps */
@@ -308,7 +311,8 @@ static void step(struct side *s)
     size_t taken = 0;
 
     for (; taken < s->inbox_count && replica_can_receive(s->replica); taken++)
-        replica_receive(s->replica, slice_of(s->inbox[taken].bytes, s->inbox[taken].len));
+        replica_receive(s->replica, LINK_PEER,
+                        slice_of(s->inbox[taken].bytes, s->inbox[taken].len));
     s->inbox_count -= MIN(taken, s->inbox_count);
     memmove(s->inbox, s->inbox + taken, s->inbox_count * sizeof(*s->inbox));
     (void)end_requests(s, /*ends_syncs=*/!s->hangs);
@@ -319,7 +323,7 @@ void pair_run(uint64_t ms)
 {
     for (uint64_t i = 0; i < ms / TICK_MS; i++) {
         pair.now += TICK_MS * NS_PER_MS;
-        if (!pair.is_cut && replica_wants_to_dial(pair.holder.replica))
+        if (!pair.is_cut && replica_wants_to_dial(pair.holder.replica, LINK_PEER))
             dial();
         for (int round = 0; round < 3; round++) {
             step(&pair.holder);
@@ -425,18 +429,26 @@ static void stop(struct side *s)
     s->replica = NULL;
     s->log = NULL;
     list_init(&s->requests);
-    disconnect(s);
+    disconnect(s, LINK_PEER);
 }
 
 void pair_restart(struct side *s)
 {
-    static const struct replica_io io = { submit,         has_cached_checksums,
-                                          read_checksums, write_checksums,
-                                          save_checksums, save_state,
-                                          save_bits,      keep,
-                                          send_message,   can_send,
-                                          disconnect,     detach,
-                                          wall_time,      release };
+    static const struct replica_io io = { submit,
+                                          has_cached_checksums,
+                                          read_checksums,
+                                          write_checksums,
+                                          save_checksums,
+                                          save_state,
+                                          save_bits,
+                                          keep,
+                                          send_message,
+                                          can_send,
+                                          disconnect,
+                                          detach,
+                                          wall_time,
+                                          release,
+                                          NULL };
     const struct point_log_config log = { .store = pair_store(s),
                                           .interval = POINTS_INTERVAL_NS,
                                           .points_max = 16,

@@ -44,7 +44,7 @@ static void reconnect(unsigned protocol)
     uint8_t salt[REPLICA_SALT_LEN] = { 0 }, hello[REPLICA_HELLO_LEN];
 
     pair_cut();
-    replica_greet(HOLDER_REPLICA, protocol, salt, hello);
+    replica_greet(HOLDER_REPLICA, LINK_PEER, protocol, salt, hello);
     pair.holder.is_connected = true;
     pair_deliver(&pair.holder, (struct message){ .kind = MESSAGE_READY, .at = UINT64_MAX });
 }
@@ -639,12 +639,40 @@ TEST(test_a_mirror_keeps_its_own_version_of_an_undecided_block)
     assert_int_equal(pair.mirror.last_kept_byte, 5);
 }
 
+TEST(test_a_mirror_keeps_a_block_that_a_crashed_holder_replaces_without_a_checksum)
+{
+    begin();
+    pair.holder.image[4 * SECTOR_LEN] ^= 0x40;
+    pair_restart(&pair.holder);
+    pair_run(100);
+    assert_true(mirror_set_grant(
+        &pair.command.set, &(struct mirror_status){ pair.command.set, .wish = WISH_RESTART }));
+    pair_command();
+    pair_run(500);
+    assert_int_equal(HOLDER_STATUS.wish, WISH_ADD);
+    assert_int_equal(pair.mirror.costs.kept, BLOCK_LEN);
+    assert_int_equal(pair.mirror.last_kept_byte, 5);
+}
+
+TEST(test_copies_that_parted_as_equals_compare_only_what_was_written_since)
+{
+    begin();
+    pair_run_until(35000); /* the marks of the writes stay for another sweep */
+    pair_forget_costs();
+    pair_cut();
+    (void)pair_write(0, 1, 99);
+    pair.is_cut = false;
+    pair_run(300);
+    assert_int_equal(pair.holder.costs.sent[MESSAGE_COMPARE], 1);
+    assert_memory_equal(pair.holder.image, pair.mirror.image, IMAGE_LEN);
+}
+
 TEST(test_a_repair_waits_for_memory_and_its_end_asks_for_a_step)
 {
     struct buffer *others;
 
     begin();
-    others = buffer_new(HOLDER_REPLICA, POOL_BACKGROUND, 8 * EXTENT_LEN - BLOCK_LEN);
+    others = buffer_new(HOLDER_REPLICA, POOL_BACKGROUND, 12 * EXTENT_LEN - BLOCK_LEN);
     losses_add(HOLDER_REPLICA, 4 * SECTOR_LEN);
     find_damage(3);
     pair_run(30);
@@ -736,6 +764,11 @@ int main(void)
             test_a_mirror_of_the_first_protocol_gets_whole_blocks_and_ends_no_loss, pair_end),
         cmocka_unit_test_teardown(test_a_mirror_keeps_its_own_version_of_an_undecided_block,
                                   pair_end),
+        cmocka_unit_test_teardown(
+            test_a_mirror_keeps_a_block_that_a_crashed_holder_replaces_without_a_checksum,
+            pair_end),
+        cmocka_unit_test_teardown(
+            test_copies_that_parted_as_equals_compare_only_what_was_written_since, pair_end),
         cmocka_unit_test_teardown(test_a_repair_waits_for_memory_and_its_end_asks_for_a_step,
                                   pair_end),
         cmocka_unit_test_teardown(test_no_bit_is_cleared_while_the_flush_of_its_sweep_is_under_way,

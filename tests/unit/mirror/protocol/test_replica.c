@@ -582,7 +582,7 @@ TEST(test_a_message_that_no_honest_peer_sends_ends_the_connection)
         pair_begin(0);
         pair.is_cut = true;
         if (rows[i].receiver == GREETED_HOLDER)
-            replica_greet(to->replica, REPLICA_PROTOCOL, zeros, hello);
+            replica_greet(to->replica, LINK_PEER, REPLICA_PROTOCOL, zeros, hello);
         if (rows[i].receiver == COMPARING_HOLDER)
             pair_compare(/*is_urgent=*/true);
         if (rows[i].receiver == FETCHING_HOLDER) {

@@ -43,7 +43,7 @@ TEST(test_each_pool_hands_out_its_own_aligned_sectors)
     const uint8_t *end = r->queue.pools[POOL_BACKGROUND].is_used + 32;
 
     for (enum pool_name pool = 0; pool < POOL_COUNT; pool++) {
-        const size_t len = pool == POOL_BACKGROUND ? 8 * EXTENT_LEN : QUEUE_LEN;
+        const size_t len = pool == POOL_BACKGROUND ? 12 * EXTENT_LEN : QUEUE_LEN;
         struct buffer *first = buffer_new(r, pool, 0), *rest = buffer_new(r, pool, SECTOR_LEN + 1);
 
         assert_true(first->data >= end && (uintptr_t)first->data % SECTOR_LEN == 0);
@@ -548,7 +548,7 @@ TEST(test_a_long_write_is_sent_in_pieces_and_forces_a_flush)
     struct replica *r = begin();
 
     pair.is_cut = true;
-    holder_send_write(r, EXTENT_LEN, slice_of(data, sizeof(data)));
+    holder_send_write(r, &r->session, EXTENT_LEN, slice_of(data, sizeof(data)));
     assert_int_equal(pair.holder.costs.sent[MESSAGE_WRITE], 2);
     assert_int_equal(last->at, EXTENT_LEN + REPLICA_DATA_LEN_MAX);
     assert_ptr_equal(last->data.ptr, data + REPLICA_DATA_LEN_MAX);

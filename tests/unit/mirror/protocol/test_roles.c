@@ -43,7 +43,7 @@ static void greet(unsigned protocol)
     uint8_t hello[REPLICA_HELLO_LEN];
 
     pair_cut();
-    replica_greet(HOLDER_REPLICA, protocol, zeros, hello);
+    replica_greet(HOLDER_REPLICA, LINK_PEER, protocol, zeros, hello);
     pair.holder.is_connected = true;
 }
 
@@ -77,7 +77,7 @@ TEST(test_a_restarted_holder_inquires_only_if_it_could_serve)
         pair.holder.state.set.mirror.key[0] = is == NO_MIRROR ? 0 : 2;
         pair_restart(&pair.holder);
         (void)replica_check(HOLDER_REPLICA, is == FAILED ? -EIO : 0);
-        assert_int_equal(replica_wants_to_dial(HOLDER_REPLICA), is == HEALTHY);
+        assert_int_equal(replica_wants_to_dial(HOLDER_REPLICA, LINK_PEER), is == HEALTHY);
         assert_int_equal(HOLDER_STATUS.wish, is == HEALTHY     ? WISH_NONE
                                              : is == NO_MIRROR ? WISH_RESTART
                                                                : WISH_RESIGN);
@@ -85,7 +85,7 @@ TEST(test_a_restarted_holder_inquires_only_if_it_could_serve)
         assert_int_equal(pair.holder.detaches, 0);
     }
     pair_restart(&pair.mirror);
-    assert_false(replica_wants_to_dial(MIRROR_REPLICA));
+    assert_false(replica_wants_to_dial(MIRROR_REPLICA, LINK_PEER));
     assert_int_equal(MIRROR_STATUS.wish, WISH_NONE);
 }
 
@@ -205,7 +205,7 @@ TEST(test_a_new_peer_is_compared_in_full_and_ends_all_doubt)
     assert_int_equal(pair.holder.saved_bitmaps[BITMAP_MARKS][3], 0xff);
     assert_int_equal(pair.holder.state.peer_generation, 0);
     assert_false(HOLDER_STATUS.went_back || HOLDER_STATUS.is_connected ||
-                 replica_wants_to_dial(HOLDER_REPLICA));
+                 replica_wants_to_dial(HOLDER_REPLICA, LINK_PEER));
 }
 
 TEST(test_only_a_working_mirror_accepts_and_only_its_own_epoch)
@@ -225,7 +225,7 @@ TEST(test_only_a_working_mirror_accepts_and_only_its_own_epoch)
     assert_false(MIRROR_STATUS.is_connected); /* the holder may yet say that it is behind */
     pair_deliver(&pair.mirror, (struct message){ .kind = MESSAGE_PING });
     assert_true(MIRROR_STATUS.is_connected);
-    replica_receive(MIRROR_REPLICA,
+    replica_receive(MIRROR_REPLICA, LINK_PEER,
                     slice_of((uint8_t[REPLICA_HEAD_LEN]){ MESSAGE_PING }, REPLICA_HEAD_LEN - 1));
     assert_false(pair.mirror.is_connected);
     pair_deliver(&pair.mirror, (struct message){ .kind = MESSAGE_BEHIND });
@@ -243,7 +243,7 @@ TEST(test_a_refusal_with_a_later_epoch_fences_the_holder)
     begin();
     greet(REPLICA_PROTOCOL);
     pair_deliver(&pair.holder, (struct message){ .kind = MESSAGE_REFUSED, .at = 2 });
-    assert_false(HOLDER_STATUS.is_serving || replica_wants_to_dial(HOLDER_REPLICA));
+    assert_false(HOLDER_STATUS.is_serving || replica_wants_to_dial(HOLDER_REPLICA, LINK_PEER));
     assert_int_equal(HOLDER_STATUS.wish, WISH_RESTART);
 }
 
@@ -259,7 +259,7 @@ TEST(test_a_holder_that_went_back_serves_on_only_if_it_was_alone)
         heard = UINT64_C(9) << 32;
         pair_deliver(&pair.holder, (struct message){ .kind = MESSAGE_READY, .value = heard });
         assert_true(pair.holder.state.went_back);
-        assert_false(pair.holder.is_connected || replica_wants_to_dial(HOLDER_REPLICA));
+        assert_false(pair.holder.is_connected || replica_wants_to_dial(HOLDER_REPLICA, LINK_PEER));
         assert_int_equal(HOLDER_STATUS.is_serving, is_alone);
         if (is_alone == 0)
             continue;

@@ -136,7 +136,8 @@ static void follow_fitness(struct plan *p)
     if (v == NULL)
         return;
     mirror_follow_fitness(p, v);
-    say("h%c", v->mirror->set.mirror.node_id.text[2]);
+    say("h%c", (mirror_has_spare(v->mirror) ? v->mirror->set.spare : v->mirror->set.mirror)
+                   .node_id.text[2]);
     for (size_t i = 0; i < v->mirror->relayed_nodes.count; i++)
         say(", not h%c", v->mirror->relayed_nodes.items[i].text[2]);
 }
@@ -153,7 +154,8 @@ TEST(test_a_mirror_that_blocks_growth_gives_way_to_a_node_with_room)
         { "a relay is better than failing writes", DUE FULL(h2) "h1.observed.relayed.0=h3", "h3" },
         { "the owner has set the size", DUE FULL(h2) "s1.spec.labels[" LABEL_VOLUME_MIRROR "]=1G",
           "h2" },
-        { "writes would wait", DUE FULL(h2) "v1.needs_both", "h2" },
+        { "writes need both copies", DUE FULL(h2) "v1.needs_both", "h3" },
+        { "and would wait", DUE FULL(h2) "v1.needs_both v1.of_holder.refuses_spare", "h2" },
         { "it has points that the holder lacks", DUE FULL(h2) LACKS_PAST, "h2" },
         { "the last replacement is not over", DUE FULL(h2) "v1.mirror.former.id=x5 .node_id=h4",
           "h2" },

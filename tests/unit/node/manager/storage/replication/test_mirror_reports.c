@@ -21,7 +21,7 @@ static void report(struct plan *p)
 
     s.set = v->mirror->set;
     s.set.version -= row->status.set.version;
-    s.is_connected = true;
+    s.is_connected = s.spare.is_supported = true;
     s.protocol = s.protocol != 0 ? s.protocol : 4;
     s.room = 64 * MIB;
     assert_true(mirror_reported(p, v, &r, row->error));

@@ -125,6 +125,9 @@ static void ask(struct plan *p)
 #define ENDING         "the volume is being conv"
 #define DOUBTED        "the cluster was restored"
 
+/* The holder's process is too old for a spare, so a mirror is replaced at once. test_spare.c has the other way. */
+#define WITHOUT_SPARES " v1.of_holder.refuses_spare "
+
 TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
 {
     static char h1[] = "h1", h2[] = "h2", h3[] = "h3";
@@ -174,7 +177,7 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
 #define OLD_HOLDER(how) "h3 v1.of_holder.error=a .generation=7 ." how " "
 #define ACCEPTED \
     NEW_MIRROR "v1.of_holder.error= .generation=0 .went_back= .is_behind= v1.chosen_in=2"
-        DOES("h3 v1.mirror.obstacle=a .is_hindered .remaining=1" UNFIT,
+        DOES("h3 v1.mirror.obstacle=a .is_hindered .remaining=1" UNFIT WITHOUT_SPARES,
              NEW_MIRROR "v1.mirror.former.id=x2 .node_id=h2 .key=2 v1.mirror.obstacle= "
                         ".is_hindered= .remaining=0 .unfit_since=",
              .node = h3),
@@ -331,7 +334,7 @@ TEST(test_an_unfit_mirror_is_replaced_and_kept_if_it_may_be_whole)
         { "a move to the mirror", FAILS MOVE "v1.move.copy.epoch=1", "h2, unfit" },
     };
 
-    check_answers(MIRRORED "h3", cases, follow_fitness);
+    check_answers(MIRRORED "h3" WITHOUT_SPARES, cases, follow_fitness);
 }
 
 static void choose_successor(struct plan *p)
@@ -355,7 +358,8 @@ TEST(test_a_drain_says_why_the_mirror_stays)
           IN_USE MOUNTS(
               s1, 1, v2) "t1.volumes.1.id=v2 .name=v2 .epoch=1 v1.services.0=s1 v2.services.0=s1",
           "h3" },
-        { "writes would wait", "v1.needs_both", "with --min-copies 2, wri" },
+        { "writes need both copies", "v1.needs_both", "h3" },
+        { "and would wait", "v1.needs_both" WITHOUT_SPARES, "with --min-copies 2, wri" },
     };
 
     check_answers(MIRRORED "h3", cases, choose_successor);

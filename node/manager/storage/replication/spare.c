@@ -1,0 +1,220 @@
+/* Replaces a mirror without a time in which the volume has only one copy. A third copy, the spare, is filled
+ * beside the mirror, and takes its place once it is in sync and has the points. mirror_placement.c chooses
+ * its node, and mirror_failover.c defines the other terms.
+ *
+ *     filling -> in sync -> exchanged -> the former mirror is deleted
+ *        `----------`-> deleted   `-> exchanged again, if a move fails with its target
+ *
+ * Invariants:
+ *   - Until the exchange, the mirror stays what it is. So a replacement can end at any time, for any reason,
+ *     and a mirror that returns needs only the writes that it has missed.
+ *   - The volumes of a group exchange their mirrors in one log entry, since they fail over only together.
+ *   - A spare is deleted only while the holder is up, or after it has been exchanged for a copy in sync. */
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/replication/mirror.h"
+
+bool spare_is_possible(const struct plan *p, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+    const struct node *holder = plan_get_node(p, &v->node_id);
+
+    return holder != NULL && node_has(&holder->description, CAPABILITY_SPARES) &&
+           !m->of_holder.refuses_spare && manager_lacking(p->store, CAPABILITY_SPARES) == NULL &&
+           (mirror_has_spare(m) || (mirror_copy_is_made(&m->set.mirror) &&
+                                    plan_get_node(p, &m->set.mirror.node_id) != NULL));
+}
+
+void spare_forget(struct volume_mirror *m)
+{
+    if (mirror_has_spare(m))
+        mirror_set_replace_spare(&m->set, &(struct mirror_copy){ 0 });
+    fields_deinit(&spare_record_type, &m->spare);
+}
+
+void spare_discard(struct plan *p, struct volume *v)
+{
+    volume_discard_copy(p, v, v->mirror->set.spare.id, v->mirror->set.spare.node_id);
+    spare_forget(v->mirror);
+}
+
+void spare_begin(struct plan *p, struct volume *v, struct id node, enum spare_cause cause)
+{
+    struct volume_mirror *m = v->mirror;
+
+    if (!id_equal(&m->set.spare.node_id, &node)) {
+        spare_discard(p, v);
+        mirror_set_replace_spare(&m->set,
+                                 &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
+        m->spare.lacks_past = points_are_kept(&m->points);
+    }
+    m->spare.cause = cause;
+}
+
+/* --- The exchange */
+
+/* A mirror that can take over is worth more than a spare without the points. One that cannot is not. */
+static bool is_ready(const struct volume_mirror *m, const struct id *node)
+{
+    if (id_equal(&m->set.mirror.node_id, node))
+        return true;
+    return id_equal(&m->set.spare.node_id, node) && m->set.is_spare_in_sync &&
+           str_is_empty(m->spare.view.error) && !mirror_is_rewound(m) && !mirror_has_more_past(m) &&
+           !(m->set.is_in_sync && m->spare.lacks_past && points_are_kept(&m->points));
+}
+
+static void exchange(struct plan *p, struct volume *v)
+{
+    struct volume_mirror *m = v->mirror;
+    const struct mirror_view of_mirror = m->of_mirror;
+    const bool lacked_past = m->points.mirror_lacks_past;
+
+    if (!mirror_set_exchange(&m->set))
+        return;
+    m->of_mirror = m->spare.view;
+    m->spare.view = of_mirror;
+    m->points.mirror_lacks_past = m->spare.lacks_past;
+    m->spare.lacks_past = lacked_past;
+    str_clear(&m->obstacle);
+    m->is_misplaced = m->is_hindered = m->is_relayed = false;
+    m->unfit_since = m->relayed_since = 0;
+    m->remaining = m->spare.remaining = 0;
+    if (m->spare.cause == SPARE_FOR_MOVE)
+        m->spare.cause = SPARE_FOR_RETURN;
+    else
+        spare_discard(p, v);
+}
+
+static bool exchange_if_ready(struct plan *p, const struct group *g, struct id node)
+{
+    struct volume *v;
+
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *each = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(each) && !is_ready(each->mirror, &node))
+            return false;
+    }
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++)
+        if (volume_is_mirrored(v) && id_equal(&v->mirror->set.spare.node_id, &node))
+            exchange(p, v);
+    return true;
+}
+
+/* --- Steps */
+
+static bool do_mirrors_work(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(v) &&
+            (!v->mirror->set.is_in_sync || !str_is_empty(v->mirror->of_mirror.error) ||
+             check_copies(plan_get_node(p, &v->mirror->set.mirror.node_id),
+                          &(struct errmsg){ "" }) < 0))
+            return false;
+    }
+    return true;
+}
+
+/* The mirror from before a move returns if the move has ended without a working mirror. */
+static void reconcile_return(struct plan *p, const struct group *g, struct volume *v)
+{
+    const struct id node = v->mirror->set.spare.node_id;
+
+    if (v->move != NULL)
+        return;
+    if (!do_mirrors_work(p, g) && str_is_empty(v->mirror->spare.view.error) &&
+        check_copies(plan_get_node(p, &node), &(struct errmsg){ "" }) == 0)
+        (void)exchange_if_ready(p, g, node);
+    else if (mirror_may_be_replaced(p, v))
+        spare_discard(p, v);
+}
+
+static bool is_wanted(const struct volume *v, bool is_needed)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (volume_swaps(v))
+        return id_equal(&v->move->copy.node_id, &m->set.spare.node_id);
+    return m->size != 0 && m->spare.cause != SPARE_FOR_MOVE &&
+           (m->spare.cause != SPARE_FOR_FITNESS || is_needed);
+}
+
+/* A user is told of an error at once. Otherwise the node keeps trying, until a better one is found. */
+static int check_spare(struct plan *p, const struct group *g, const struct volume_mirror *m,
+                       struct errmsg *why)
+{
+    if (m->spare.cause == SPARE_FOR_USER && !str_is_empty(m->spare.view.error))
+        return errmsg_set(why, ERR_CONFLICT, "%s", m->spare.view.error);
+    return check_mounting_target(p, g, plan_get_node(p, &m->set.spare.node_id), why);
+}
+
+static void give_up(struct plan *p, struct volume *v, const char *error)
+{
+    if (v->mirror->spare.cause == SPARE_FOR_USER)
+        copy_set_error(p, &v->mirror->failure, error);
+    spare_discard(p, v);
+}
+
+void spare_reconcile(struct plan *p, struct volume *v, bool is_needed)
+{
+    struct volume_mirror *m = v->mirror;
+    const struct id node = m->set.spare.node_id;
+    const struct group g = group_by_tasks(p, v);
+    struct errmsg why = { "" };
+
+    if (m->spare.cause == SPARE_FOR_RETURN) {
+        reconcile_return(p, &g, v);
+        return;
+    }
+    if (is_wanted(v, is_needed) && check_spare(p, &g, m, &why) == 0) {
+        /* Placing again reaches the volumes that have joined the group, or whose holder cannot have a spare. */
+        if (!exchange_if_ready(p, &g, node))
+            mirror_place_group(p, &g, node, m->spare.cause);
+    } else if (mirror_may_be_replaced(p, v)) {
+        give_up(p, v, why.text);
+    }
+}
+
+/* --- Reports */
+
+void spare_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s)
+{
+    struct volume_mirror *m = v->mirror;
+
+    if (s->is_serving)
+        m->of_holder.refuses_spare = !s->spare.is_supported;
+    if (!mirror_has_spare(m))
+        return;
+    mirror_follow_progress(m, &m->spare.remaining, s->spare.remaining);
+    m->spare.dial_error = s->spare.dial_error;
+    if (m->spare.cause == SPARE_FOR_RETURN && m->of_holder.refuses_spare)
+        spare_discard(p, v);
+}
+
+void spare_reported(struct plan *p, struct volume *v, const struct mirror_status *s,
+                    const char *error)
+{
+    struct volume_mirror *m = v->mirror;
+
+    copy_set_error(p, &m->spare.view.error, error);
+    if (s == NULL)
+        return;
+    if (!mirror_copy_is_made(&m->set.spare)) {
+        struct mirror_copy made = m->set.spare;
+
+        memcpy(made.key, s->key, sizeof(made.key));
+        if (str_is_empty(error))
+            mirror_set_replace_spare(&m->set, &made);
+    } else if (s->is_lost) {
+        give_up(p, v, error);
+    } else {
+        mirror_follow_view(m, &m->spare.view, s);
+        m->spare.lacks_past = s->points.lacks_past;
+        if (m->set.is_spare_in_sync && (s->is_behind || m->spare.view.went_back))
+            mirror_set_replace_spare(&m->set, &m->set.spare);
+    }
+}

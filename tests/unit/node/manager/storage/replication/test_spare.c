@@ -1,0 +1,252 @@
+/* How a mirror is replaced by way of a spare. chaos/sim/cluster/mirror_moves.c adds the nodes and the faults. */
+#include "node/manager/storage/replication/mirror.h"
+#include "tests/unit/node/manager/support_state.h"
+
+#define SIZE (64 * MIB)
+
+enum { HOLDER = 1, MIRROR = 2, THIRD = 3 }; /* the numbers of the nodes */
+
+static struct store *store;
+static struct plan plan;
+static struct prng rng;
+
+static int begin(UNUSED void **state)
+{
+    struct volume_mirror m = {
+        .set = { 3, 10, SIZE, .holder = { state_id(11), state_id(HOLDER), { 1 } },
+                 .mirror = { state_id(12), state_id(MIRROR), { 2 } }, .is_in_sync = true },
+        .size = SIZE,
+        .of_mirror = { .is_connected = true, .is_whole = true },
+        .points.keep = POINTS_OF_SURVIVOR_NS,
+        .compared_at = STATE_NOW,
+        .is_mounted = true
+    };
+    struct volume v = { .id = state_id(20),
+                        .name = unconst("a"),
+                        .node_id = state_id(HOLDER),
+                        .node_name = unconst("h1"),
+                        .epoch = 1,
+                        .state = VOLUME_BOUND,
+                        .mirror = &m };
+
+    store = state_new();
+    for (unsigned i = HOLDER; i <= THIRD; i++) {
+        struct node n = state_node(i);
+
+        n.status.since -= 3600 * (int64_t)NS_PER_S;
+        state_add_node(store, &n);
+    }
+    state_add(store, OBJECT_CLUSTER, cluster_object(&(struct cluster){ .id = state_id(30) }));
+    state_add(store, OBJECT_VOLUME, volume_object(&v));
+    prng_init(&rng, 1);
+    plan_init(&plan, store, (struct control_time){ .wall = STATE_NOW }, &rng);
+    return 0;
+}
+
+static int end(UNUSED void **state)
+{
+    assert_int_equal(plan.err, 0);
+    plan_deinit(&plan);
+    store_free(store);
+    return 0;
+}
+
+static struct volume *volume(void)
+{
+    const struct id id = state_id(20);
+
+    return plan_edit_volume(&plan, &id);
+}
+
+#define SET (volume()->mirror->set)
+
+static struct node *node(unsigned number)
+{
+    const struct id id = state_id(number);
+
+    return plan_edit_node(&plan, &id);
+}
+
+static void reconcile(void)
+{
+    mirror_reconcile(&plan, &volume()->id);
+}
+
+static void report(struct id copy, struct mirror_status s, const char *error)
+{
+    struct mirror_command command = { 0 };
+
+    assert_true(mirror_reported(
+        &plan, volume(),
+        &(struct copy_report){ { copy, .action = COPY_MIRROR, .mirror = &command }, .mirror = &s },
+        error));
+    reconcile();
+}
+
+static void report_spare(bool lacks_past)
+{
+    report(SET.spare.id,
+           (struct mirror_status){
+               .set = SET, .key = { 3 }, .is_connected = true, .points.lacks_past = lacks_past },
+           "");
+}
+
+static void report_holder(enum mirror_wish wish, struct spare_status spare)
+{
+    report(SET.holder.id,
+           (struct mirror_status){
+               .set = SET, .wish = wish, .is_serving = true, .is_mounted = true, .spare = spare },
+           "");
+}
+
+static void fill_spare(void)
+{
+    report_spare(/*lacks_past=*/true);
+    report_holder(WISH_NONE, (struct spare_status){ .is_supported = true, .wish = WISH_ADD });
+}
+
+static void drain_mirror(void)
+{
+    node(MIRROR)->spec.availability = AVAILABILITY_DRAIN;
+    reconcile();
+}
+
+/* 0: no node */
+static void assert_copies(unsigned mirror, unsigned spare)
+{
+    assert_string_equal(SET.mirror.node_id.text, state_id(mirror).text);
+    assert_string_equal(SET.spare.node_id.text, spare == 0 ? "" : state_id(spare).text);
+}
+
+static void assert_only_deleted_on(unsigned number)
+{
+    assert_int_equal(volume()->leftovers.count, 1);
+    assert_true(volume()->leftovers.items[0].discards);
+    assert_string_equal(volume()->leftovers.items[0].node_id.text, state_id(number).text);
+}
+
+TEST(test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_the_points)
+{
+    SET.needs_both = true;
+    drain_mirror();
+    fill_spare();
+    assert_copies(MIRROR, THIRD);
+    assert_true(SET.is_in_sync && SET.is_spare_in_sync);
+    assert_int_equal(volume()->leftovers.count, 0);
+
+    report_spare(/*lacks_past=*/false);
+    assert_copies(THIRD, 0);
+    assert_true(SET.is_in_sync);
+    assert_only_deleted_on(MIRROR);
+}
+
+TEST(test_a_drain_that_ends_leaves_the_mirror_as_it_was)
+{
+    drain_mirror();
+    node(MIRROR)->spec.availability = AVAILABILITY_ACTIVE;
+    reconcile();
+    assert_copies(MIRROR, 0);
+    assert_true(SET.is_in_sync);
+    assert_only_deleted_on(THIRD);
+}
+
+TEST(test_a_drained_mirror_takes_over_while_its_successor_is_filled)
+{
+    drain_mirror();
+    node(HOLDER)->status.state = NODE_DOWN;
+    report(SET.mirror.id, (struct mirror_status){ .set = SET }, "");
+    assert_string_equal(volume()->node_id.text, state_id(MIRROR).text);
+    assert_true(volume_outlasts_drain(volume()));
+    assert_copies(HOLDER, THIRD);
+}
+
+static void lose_mirror_for_an_hour(void)
+{
+    node(MIRROR)->status.state = NODE_DOWN;
+    SET.is_in_sync = volume()->mirror->of_mirror.is_connected = false;
+    volume()->mirror->unfit_since = STATE_NOW - 3600 * (int64_t)NS_PER_S;
+    reconcile();
+    assert_copies(MIRROR, THIRD);
+}
+
+TEST(test_a_mirror_that_returns_late_keeps_its_copy)
+{
+    lose_mirror_for_an_hour();
+    node(MIRROR)->status.state = NODE_READY;
+    report(SET.mirror.id, (struct mirror_status){ .set = SET, .is_connected = true }, "");
+    assert_copies(MIRROR, 0);
+    assert_string_equal(SET.mirror.id.text, state_id(12).text);
+}
+
+TEST(test_the_successor_of_a_lost_mirror_does_not_wait_for_the_points)
+{
+    lose_mirror_for_an_hour();
+    fill_spare();
+    assert_copies(THIRD, 0);
+    assert_true(SET.is_in_sync);
+}
+
+TEST(test_the_former_mirror_returns_when_the_target_of_a_move_is_lost)
+{
+    struct id move;
+
+    assert_int_equal(move_request(&plan, volume(), node(THIRD), &move, &(struct errmsg){ "" }), 0);
+    reconcile();
+    fill_spare();
+    report_spare(/*lacks_past=*/false);
+    assert_copies(THIRD, MIRROR);
+
+    node(THIRD)->status.state = NODE_DOWN;
+    (move_machine.fail)(&plan, volume(), "the target is down");
+    reconcile();
+    assert_copies(MIRROR, 0);
+    assert_true(SET.is_in_sync);
+    assert_only_deleted_on(THIRD);
+}
+
+TEST(test_a_user_learns_why_the_new_mirror_has_failed)
+{
+    assert_int_equal(mirror_request(&plan, volume(), node(THIRD), &(struct mirror_request){ 0 },
+                                    &(struct errmsg){ "" }),
+                     0);
+    report(SET.spare.id, (struct mirror_status){ 0 }, "no space");
+    assert_copies(MIRROR, 0);
+    assert_string_equal(volume()->mirror->failure, "no space");
+}
+
+TEST(test_no_spare_is_deleted_while_the_holder_is_down)
+{
+    drain_mirror();
+    node(HOLDER)->status.state = NODE_DOWN;
+    node(MIRROR)->spec.availability = AVAILABILITY_ACTIVE;
+    reconcile();
+    assert_copies(MIRROR, THIRD);
+}
+
+TEST(test_the_process_of_an_older_release_gets_its_new_mirror_at_once)
+{
+    drain_mirror();
+    report_holder(WISH_NONE, (struct spare_status){ 0 });
+    assert_copies(THIRD, 0);
+    assert_string_equal(volume()->mirror->former.id.text, state_id(12).text);
+}
+
+#define WITH_VOLUME(test) cmocka_unit_test_setup_teardown(test, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WITH_VOLUME(
+            test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_the_points),
+        WITH_VOLUME(test_a_drain_that_ends_leaves_the_mirror_as_it_was),
+        WITH_VOLUME(test_a_drained_mirror_takes_over_while_its_successor_is_filled),
+        WITH_VOLUME(test_a_mirror_that_returns_late_keeps_its_copy),
+        WITH_VOLUME(test_the_successor_of_a_lost_mirror_does_not_wait_for_the_points),
+        WITH_VOLUME(test_the_former_mirror_returns_when_the_target_of_a_move_is_lost),
+        WITH_VOLUME(test_a_user_learns_why_the_new_mirror_has_failed),
+        WITH_VOLUME(test_no_spare_is_deleted_while_the_holder_is_down),
+        WITH_VOLUME(test_the_process_of_an_older_release_gets_its_new_mirror_at_once),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,6 +1,9 @@
 /* crun prints
  *     executable file `web` not found in $PATH: No such file or directory
  *     open executable: Permission denied
+ * or in later versions
+ *     executable file `/web` not found: No such file or directory
+ *     the path `/etc/passwd` exists but it is not executable, the path `/etc` is not a regular file
  * and runc, with backslashes before the quotes if the line is in its log format
  *     exec: "web": executable file not found in $PATH
  *     exec: "/web": stat /web: no such file or directory
@@ -16,14 +19,16 @@ static bool has(const char *words, const char *phrase)
 
 bool refusal_is_from_crun(const char *words)
 {
-    return has(words, "executable file `") || has(words, "open executable: ");
+    return has(words, "executable file `") || has(words, "open executable: ") ||
+           has(words, "` exists but it is not executable") || has(words, "` is not a regular file");
 }
 
 int refusal_exit_code(const char *words)
 {
     if (!refusal_is_from_crun(words) && !has(words, "exec: \"") && !has(words, "exec: \\\""))
         return REFUSAL_OTHER;
-    if (has(words, "not found in $PATH") || has(words, ": no such file or directory"))
+    if (has(words, "not found in $PATH") || has(words, "` not found") ||
+        has(words, ": no such file or directory"))
         return REFUSAL_NOT_FOUND;
     return REFUSAL_NOT_EXECUTABLE;
 }

@@ -16,6 +16,9 @@ TEST(test_refusals_have_dockers_exit_codes)
         int exit_code;
     } cases[] = {
         { "executable file `web` not found in $PATH: No such file or directory", 127 },
+        { "executable file `/web` not found: No such file or directory", 127 },
+        { "the path `/etc/passwd` exists but it is not executable: Operation not permitted", 126 },
+        { "the path `/etc` is not a regular file: Operation not permitted", 126 },
         { "open executable: Permission denied", 126 },
         { "open executable: Not a directory", 126 },
         { "unable to start container process: exec: \"web\": executable file not found in $PATH",

@@ -54,7 +54,8 @@ static unsigned new_relays(size_t peer_count, enum need need)
 {
     unsigned count = 0;
 
-    overlay = (struct overlay){ .is_closing = true }; /* so it needs no loop */
+    overlay = (struct overlay){ .is_closing = true }; /* so its timer is only ever stopped */
+    assert_int_equal(uv_timer_init(uv_default_loop(), &overlay.timer), 0);
     heap_init(&overlay.timers);
     reclaim_init(&overlay.fabric.reclaim);
     table_init(&overlay.fabric.key_ids, &overlay.fabric.reclaim);
@@ -74,6 +75,8 @@ static unsigned new_relays(size_t peer_count, enum need need)
     map_deinit(&overlay.peers);
     table_deinit(&overlay.fabric.key_ids);
     reclaim_deinit(&overlay.fabric.reclaim);
+    uv_close((uv_handle_t *)&overlay.timer, NULL);
+    assert_int_equal(uv_run(uv_default_loop(), UV_RUN_DEFAULT), 0);
     return count;
 }
 

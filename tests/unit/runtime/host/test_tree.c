@@ -193,7 +193,8 @@ static size_t count_entries(const char *path)
     size_t count = 0;
     FILE *f;
 
-    (void)snprintf(command, sizeof(command), "find %s | wc -l", path);
+    /* Newer versions of find need more stack than this program allows itself. */
+    (void)snprintf(command, sizeof(command), "ulimit -s 8192; find %s | wc -l", path);
     f = popen(command, "r"); /* NOLINT(cert-env33-c): paths of our own */
     assert_non_null(f);
     assert_int_equal(fscanf(f, "%zu", &count), 1); /* NOLINT(cert-err34-c): wc's number */

@@ -15,8 +15,6 @@ KNOWN = [
     ("whole", r"restore.*", ".*", "a restore takes half of a failed backup"),
     ("named", r"restore.*", OTHER_MOMENT,
      "a restore prints a time that is later than the point from which its backup was made"),
-    ("kept", r"(move|typo)-folder.*", "the uploads .*",
-     "a mount with another source gets another volume, without the data"),
 ]
 
 

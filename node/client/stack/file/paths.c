@@ -10,7 +10,8 @@
  *   - Once a root has a volume, later deploys keep that volume and the root's use. Only the user
  *     can choose another use, under `paths` in x-shoal. The exception is a path that was missing at
  *     first and turns out to be a file; see has_appeared_as_file().
- *   - A volume's name is derived from the stack's name and the path. A deploy can thus find the
+ *   - A volume follows a root that is renamed or moved; see paths_moves.c.
+ *   - A new volume's name is derived from the stack's name and the path. A deploy can thus find the
  *     volume again after `stack rm`, which keeps the volumes but forgets the roots.
  *   - If a settings root is missing on the client, the cluster keeps the files sent earlier.
  *   - In case of doubt, a folder counts as data. The folder might hold a database, and overwriting
@@ -405,31 +406,13 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
                                      is_file ? "files" : "dir");
 
     spec_put(root, "Volume", json_incref(name));
-    for (unsigned number = 2;
-         stack_get(p->in->stack, "DeclaredVolumes", text_at(root, "Volume")) != NULL; number++)
-        spec_put(root, "Volume", json_sprintf("%s%u", text_at(name, ""), number));
     if (is_file)
         spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
-}
-
-/* The bind mount `bind` is about to become a new volume. Warns if the deployed service has another
- * volume at that mount point, because the service will no longer see the old volume's files. This
- * can happen if the user has moved the Compose file or spelled the path differently. */
-static void warn_of_replaced_volume(const struct planner *p, const json_t *bind, const json_t *root)
-{
-    const json_t *service = json_object_get(p->in->services, text_at(bind, "Service"));
-
-    EACH_ITEM (m, at(service, STACK_CONTAINER ".Mounts")) {
-        if (text_is(m.value, "Type", "volume") &&
-            text_is(m.value, "Target", text_at(bind, "Target")) &&
-            !text_is(m.value, "Source", text_at(root, "Volume")))
-            (void)stack_report(
-                "warning: service %s gets a new volume for the path %s, and no longer sees the "
-                "files of volume %s, which was mounted at %s until now. To keep using those files, "
-                "declare the old volume as external and mount it instead",
-                text_at(bind, "Service"), text_at(bind, "Path"), text_at(m.value, "Source"),
-                text_at(bind, "Target"));
-    }
+    for (unsigned number = 2;
+         stack_get(p->in->stack, "DeclaredVolumes", text_at(root, "Volume")) != NULL ||
+         paths_is_taken(p->record, root);
+         number++)
+        spec_put(root, "Volume", json_sprintf("%s%u", text_at(name, ""), number));
 }
 
 static void keep_volume(const json_t *held, json_t *root)
@@ -562,10 +545,8 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
         spec_put(root, "Use",
                  json_string(use != NULL ? use : str_or(setting, guess_use(bind, &facts))));
         spec_put(root, "Sends", json_boolean(use != NULL || facts.kind != PATH_MISSING));
-        if (use == NULL) {
+        if (use == NULL)
             name_volume(p, bind, facts.kind == PATH_FILE, root);
-            warn_of_replaced_volume(p, bind, root);
-        }
         if (use == NULL && facts.bytes >= MIB)
             spec_put(root, "Bytes", json_integer((json_int_t)(facts.bytes - facts.bytes % MIB)));
     }
@@ -694,6 +675,10 @@ json_t *stack_paths_decide(const struct path_planner *in)
     read_record(&p);
     read_binds(&p);
     links = follow_links(&p);
+    EACH_FIELD (held, record)
+        spec_put(held.value, "Source", source_of(&p, held.key));
+    if (!paths_follow_moves(in, binds, record))
+        return NULL;
     add_recorded_roots(&p);
     EACH_FIELD (b, binds) {
         if (begins_volume(&p, b.key, b.value))

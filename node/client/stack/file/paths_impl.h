@@ -1,12 +1,40 @@
-/* node/client/stack/file/paths_impl.h - What paths.c and paths_apply.c share. */
+/* node/client/stack/file/paths_impl.h - What the files named paths*.c share. */
 #ifndef NODE_CLIENT_STACK_FILE_PATHS_IMPL_H
 #define NODE_CLIENT_STACK_FILE_PATHS_IMPL_H
 
-#include <jansson.h>
+#include "node/client/stack/file/paths.h"
 
 /* Finds the entry of `roots` (see paths.h) that stores the path `source`. That is the entry for
  * `source` itself, or else for the nearest enclosing folder that has a volume. Returns the entry's
  * key (an absolute path, borrowed), or NULL if there is no such entry. */
 const char *paths_root_of(const json_t *roots, const char *source);
+
+/* --- paths_moves.c. `record` maps each path of an earlier deploy to its entry in LABEL_FILES, with
+ * its "Volume" and its absolute "Source". */
+
+/* What is known of a mount that had the volume of an old path, and now names a new path. */
+struct path_move_facts {
+    bool fits;            /* the mount shows the same part of the new folder as of the old one */
+    bool is_old_mounted;  /* another mount keeps the old path's volume */
+    bool has_old_locally; /* the old path exists on the client */
+    bool has_new_files;   /* the new path has files on the client */
+    bool is_new_listed;   /* under `paths` in x-shoal */
+    bool is_data;         /* the old path's use */
+    bool is_written;      /* by this mount */
+};
+
+enum path_move {
+    PATH_FOLLOWS,     /* the new path gets the old one's volume */
+    PATH_BEGINS_ANEW, /* the user has asked for other files */
+    PATH_IS_IN_DOUBT, /* the user has to choose */
+};
+enum path_move paths_judge_move(struct path_move_facts f);
+
+/* Renames the paths in `record` that the project has moved. `binds` maps the absolute paths that it
+ * mounts now to objects with a "Path". Returns false after printing an error. */
+bool paths_follow_moves(const struct path_planner *in, const json_t *binds, json_t *record);
+
+/* Whether the "Volume" and "Name" of the new `root` are those of another path, which has moved. */
+bool paths_is_taken(const json_t *record, const json_t *root);
 
 #endif /* NODE_CLIENT_STACK_FILE_PATHS_IMPL_H */

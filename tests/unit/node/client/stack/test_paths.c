@@ -379,7 +379,7 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
           WEB("'./missing:/a'"), "/a=s_missing_dir,data ", "it was missing at the first deploy",
           .later = { PATH_FOLDER, 1, 1, false } },
         { "a missing path that turns out to be a file is sent", .earlier = WEB("'./missing:/a'"),
-          WEB("'./missing:/a'"), "/a=s_files/missing,settings! ", "no longer sees",
+          WEB("'./missing:/a'"), "/a=s_files/missing,settings! ",
           .later = { PATH_FILE, 1, 1, false } },
         { "a checkout with an empty folder keeps the files", .earlier = WEB("'./certs:/a:ro'"),
           WEB("'./certs:/a:ro'"), "/a=image,read-only ", "./certs is empty locally",
@@ -427,8 +427,7 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
         { "also one of a parent", .earlier = WEB("'./data:/a'"), WEB("'..:/all:ro'"),
           "/all=image,read-only! /all/app/data=s_data_dir,data,ro " },
         { "a new path gets no old volume", .earlier = WEB("'./a/b:/a'"), WEB("'./a-b:/a'"),
-          "/a=s_a-b-fb4f2a_dir,settings! ",
-          "no longer sees the files of volume s_a-b_dir, which was mounted at /a" },
+          "/a=s_a-b-fb4f2a_dir,settings! " },
         { "the project is not the parent's child", .earlier = WEB("'../../data:/a', '..:/b'"),
           WEB("'../../data:/a', '..:/b'"),
           "/a=s_data-7dd201_dir,data /b=s_path-2cc3ff_dir,settings! " },
@@ -438,6 +437,64 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
     };
 
     check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_a_volume_follows_a_folder_that_has_moved)
+{
+#define OF(service, image, mounts) \
+    "services: {" service ": {image: " image ", volumes: [" mounts "]}}\n"
+#define GONE "'./missing:/a'"
+    static const struct row rows[] = {
+        { "a renamed folder", .earlier = WEB(GONE), WEB("'./storage:/a/'"),
+          "/a/=s_missing_dir,data ", "./storage takes the place of ./missing" },
+        { "a mistyped one", .earlier = WEB("'./data:/a'"), WEB(GONE), "/a=s_data_dir,data ",
+          "keeps the data in its volume s_data_dir" },
+        { "a moved Compose file", .earlier = WEB(GONE), WEB("'../data:/a'"),
+          "/a=s_missing_dir,data ", "../data takes the place" },
+        { "the project's own folder too", .earlier = WEB("'.:/data'"), WEB("'..:/data'"),
+          "/data=s_dir,data ", ".. takes the place of ." },
+        { "a mounted parent is no reason to stay", .earlier = WEB(GONE ", '.:/p:ro'"),
+          WEB("'./storage:/a', '.:/p:ro'"),
+          "/a=s_missing_dir,data /p=image,read-only! /p/storage=s_missing_dir,data,ro ", "place" },
+        { "each part of the folder follows", .earlier = BOTH("'./data/x:/b'", "'./data:/a'"),
+          BOTH("'./empty/x:/b'", "'./empty:/a'"), "/b=s_data_dir/x,data /a=s_data_dir,data ",
+          "./empty takes the place of ./data" },
+        { "a single file keeps its name", .earlier = WEB("'./a.conf:/a'"), WEB(GONE),
+          "/a=s_files/a.conf,settings ", "place" },
+        { "the service was renamed too", .earlier = WEB(GONE), OF("db", "i", "'./storage:/a'"),
+          "/a=s_missing_dir,data ", "place" },
+        { "another program is another service", .earlier = WEB(GONE),
+          OF("db", "j", "'./storage:/a'"), "/a=s_storage_dir,data! " },
+        { "another target is another mount", .earlier = WEB(GONE), WEB("'./storage:/b'"),
+          "/b=s_storage_dir,data! " },
+        { "a file does not follow a folder", .earlier = WEB(GONE), WEB("'./a.conf:/a'"),
+          "/a=s_files/a.conf,settings! " },
+        { "two folders of data need a choice", .earlier = WEB("'./data:/a'"), WEB("'./storage:/a'"),
+          NULL, "move your local ./data out of the way" },
+        { "which a setting makes", .earlier = WEB("'./data:/a'"),
+          WEB("'./storage:/a'") SETTING("./storage: data"), "/a=s_storage_dir,data! " },
+        { "only one of two mounts has changed", .earlier = BOTH("'./data:/a'", "'./data:/b'"),
+          BOTH(GONE, "'./data:/b'"), NULL, "would give it an empty volume" },
+        { "a part becomes a folder of its own", .earlier = BOTH("'./data/x:/a'", "'./data:/b'"),
+          WEB(GONE), NULL, "mount the same part of ./data" },
+        { "a reader may look elsewhere", .earlier = BOTH("'./data:/a:ro'", "'./data:/b'"),
+          BOTH("'./conf:/a:ro'", "'./data:/b'"), "/a=image,read-only! /b=s_data_dir,data " },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_the_former_name_of_a_folder_does_not_get_its_volume_again)
+{
+    json_auto_t *first = NULL, *moved = NULL, *both = NULL;
+
+    all_paths = NULL;
+    first = deploy(WEB("'./missing:/a'"), NULL, "old");
+    moved = deploy(WEB("'./storage:/a'"), first, "old");
+    both = deploy(WEB("'./storage:/a', './missing:/b'"), moved, "old");
+    EACH_ITEM (m, at(both, "services.s_web." STACK_CONTAINER ".Mounts"))
+        assert_string_equal(text_at(m.value, "Source"),
+                            m.index == 0 ? "s_missing_dir" : "s_missing_dir2");
 }
 
 TEST(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to)
@@ -659,6 +716,8 @@ int main(void)
         cmocka_unit_test(test_the_services_that_write_to_a_path_which_gets_a_volume_are_found),
         cmocka_unit_test(test_a_root_is_described_by_its_use),
         cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
+        cmocka_unit_test(test_a_volume_follows_a_folder_that_has_moved),
+        cmocka_unit_test(test_the_former_name_of_a_folder_does_not_get_its_volume_again),
         cmocka_unit_test(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to),
         cmocka_unit_test(test_a_link_is_followed_in_a_checkout_that_lacks_its_data),
         cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# A writable mount keeps its data, whatever its folder is called.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_volume.sh
+
+needs_mirrors
+for i in 1 2; do disk "$WORK/$i/state" 1G ext4; done # small, so that the volumes begin small
+DAEMON_OPTIONS+=(--disk-min-free 10m)
+cluster_up 2
+make_small_image
+cluster_join 1
+for i in 1 2; do expect_exit 0 shoal $i image import "$WORK/image.tar" web:1; done
+
+mkdir -p "$WORK/shop/data" "$WORK/shop/deploy"
+cd "$WORK/shop"
+echo first >data/rows
+FILE=compose.yaml
+deploy_with() { # SOURCE [SERVICE]
+    cat >$FILE <<YAML
+name: shop
+x-shoal: {survive: true}
+services:
+  ${2:-db}: {image: "web:1", command: [sleep, 1d], stop_signal: KILL, volumes: ["$1:/data"], deploy: {update_config: {monitor: 100ms}}}
+YAML
+    shoal 1 stack deploy -c $FILE
+}
+expect_rows() { expect_prints "$1" shoal 1 exec "shop_${2:-db}.1" busybox xargs -a /data/rows; } # ROWS [SERVICE]
+expect_exit 0 deploy_with ./data
+expect_exit 0 shoal 1 exec shop_db.1 sh -c 'echo second >>/data/rows'
+
+say "-- a mistyped folder, and its correction"
+expect_success './dtaa takes the place of ./data' deploy_with ./dtaa
+expect_rows 'first second'
+expect_exit 0 deploy_with ./data
+expect_rows 'first second'
+
+say "-- a copy of the folder needs a choice, and a renamed one does not"
+cp -r data storage
+expect_error 'move your local ./data out of the way' deploy_with ./storage
+rm -r data
+expect_exit 0 deploy_with ./storage
+expect_rows 'first second'
+
+say "-- the file moves, and the service gets another name"
+FILE=deploy/compose.yaml
+expect_success 'shop_store takes the place of shop_db' deploy_with ../storage store
+expect_rows 'first second' store

@@ -86,6 +86,8 @@ void handle_service_outcome(struct request *r);
 void handle_service_history(struct request *r);
 void handle_service_rollback(struct request *r);
 void handle_service_promote(struct request *r);
+void handle_service_suspend(struct request *r);
+void handle_service_resume(struct request *r);
 void handle_service_refresh(struct request *r);
 /* tasks.c */
 void handle_task_list(struct request *r);

@@ -3,6 +3,7 @@
  * A service whose tasks all run can still be in the middle of an update, so its state comes from
  * explain_service(). That costs a pass over its tasks, as counting them does. */
 #include "node/manager/explain/health.h"
+#include "node/manager/orchestrator/suspended.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -86,7 +87,7 @@ void health_count_tasks(const struct store *s, const struct service *service,
         out->desired =
             m->replicated != NULL && m->replicated->replicas != NULL ? *m->replicated->replicas : 1;
     }
-    if (!service_is_job(&service->spec) && !service->skips_run)
+    if (!service_is_job(&service->spec) && (!service->skips_run || service_is_suspended(service)))
         out->due = out->desired - MIN(ended, out->desired);
 }
 

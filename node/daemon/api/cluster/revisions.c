@@ -1,4 +1,5 @@
-/* Serves what Docker lacks: the outcome of a service's change, its history, rollbacks to it, and promotion. */
+/* Serves what Docker lacks: the outcome of a service's change, its history, rollbacks to it, promotion, and
+ * suspension. */
 #include "node/manager/orchestrator/revisions.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
@@ -6,6 +7,7 @@
 #include "node/daemon/api/cluster/services.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
+#include "node/manager/admission/suspend.h"
 
 /* False: answered. */
 static bool request_revision(struct request *r, const struct service *s, uint64_t *out)
@@ -129,4 +131,25 @@ void handle_service_promote(struct request *r)
     request_admit(r, &a);
     request_commit(r, admit_service_promote(&a, &s->id, version), MHD_HTTP_OK,
                    json_pack("{s:I}", "Revision", (json_int_t)s->spec_version));
+}
+
+static void set_suspended(struct request *r, bool suspends)
+{
+    const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
+    struct admit a = { 0 };
+
+    if (s == NULL)
+        return;
+    request_admit(r, &a);
+    request_commit(r, admit_service_suspend(&a, s, suspends), MHD_HTTP_NO_CONTENT, NULL);
+}
+
+void handle_service_suspend(struct request *r)
+{
+    set_suspended(r, true);
+}
+
+void handle_service_resume(struct request *r)
+{
+    set_suspended(r, false);
 }

@@ -99,6 +99,8 @@ static const struct route routes[] = {
     { "GET", "services/*/history", ROUTE_MANAGER, handle_service_history, ACCESS_READ },
     { "POST", "services/*/rollback", ROUTE_MANAGER, handle_service_rollback, ACCESS_ADMIN },
     { "POST", "services/*/promote", ROUTE_MANAGER, handle_service_promote, ACCESS_ADMIN },
+    { "POST", "services/*/suspend", ROUTE_MANAGER, handle_service_suspend, ACCESS_ADMIN },
+    { "POST", "services/*/resume", ROUTE_MANAGER, handle_service_resume, ACCESS_ADMIN },
     { "POST", "services/*/refresh", ROUTE_MANAGER, handle_service_refresh, ACCESS_ADMIN },
     { "GET", "services/*/task", ROUTE_MANAGER, handle_service_task, ACCESS_ADMIN },
     { "POST", "services/*/run", ROUTE_MANAGER, handle_service_run, ACCESS_ADMIN },

@@ -11,6 +11,7 @@
 #include "base/sys/file.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/text_file.h"
+#include "node/client/stack/build/node_files.h"
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/plan/convert.h"
 #include "node/client/stack/plan/reading.h"
@@ -117,39 +118,49 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
            stack_api_read_logins(api, wanted);
 }
 
+static void print_new_path(const json_t *root)
+{
+    json_auto_t *line = stack_paths_describe(root);
+
+    if (at(root, "From") != NULL)
+        printable_printf(
+            stdout, "+ path %s is stored in the volume %s, which gets the files of %s on node %s\n",
+            text_at(root, "Path"), text_at(root, "Volume"), text_at(root, "From.Source"),
+            text_at(root, "From.Node"));
+    else if (json_is_true(at(root, "IsNew")))
+        printable_printf(stdout, "+ path %s\n", text_at(line, ""));
+}
+
 /* Uploads the project's bind-mounted paths, and makes the services in `wanted` mount the uploaded
  * files. This applies only to a project that is read with Compose semantics.
  *
- * `out_writers` must be NULL unless --as-compose was given. *out_writers receives the running
- * services that write to the bind-mounted paths. Those services are stopped before the upload,
- * except in a dry run. */
+ * `converts`: --as-compose was given. *out_stopped receives the deployed services that write to a
+ * bind mount which becomes a volume. They are stopped before its files are read, except in a dry run. */
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
-                          bool is_dry, json_t **out_writers)
+                          bool is_dry, bool converts, json_t **out_stopped)
 {
-    json_auto_t *roots = NULL;
+    json_auto_t *roots = NULL, *writers = NULL;
 
     if (at(wanted, "Dir") == NULL)
-        return out_writers == NULL ||
+        return !converts ||
                stack_report(
                    "--as-compose needs `x-shoal: {survive: true}` "
                    "at the top of the Compose file, and Shoal 0.15.0 or later on all managers");
     roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_examine,
                                                        PATH_BYTES_MAX, stack_path_follow });
-    EACH_FIELD (root, roots) {
-        json_auto_t *line = stack_paths_describe(root.value);
-
-        if (json_is_true(at(root.value, "IsNew")))
-            printable_printf(stdout, "+ path %s\n", text_at(line, ""));
-    }
-    if (roots != NULL && out_writers != NULL &&
-        ((*out_writers = stack_paths_find_writers(wanted, services, roots)) == NULL ||
-         !stack_convert_check(api, *out_writers, roots) ||
-         (!is_dry && !stack_convert_stop(api, *out_writers))))
+    writers = stack_paths_find_writers(wanted, services, roots);
+    if (roots == NULL || !stack_convert_check(api, wanted, writers, converts, roots))
         return false;
-    if (roots == NULL || !stack_send_paths(api, text_at(wanted, "Name"), roots, is_dry))
+    EACH_FIELD (root, roots)
+        print_new_path(root.value);
+    *out_stopped = is_dry ? NULL : json_incref(writers);
+    if (!is_dry && (!stack_convert_stop(api, writers) ||
+                    !stack_fetch_paths(api, text_at(wanted, "Name"), roots)))
+        return false;
+    if (!stack_send_paths(api, text_at(wanted, "Name"), roots, is_dry))
         return false;
     stack_paths_apply(wanted, roots);
-    if (json_object_size(services) == 0 || out_writers != NULL)
+    if (json_object_size(services) == 0 || converts)
         (void)puts("note: unlike under Compose, files outside volumes are lost when a task is "
                    "restarted or replaced. Also, a service's name resolves to a virtual IP instead "
                    "of its containers' addresses");
@@ -163,8 +174,8 @@ json_t *stack_read_wanted(struct stack_api *api, const struct args *a, struct st
 
     return wanted != NULL && stack_read_logins(api, wanted, a) &&
                    stack_build(api, wanted, builds) &&
-                   provide_paths(api, wanted, services, builds->is_dry,
-                                 args_flag(a, "as-compose") ? out_writers : NULL)
+                   provide_paths(api, wanted, services, builds->is_dry, args_flag(a, "as-compose"),
+                                 out_writers)
                ? json_incref(wanted)
                : NULL;
 }

@@ -17,7 +17,7 @@ bool stack_read_logins(struct stack_api *api, const json_t *wanted, const struct
 
 /* Reads a stack from its Compose files and builds its images. The caller owns the result.
  *
- * The option --as-compose copies bind-mounted files into volumes. To allow that, this function may
+ * A bind mount that becomes a volume has its files copied. To allow that, this function may
  * stop the services that write to those files, and lists them in *out_writers. The caller owns
  * *out_writers, even after a failure. */
 json_t *stack_read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds,

@@ -169,7 +169,9 @@ void context_deinit(struct context *c)
 struct walk {
     crypto_generichash_state hash;
     const struct context *c;
-    struct archive *tar; /* NULL: only the fingerprint is wanted */
+    struct archive *from; /* is packed instead of a tree, if set */
+    bool is_one_file;     /* in `from` */
+    struct archive *tar;  /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
     /* An array of the subfolders to pack without their contents. It is non-NULL when packing a
      * bind-mounted path, and NULL when packing an ordinary build context. */
@@ -506,4 +508,77 @@ int context_read_path(const char *path, const json_t *hollow, int tar_fd, struct
                              "cannot pack the bind-mounted files into a temporary archive");
     rc = read_all(&w, put_path, tar_fd, out);
     return rc < 0 || tar_fd < 0 ? rc : wrap_archive(tar_fd, f);
+}
+
+/* --- The same from an archive */
+
+static int unreadable_archive(struct walk *w)
+{
+    return errmsg_set(w->f, -EIO, "cannot read the archive of the files: %s",
+                      str_or(archive_error_string(w->from), "it is empty"));
+}
+
+/* Returns `name` with PROJECT_FILES_ENTRY as its first component, in w->path. */
+static const char *packed_name(struct walk *w, const char *name)
+{
+    (void)snprintf(w->path, sizeof(w->path), PROJECT_FILES_ENTRY "%s", name + strcspn(name, "/"));
+    note(w, w->path, strlen(w->path) + 1);
+    return w->path;
+}
+
+static int copy_entry(struct walk *w, struct archive_entry *entry)
+{
+    la_ssize_t n = 0;
+    int rc;
+
+    archive_entry_copy_pathname(entry, packed_name(w, str_or_empty(archive_entry_pathname(entry))));
+    if (archive_entry_hardlink(entry) != NULL)
+        archive_entry_copy_hardlink(entry, packed_name(w, archive_entry_hardlink(entry)));
+    rc = archive_write_header(w->tar, entry) < ARCHIVE_WARN ? unwritable(w) : 0;
+    while (rc == 0 && (n = archive_read_data(w->from, w->piece, sizeof(w->piece))) > 0)
+        rc = put_bytes(w, w->piece, (size_t)n);
+    return n < 0 ? unreadable_archive(w) : rc;
+}
+
+/* Sockets, pipes and devices are left out. */
+static int put_archive(struct walk *w)
+{
+    struct archive_entry *entry;
+    int rc = 0, status = archive_read_next_header(w->from, &entry);
+
+    if (status != ARCHIVE_OK && status != ARCHIVE_WARN)
+        return unreadable_archive(w);
+    if (archive_entry_filetype(entry) != (w->is_one_file ? AE_IFREG : AE_IFDIR))
+        return errmsg_set(w->f, ERR_INVALID,
+                          "the path counts as a %s on this computer, but is none in the container",
+                          w->is_one_file ? "file" : "folder");
+    for (; rc == 0 && (status == ARCHIVE_OK || status == ARCHIVE_WARN);
+         status = archive_read_next_header(w->from, &entry)) {
+        const mode_t type = archive_entry_filetype(entry);
+
+        if (type == AE_IFREG || type == AE_IFDIR || type == AE_IFLNK ||
+            archive_entry_hardlink(entry) != NULL)
+            rc = copy_entry(w, entry);
+    }
+    return rc == 0 && status != ARCHIVE_EOF ? unreadable_archive(w) : rc;
+}
+
+int context_read_archive(int from_fd, bool is_file, int tar_fd, struct fingerprint *out,
+                         struct errmsg *f)
+{
+    struct walk w = { .c = &(struct context){ .dir = "a temporary file" },
+                      .f = f,
+                      .is_one_file = is_file };
+    int rc;
+
+    if (lseek(from_fd, 0, SEEK_SET) < 0 || lseek(tar_fd, WRAPPING_LEN, SEEK_SET) < 0)
+        return unreadable(&w, err_errno());
+    if ((w.from = archive_read_new()) == NULL)
+        return unreadable(&w, -ENOMEM);
+    rc = archive_read_support_format_tar(w.from) == ARCHIVE_OK &&
+                 archive_read_open_fd(w.from, from_fd, sizeof(w.piece)) == ARCHIVE_OK
+             ? read_all(&w, put_archive, tar_fd, out)
+             : unreadable_archive(&w);
+    (void)archive_read_free(w.from);
+    return rc < 0 ? rc : wrap_archive(tar_fd, f);
 }

@@ -51,4 +51,9 @@ NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerpri
 NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,
                                 struct fingerprint *out, struct errmsg *f);
 
+/* The same for the archive of one file or folder in `from_fd`, as a container's files are read.
+ * Fails with ERR_INVALID if `is_file` does not say which of the two it has. */
+NODISCARD int context_read_archive(int from_fd, bool is_file, int tar_fd, struct fingerprint *out,
+                                   struct errmsg *f);
+
 #endif /* NODE_CLIENT_STACK_BUILD_CONTEXT_H */

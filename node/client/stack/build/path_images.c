@@ -147,7 +147,7 @@ json_t *stack_path_follow(const char *path, const char *dir)
 
 /* Opens a temporary file, by default in /var/tmp. Many systems keep /tmp in RAM, which may be too
  * small for the packed files. */
-static FILE *open_scratch_file(void)
+FILE *stack_open_scratch_file(void)
 {
     struct path name = path_of("%.3000s/shoal-XXXXXX", str_or(getenv("TMPDIR"), "/var/tmp"));
     const int fd = mkstemp(name.text);
@@ -164,7 +164,7 @@ static FILE *open_scratch_file(void)
 
 static bool build(struct stack_api *api, const char *source, const json_t *root, const char *name)
 {
-    FILE *context = open_scratch_file();
+    FILE *context = stack_open_scratch_file();
     struct fingerprint packed;
     struct errmsg why;
     bool is_good = false;

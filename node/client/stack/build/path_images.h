@@ -15,6 +15,9 @@ struct path_facts stack_path_examine(const char *path, const json_t *skipped);
  * path resolves to itself, cannot be resolved, or leads outside the project directory `dir`. */
 json_t *stack_path_follow(const char *path, const char *dir);
 
+/* Returns a file that is deleted when it is closed, or NULL and errno. */
+FILE *stack_open_scratch_file(void);
+
 /* Uploads bind-mounted paths to the cluster, each as an image. It handles the entries of `roots`
  * (see paths.h) in which "Sends" is true, and stores each image's name in the entry's "Image".
  *

@@ -83,12 +83,20 @@ json_t *stack_paths_decide(const struct path_planner *p);
  * lists its replaced paths and the images with their files. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
 
-/* Finds the deployed services whose writable bind mounts are about to become volumes. Returns a map
- * from name to spec, which the caller owns. Call this before stack_paths_apply().
+/* Finds the deployed services whose writable bind mounts are about to become new volumes. Returns a
+ * map from name to spec, which the caller owns. Call this before stack_paths_apply().
  *
- * Prints an error and returns NULL if a new volume would get the wrong files. For example, a
- * service keeps its data in /srv/app/data, but a deploy from /tmp/app would copy /tmp/app/data. */
-json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots);
+ * Each such root gets the array "Binds". An item has the deployed mount's "Service", "Source" and
+ * "Target". "IsSamePath" is true if the Compose files name that source too, and "IsWhole" if the
+ * service's main container has all of the root there. */
+json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, json_t *roots);
+
+/* Decides where the files of a root with "Binds" come from. `places` maps each writer to the "NodeID",
+ * "Node" and "Task" that have its files. Unless those are the local files of this `host`, the root
+ * gets "From": one of its binds, with that "Node" and "Task". `is_listed`: x-shoal sets its use.
+ * Returns false after printing an error. */
+bool stack_paths_choose_origin(const json_t *places, const char *host, bool is_listed,
+                               json_t *root);
 
 /* Whether a deploy copies project files into `volume`. Call it after stack_paths_apply(). */
 bool stack_paths_fill(const json_t *stack, const char *volume);

@@ -1,70 +1,114 @@
-/* Finds the running services that write to bind mounts which are about to become volumes. */
+/* Finds the deployed services that write to bind mounts which are about to become volumes. */
+#include <string.h>
+
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/file/paths_impl.h"
 
-static void add_binds(const json_t *container, json_t *binds)
+/* Returns the key of the root whose new volume stores the local path `source`, or NULL. */
+static const char *new_root_of(const json_t *roots, const char *source)
 {
-    EACH_ITEM (m, at(container, "Mounts")) {
-        if (text_is(m.value, "Type", "bind"))
-            (void)json_array_append(binds, m.value);
+    const char *key = paths_root_of(roots, paths_followed(roots, source));
+    const json_t *root = key == NULL ? NULL : json_object_get(roots, key);
+
+    return at(root, "Volume") != NULL && json_is_true(at(root, "IsNew")) ? key : NULL;
+}
+
+/* Returns the path that takes the place of the deployed mount `bind`: the one that the container
+ * `wanted` has at the same target, if that gets a new volume, or else the bind's own. */
+static const char *successor_of(const json_t *roots, const json_t *wanted, const json_t *bind)
+{
+    EACH_ITEM (m, at(wanted, "Mounts")) {
+        if (text_is(m.value, "Type", "bind") &&
+            slice_equal(stack_mount_target(m.value), stack_mount_target(bind)) &&
+            new_root_of(roots, text_at(m.value, "Source")) != NULL)
+            return text_at(m.value, "Source");
     }
+    return text_at(bind, "Source");
 }
 
-/* Returns an owned array of the binds of all containers of a service. `spec` may be NULL. */
-static json_t *list_binds(const json_t *spec)
+/* Notes a deployed mount in the root that gets its files. Returns false if there is none. */
+static bool note_bind(const json_t *stack, json_t *roots, const char *service, bool is_main,
+                      const json_t *wanted, const json_t *bind)
 {
-    json_auto_t *sidecars = stack_get_sidecars(spec);
-    json_t *binds = json_array();
+    const char *source = successor_of(roots, wanted, bind), *key = new_root_of(roots, source);
 
-    add_binds(at(spec, STACK_CONTAINER), binds);
-    EACH_ITEM (sidecar, sidecars)
-        add_binds(at(sidecar.value, "ContainerSpec"), binds);
-    return binds;
+    if (!text_is(bind, "Type", "bind") || json_is_true(at(bind, "ReadOnly")) || key == NULL ||
+        text_is(stack_get(stack, "PathSettings", source), "", "bind"))
+        return false;
+    (void)json_array_append_new(
+        spec_array(json_object_get(roots, key), "Binds"),
+        json_pack("{s:s, s:s, s:s, s:b, s:b}", "Service", service, "Source",
+                  text_at(bind, "Source"), "Target", text_at(bind, "Target"), "IsSamePath",
+                  text_is(bind, "Source", source), "IsWhole",
+                  is_main && strcmp(paths_followed(roots, source), key) == 0));
+    return true;
 }
 
-static bool gets_volume(const json_t *roots, const json_t *bind)
+json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, json_t *roots)
 {
-    const char *root = paths_root_of(roots, paths_followed(roots, text_at(bind, "Source")));
-
-    return root != NULL && at(json_object_get(roots, root), "Volume") != NULL;
-}
-
-/* `bind` is a bind mount of a deployed service. If this deploy replaces it with a volume, returns
- * the local path whose files will be copied into that volume. Otherwise returns NULL.
- * `wanted_binds` has the service's bind mounts according to the current Compose files. */
-static const char *source_for(const json_t *roots, const json_t *wanted_binds, const json_t *bind)
-{
-    EACH_ITEM (wanted, wanted_binds) {
-        if (text_is(wanted.value, "Target", text_at(bind, "Target")) &&
-            gets_volume(roots, wanted.value))
-            return text_at(wanted.value, "Source");
-    }
-    return NULL;
-}
-
-json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, const json_t *roots)
-{
-    json_auto_t *writers = json_object();
+    json_t *writers = json_object();
 
     EACH_FIELD (s, services) {
-        json_auto_t *binds = list_binds(s.value),
-                    *wanted = list_binds(stack_get(stack, "services", s.key));
+        json_auto_t *held = stack_containers(s.value),
+                    *wanted = stack_containers(stack_get(stack, "services", s.key));
 
-        EACH_ITEM (bind, binds) {
-            const char *other = source_for(roots, wanted, bind.value);
-
-            if (json_is_true(at(bind.value, "ReadOnly")))
-                continue;
-            if (gets_volume(roots, bind.value)) {
-                (void)json_object_set(writers, s.key, s.value);
-            } else if (other != NULL) {
-                (void)stack_report("service %s keeps its files in %s, but this command would copy "
-                                   "a different path, %s, into the service's new volume. Run this "
-                                   "command in the folder from which the stack was deployed",
-                                   s.key, text_at(bind.value, "Source"), other);
-                return NULL;
+        EACH_FIELD (c, held) {
+            EACH_ITEM (m, at(c.value, "Mounts")) {
+                if (note_bind(stack, roots, s.key, text_is(s.value, "Name", c.key),
+                              json_object_get(wanted, c.key), m.value))
+                    (void)json_object_set(writers, s.key, s.value);
             }
         }
     }
-    return json_incref(writers);
+    return writers;
+}
+
+/* Returns where the tasks of the service of `bind` have run, or NULL if it has none. */
+static const json_t *place_of(const json_t *places, const json_t *bind)
+{
+    return json_object_get(places, text_at(bind, "Service"));
+}
+
+bool stack_paths_choose_origin(const json_t *places, const char *host, bool is_listed, json_t *root)
+{
+    const json_t *first = NULL, *whole = NULL;
+    bool is_local = true;
+
+    EACH_ITEM (b, at(root, "Binds")) {
+        const json_t *place = place_of(places, b.value);
+
+        if (place == NULL)
+            continue;
+        first = first == NULL ? b.value : first;
+        if (!text_is(place, "NodeID", text_at(place_of(places, first), "NodeID")) ||
+            (whole != NULL && json_is_true(at(b.value, "IsWhole")) &&
+             !text_is(whole, "Source", text_at(b.value, "Source"))))
+            return stack_report(
+                "%s can get only one volume, but service %s writes to %s on node %s, and service "
+                "%s to %s on node %s. First move their files and tasks to one place",
+                text_at(root, "Path"), text_at(first, "Service"), text_at(first, "Source"),
+                text_at(place_of(places, first), "Node"), text_at(b.value, "Service"),
+                text_at(b.value, "Source"), text_at(place, "Node"));
+        is_local =
+            is_local && text_is(place, "Node", host) && json_is_true(at(b.value, "IsSamePath"));
+        whole = whole == NULL && json_is_true(at(b.value, "IsWhole")) ? b.value : whole;
+    }
+    if (is_local)
+        return true;
+    if (whole == NULL)
+        return stack_report(
+            "service %s keeps its files in %s on node %s. They cannot be fetched from there, "
+            "because "
+            "no service's main container mounts all of %s. Run this command on that node, in the "
+            "folder from which the stack was deployed",
+            text_at(first, "Service"), text_at(first, "Source"),
+            text_at(place_of(places, first), "Node"), text_at(root, "Path"));
+    spec_put(root, "From", json_deep_copy(whole));
+    spec_put(root, "From.Node", json_string(text_at(place_of(places, whole), "Node")));
+    spec_put(root, "From.Task", json_string(text_at(place_of(places, whole), "Task")));
+    spec_put(root, "Sends", json_false());
+    /* The local files, from which the use was guessed, say nothing about those on the node. */
+    if (!is_listed)
+        spec_put(root, "Use", json_string("data"));
+    return true;
 }

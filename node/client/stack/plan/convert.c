@@ -1,10 +1,10 @@
-/* Checks, stops and restarts the services whose bind mounts `stack deploy --as-compose` converts to
- * volumes. */
+/* Checks, stops and restarts the services whose bind mounts a deploy converts to volumes. */
 #include "node/client/stack/plan/convert.h"
 
 #include <unistd.h>
 
 #include "node/client/cli/client/wait.h"
+#include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/progress.h"
 
 #define REPLICAS "Mode.Replicated.Replicas"
@@ -27,46 +27,40 @@ static bool may_write(const json_t *task)
     return *text_at(task, "NodeID") != '\0';
 }
 
-static bool check_task_is_here(struct stack_api *api, const char *service, const json_t *task)
+/* --- Checking */
+
+/* Adds the node on which the service has its files to `places`. A job without tasks has none. */
+static bool find_place(struct stack_api *api, const char *name, const json_t *spec, json_t *places)
 {
-    json_auto_t *node = stack_api_get(api, "nodes", text_at(task, "NodeID"), "");
-    char own[256] = "";
+    json_auto_t *tasks = list_tasks(api, name), *node = NULL;
+    const json_t *found = NULL;
 
-    if (node == NULL)
-        return false;
-    (void)gethostname(own, sizeof(own) - 1);
-    return text_is(node, "Description.Hostname", own) ||
-           stack_report(
-               "service %s has its bind-mounted files on node %s, but this machine is %s. Run this "
-               "command on the node that has the files. If the stack's services write to bind "
-               "mounts on several nodes, first move their files and tasks to one node",
-               service, text_at(node, "Description.Hostname"), own);
-}
-
-static bool check_writer(struct stack_api *api, const char *name, const json_t *spec)
-{
-    json_auto_t *tasks = NULL;
-    bool is_here = false;
-
-    if (at(spec, "Mode.Replicated") == NULL)
-        return stack_report(
-            "service %s must stop while its bind-mounted files are copied, but Shoal cannot scale "
-            "it to 0 because its mode is not `replicated`. Remove the service with `shoal service "
-            "rm`, and run this command again",
-            name);
-    if ((tasks = list_tasks(api, name)) == NULL)
+    if (tasks == NULL)
         return false;
     EACH_ITEM (t, tasks) {
         if (!may_write(t.value) && !text_is(t.value, "Status.State", "complete"))
             continue;
-        if (!check_task_is_here(api, name, t.value))
-            return false;
-        is_here = true;
+        if (found != NULL && !text_is(found, "NodeID", text_at(t.value, "NodeID")))
+            return stack_report(
+                "service %s writes to bind mounts on several nodes, but each path "
+                "can get only one volume. First move its files and tasks to one node",
+                name);
+        if (found == NULL || *text_at(t.value, "Status.ContainerStatus.ContainerID") != '\0')
+            found = t.value;
     }
-    return is_here || stack_report("service %s has no running task, so Shoal cannot tell which "
-                                   "machine has its bind-mounted files. Start the service with "
-                                   "`shoal service scale`, and run this command again",
-                                   name);
+    if (found == NULL)
+        return stack_is_job(spec) ||
+               stack_report("service %s has no running task, so Shoal cannot tell which machine "
+                            "has its bind-mounted files. Start the service with `shoal service "
+                            "update --force --replicas 1`, and run this command again. If it has "
+                            "no files to keep, remove it with `shoal service rm` instead",
+                            name);
+    node = stack_api_get(api, "nodes", text_at(found, "NodeID"), "");
+    return node != NULL &&
+           json_object_set_new(places, name,
+                               json_pack("{s:s, s:s, s:s}", "NodeID", text_at(found, "NodeID"),
+                                         "Node", text_at(node, "Description.Hostname"), "Task",
+                                         text_at(found, "ID"))) == 0;
 }
 
 /* Checks that the volume for the bind-mounted path `root` does not exist yet. Shoal copies files
@@ -85,40 +79,69 @@ static bool check_volume_is_new(struct stack_api *api, const json_t *root)
                          name, text_at(root, "Path"), name));
 }
 
-bool stack_convert_check(struct stack_api *api, const json_t *writers, const json_t *roots)
+bool stack_convert_check(struct stack_api *api, const json_t *wanted, const json_t *writers,
+                         bool is_whole_stack, json_t *roots)
 {
+    json_auto_t *places = json_object();
+    char own[256] = "";
+
+    (void)gethostname(own, sizeof(own) - 1);
     EACH_FIELD (w, writers) {
-        if (!check_writer(api, w.key, w.value))
+        if (!find_place(api, w.key, w.value, places))
             return false;
     }
     EACH_FIELD (root, roots) {
-        if (at(root.value, "Volume") != NULL && json_is_true(at(root.value, "IsNew")) &&
+        if (at(root.value, "Volume") == NULL || !json_is_true(at(root.value, "IsNew")) ||
+            (!is_whole_stack && at(root.value, "Binds") == NULL))
+            continue;
+        if (!stack_paths_choose_origin(
+                places, own, stack_get(wanted, "PathSettings", root.key) != NULL, root.value) ||
             !check_volume_is_new(api, root.value))
             return false;
     }
     return true;
 }
 
-/* Sets the service's number of replicas. Does nothing if the deploy has already converted the
- * service, because the replica count in the new spec must stay. A converted service is recognized
- * by the label LABEL_STACK_READING. */
-static bool scale(struct stack_api *api, const char *name, json_int_t replicas)
+/* --- Stopping and starting */
+
+/* For a manager before 0.16.0, which cannot suspend a service. Does nothing if the service's tasks
+ * differ from those of `former`: the deploy has then converted it, and its new replica count stays. */
+static bool scale(struct stack_api *api, const char *name, const json_t *former,
+                  json_int_t replicas)
 {
     int status = HTTP_OUT_OF_SEQUENCE;
 
+    if (at(former, "Mode.Replicated") == NULL)
+        return stack_report("service %s must stop while its bind-mounted files are copied, but "
+                            "this manager can stop only a replicated service. Upgrade the managers",
+                            name);
     for (int attempt = 0; attempt < 5 && status == HTTP_OUT_OF_SEQUENCE; attempt++) {
-        json_auto_t *service = stack_api_get(api, "services", name, "");
-        json_t *spec = spec_at(service, "Spec");
+        json_auto_t *service = NULL;
+        json_t *spec;
 
-        if (service == NULL)
+        if (!stack_api_find(api, "services", name, &service))
             return false;
-        if (number_at(spec, REPLICAS) == replicas ||
-            stack_get(spec, "Labels", LABEL_STACK_READING) != NULL)
+        spec = spec_at(service, "Spec");
+        if (service == NULL || number_at(spec, REPLICAS) == replicas ||
+            !json_equal(at(spec, STACK_CONTAINER ".Mounts"), at(former, STACK_CONTAINER ".Mounts")))
             return true;
         spec_put(spec, REPLICAS, json_integer(replicas));
         status = stack_api_update(api, "services", service, spec);
     }
     return stack_api_check(api, status, name);
+}
+
+/* A job is neither stopped nor started, because it would run once more. */
+static bool set_stopped(struct stack_api *api, const char *name, const json_t *spec, bool stops)
+{
+    int status;
+
+    if (stack_is_job(spec))
+        return true;
+    status =
+        stack_api_try(api, "POST", "services", name, stops ? "/suspend" : "/resume", NULL, NULL);
+    return status == HTTP_NOT_FOUND ? scale(api, name, spec, stops ? 0 : number_at(spec, REPLICAS))
+                                    : stack_api_check(api, status, name);
 }
 
 struct stopping {
@@ -142,8 +165,8 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers)
 {
     EACH_FIELD (w, writers) {
         stack_say(w.key, "stopping, so that its files can be copied into volumes; if this command "
-                         "is interrupted, start the service with `shoal service scale`");
-        if (!scale(api, w.key, 0))
+                         "is interrupted, start the service with `shoal service update --force`");
+        if (!set_stopped(api, w.key, w.value, true))
             return false;
     }
     EACH_FIELD (w, writers) {
@@ -158,9 +181,9 @@ bool stack_convert_stop(struct stack_api *api, const json_t *writers)
 
 static void resume(struct stack_api *api, const char *name, const json_t *spec)
 {
-    if (!scale(api, name, number_at(spec, REPLICAS)))
+    if (!set_stopped(api, name, spec, false))
         (void)stack_report("service %s was stopped to copy its files, and could not be started "
-                           "again. Start it with `shoal service scale`",
+                           "again. Start it with `shoal service update --force`",
                            name);
 }
 
@@ -173,12 +196,15 @@ void stack_convert_resume(struct stack_api *api, const json_t *writers)
 void stack_convert_resume_others(struct stack_api *api, const json_t *writers, const json_t *wanted)
 {
     EACH_FIELD (w, writers) {
-        if (stack_get(wanted, "services", w.key) != NULL)
-            continue;
-        (void)stack_report("warning: service %s is not in the Compose files, so it restarts with "
-                           "its old bind mounts. The rest of the stack now uses separate copies of "
-                           "those files. To remove the service, run `shoal service rm %s`",
-                           w.key, w.key);
+        json_auto_t *service = NULL;
+
+        if (stack_get(wanted, "services", w.key) == NULL &&
+            stack_api_find(api, "services", w.key, &service) && service != NULL)
+            (void)stack_report(
+                "warning: service %s is not in the Compose files, so it restarts with its old bind "
+                "mounts. The rest of the stack now uses separate copies of those files. To remove "
+                "the service, run `shoal service rm %s`",
+                w.key, w.key);
         resume(api, w.key, w.value);
     }
 }

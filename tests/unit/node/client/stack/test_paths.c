@@ -316,32 +316,68 @@ TEST(test_a_volume_is_filled_only_if_files_were_sent_for_it)
     assert_false(stack_paths_fill(stack, "other"));
 }
 
-TEST(test_the_services_that_write_to_a_path_which_gets_a_volume_are_found)
+/* The service s_web runs on the node `node` with a bind of `source` at `target`. Returns where the files of ./data come
+ * from. */
+static const char *origin_of(const char *source, const char *target, const char *node,
+                             const char *file)
 {
-    static const struct {
-        const char *source, *target; /* of the running service's bind */
-        bool is_read_only;
-        int writers; /* -1: the deploy is refused */
-    } rows[] = {
-        { "/app/data/x", "/b", false, 1 }, { "/app/data", "/a", true, 0 },
-        { "/other", "/b", false, 0 },      { "/app/conf", "/c", false, 0 },
-        { "/other", "/a", false, -1 },
+    static char found[64];
+    json_auto_t *stack = read_stack(file), *roots = NULL, *writers = NULL;
+    json_auto_t *running = json_pack("{s:{s:s, s:{s:{s:[{s:s, s:s, s:s, s:b}]}}}}", "s_web", "Name",
+                                     "s_web", "TaskTemplate", "ContainerSpec", "Mounts", "Type",
+                                     "bind", "Source", source, "Target", target, "ReadOnly",
+                                     strcmp(target, "/ro") == 0),
+                *places = json_pack("{s:{s:s, s:s}}", "s_web", "Node", node, "Task", "t");
+    json_t *root;
+
+    all_paths = NULL;
+    roots =
+        stack_paths_decide(&(struct path_planner){ stack, running, look, PATH_BYTES_MAX, NULL });
+    writers = stack_paths_find_writers(stack, running, roots);
+    root = json_object_get(roots, "/srv/app/data");
+    if (json_object_size(writers) == 0)
+        return "no writer";
+    if (!stack_paths_choose_origin(places, "here", false, root))
+        return "refused";
+    assert_int_equal(json_is_true(at(root, "Sends")), at(root, "From") == NULL);
+    (void)snprintf(found, sizeof(found), "%s:%s", text_at(root, "From.Task"),
+                   text_at(root, "From.Target"));
+    return at(root, "From") == NULL ? "local" : found;
+}
+
+TEST(test_a_new_volume_gets_the_files_that_its_writer_has)
+{
+    static const char *const rows[][4] = {
+        { "/srv/app/data", "/a", "here", "local" },
+        { "/srv/app/data", "/a", "there", "t:/a" },
+        { "/other", "/a/", "here", "t:/a/" },
+        { "/srv/app/data", "/b", "there", "t:/b" },
+        { "/srv/app/data/x", "/b", "here", "local" },
+        { "/srv/app/data/x", "/b", "there", "refused" },
+        { "/srv/app/data", "/ro", "here", "no writer" },
+        { "/other", "/b", "here", "no writer" },
+        { "/srv/app/conf", "/c", "here", "no writer" },
     };
-    json_auto_t *roots = json_pack("{s:{s:s}, s:{}}", "/app/data", "Volume", "v", "/app/conf");
-    json_auto_t *stack =
-        json_pack("{s:{s:{s:{s:{s:[{s:s,s:s,s:s},{s:s,s:s,s:s}]}}}}}", "services", "web",
-                  "TaskTemplate", "ContainerSpec", "Mounts", "Type", "bind", "Source", "/app/data",
-                  "Target", "/a", "Type", "bind", "Source", "/app/conf", "Target", "/c");
 
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        json_auto_t *running =
-            json_pack("{s:{s:{s:{s:[{s:s,s:s,s:s,s:b}]}}}}", "web", "TaskTemplate", "ContainerSpec",
-                      "Mounts", "Type", "bind", "Source", rows[i].source, "Target", rows[i].target,
-                      "ReadOnly", rows[i].is_read_only);
-        json_auto_t *writers = stack_paths_find_writers(stack, running, roots);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        assert_string_equal(
+            origin_of(rows[i][0], rows[i][1], rows[i][2], WEB("'./data:/a', './conf:/c:ro'")),
+            rows[i][3]);
+    assert_string_equal(origin_of("/srv/app/data/x", "/b", "there",
+                                  WEB("'./data:/a', './data/x:/b'") SETTING("./data/x: bind")),
+                        "no writer");
+}
 
-        assert_int_equal(writers == NULL ? -1 : (int)json_object_size(writers), rows[i].writers);
-    }
+TEST(test_the_files_of_two_nodes_are_not_merged)
+{
+    json_auto_t *root = json_pack("{s:[{s:s}, {s:s}]}", "Binds", "Service", "a", "Service", "b"),
+                *places = json_pack("{s:{s:s}, s:{s:s}}", "a", "NodeID", "1", "b", "NodeID", "2");
+
+    EACH_ITEM (bind, at(root, "Binds"))
+        spec_put(bind.value, "IsWhole", json_true());
+    assert_false(stack_paths_choose_origin(places, "here", false, root));
+    spec_put(places, "b.NodeID", json_string("1"));
+    assert_true(stack_paths_choose_origin(places, "here", false, root));
 }
 
 TEST(test_a_root_is_described_by_its_use)
@@ -456,9 +492,9 @@ TEST(test_a_volume_follows_a_folder_that_has_moved)
         { "a mounted parent is no reason to stay", .earlier = WEB(GONE ", '.:/p:ro'"),
           WEB("'./storage:/a', '.:/p:ro'"),
           "/a=s_missing_dir,data /p=image,read-only! /p/storage=s_missing_dir,data,ro ", "place" },
-        { "each part of the folder follows", .earlier = BOTH("'./data/x:/b'", "'./data:/a'"),
-          BOTH("'./empty/x:/b'", "'./empty:/a'"), "/b=s_data_dir/x,data /a=s_data_dir,data ",
-          "./empty takes the place of ./data" },
+        { "each part of the folder follows", .earlier = BOTH("'./data/empty:/b'", "'./data:/a'"),
+          BOTH("'./dtaa/empty:/b'", "'./dtaa:/a'"), "/b=s_data_dir/empty,data /a=s_data_dir,data ",
+          "./dtaa takes the place of ./data" },
         { "a single file keeps its name", .earlier = WEB("'./a.conf:/a'"), WEB(GONE),
           "/a=s_files/a.conf,settings ", "place" },
         { "the service was renamed too", .earlier = WEB(GONE), OF("db", "i", "'./storage:/a'"),
@@ -713,7 +749,8 @@ int main(void)
         cmocka_unit_test(test_the_limits_and_words_that_tell_data_from_settings),
         cmocka_unit_test(test_a_path_is_below_a_folder_only_by_whole_names),
         cmocka_unit_test(test_a_volume_is_filled_only_if_files_were_sent_for_it),
-        cmocka_unit_test(test_the_services_that_write_to_a_path_which_gets_a_volume_are_found),
+        cmocka_unit_test(test_a_new_volume_gets_the_files_that_its_writer_has),
+        cmocka_unit_test(test_the_files_of_two_nodes_are_not_merged),
         cmocka_unit_test(test_a_root_is_described_by_its_use),
         cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
         cmocka_unit_test(test_a_volume_follows_a_folder_that_has_moved),

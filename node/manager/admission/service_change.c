@@ -14,6 +14,7 @@
 #include "node/manager/orchestrator/update.h"
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/policy/removed.h"
+#include "node/shared/object/kept_mounts.h"
 
 struct change_of {
     const struct service *old;
@@ -286,6 +287,8 @@ int admit_service_rollback(struct admit *a, const struct id *id, uint64_t versio
         return end(a, &c, rc);
     autoscale_keep_replicas(&c.old->spec, &c.next.spec);
     rc = keep_rotations(a, &c.old->spec, &c.next.spec);
+    if (rc == 0)
+        rc = kept_mounts_carry(&c.old->spec, &c.next.spec, a->err);
     if (rc < 0)
         return end(a, &c, rc);
     return end(a, &c,
@@ -337,6 +340,8 @@ static int read_revision(struct admit *a, const struct service *s, uint64_t revi
         return rc;
     autoscale_keep_replicas(&s->spec, out);
     rc = keep_rotations(a, &s->spec, out);
+    if (rc == 0)
+        rc = kept_mounts_carry(&s->spec, out, a->err);
     return rc < 0 ? rc : check_service_spec(a, out, &s->id); /* another may have its ports now */
 }
 

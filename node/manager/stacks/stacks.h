@@ -43,6 +43,11 @@ FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
                                  uint64_t *out_revision);
 
+/* If `r` is a rollback, keeps its services on the volumes of a later conversion: kept_mounts.h. Call
+ * this before admit_stack_deploy().  ERR_INVALID, -ENOMEM */
+NODISCARD int stack_keep_mounts(const struct store *s, const char *name, struct stack_request *r,
+                                struct errmsg *why);
+
 /* Validates the request's service specs in a dry run. Returns ERR_INVALID if the deploy would
  * refuse one. Call this after admit_stack_deploy() has accepted the request.
  *

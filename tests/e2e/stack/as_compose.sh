@@ -36,10 +36,10 @@ echo 'x-shoal: {survive: true}' >>compose.yaml
 expect_success 'run `shoal stack deploy --as-compose`' shoal 1 stack deploy
 expect_exit 0 has_bind
 
-say "-- only the machine and the folder with the files will do"
-expect_error 'shop_db has its bind-mounted files on node h1, but this machine is h2' on_machine 2 stack deploy --as-compose
+say "-- from another machine or folder, the files would be fetched"
+expect_success "gets the files of $WORK/shop/data on node h1" on_machine 2 stack diff --as-compose
 cp compose.yaml ../copy/shop
-(cd ../copy/shop && expect_error "keeps its files in $WORK/shop/data" on_machine 1 stack deploy --as-compose)
+(cd ../copy/shop && expect_success "gets the files of $WORK/shop/data on node h1" on_machine 1 stack diff --as-compose)
 expect_success '^\+ path \./data is treated as application data' on_machine 1 stack diff --as-compose
 expect_absent 'nothing is copied' echo "$OUT$ERR"
 expect_running 1 shop_db 1
@@ -74,6 +74,14 @@ expect_exit 1 has_bind
 expect_prints "$(cat data/rows; echo started)" shoal 1 exec shop_db.1 cat /data/rows
 expect_success '^no changes' shoal 1 stack diff
 say "the stack was converted"
+
+say "-- a rollback keeps the volume, and the service runs"
+expect_exit 0 shoal 1 exec shop_db.1 sh -c 'echo converted >>/data/rows'
+expect_success 'shop_db keeps its volumes' shoal 1 stack rollback shop
+expect_running 1 shop_db 1
+expect_success '^converted$' shoal 1 exec shop_db.1 cat /data/rows
+expect_exit 0 shoal 1 stack deploy
+expect_exit 1 has_bind
 
 say "-- a stack that returns to its volumes is read as before, also if they have no points"
 echo 'WORD=a$b' >words.env

@@ -47,3 +47,29 @@ say "-- the file moves, and the service gets another name"
 FILE=deploy/compose.yaml
 expect_success 'shop_store takes the place of shop_db' deploy_with ../storage store
 expect_rows 'first second' store
+
+say "-- a node's folder becomes a volume, from another computer"
+mkdir -p "$WORK/2/srv" "$WORK/meals"
+cd "$WORK/meals"
+deploy_meals() { # PATHS [NODE TO AVOID]
+    shoal 1 stack deploy -c - meals <<YAML
+x-shoal: {survive: true, paths: {$1}}
+services:
+  app:
+    image: web:1
+    command: [sh, -c, 'trap "sleep 1; echo last >>/data/rows; exit" TERM; echo started >>/data/rows; while :; do sleep 0.1; done']
+    restart: always
+    volumes: ["$WORK/2/srv:/data"]
+    deploy: {update_config: {monitor: 100ms}, placement: {constraints: ["node.hostname!=${2:-none}"]}}
+YAML
+}
+expect_exit 0 deploy_meals '' h1
+expect_exit 0 shoal 1 exec meals_app.1 sh -c 'busybox mkdir -m 700 /data/own; busybox chown 70:71 /data/own'
+expect_success "gets the files of $WORK/2/srv on node h2" deploy_meals "$WORK/2/srv: data"
+expect_prints 'started last started' shoal 1 exec meals_app.1 busybox xargs -a /data/rows
+expect_prints '700 70:71' shoal 1 exec meals_app.1 busybox stat -c '%a %u:%g' /data/own
+
+say "-- a rollback does not return to that folder"
+expect_exit 0 shoal 1 exec meals_app.1 sh -c 'echo later >>/data/rows'
+expect_exit 0 shoal 1 service rollback meals_app
+expect_prints 'started last started later' shoal 1 exec meals_app.1 busybox xargs -a /data/rows

@@ -57,8 +57,7 @@ static const struct option_def file_options[] = {
     { .name = "as-compose",
       .kind = OPTION_FLAG,
       .help = "redeploy a running stack, reading its file as Docker Compose would, and move its "
-              "bind-mounted files into volumes. Needs `survive: true`. Run it on the node that has "
-              "those files" },
+              "bind-mounted files into volumes. Needs `survive: true`" },
     { .name = "prune",
       .kind = OPTION_FLAG,
       .help = "remove the stack's services that are not in the files" },
@@ -267,7 +266,7 @@ static int run_deploy(struct invocation *in)
     api.logins = NULL;
     if (!is_deployed)
         stack_convert_resume(&api, writers);
-    else if (!settings.prunes)
+    else
         stack_convert_resume_others(&api, writers, wanted);
     return is_deployed ? EXIT_OK : EXIT_ERROR;
 }
@@ -375,7 +374,7 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     if (!read_settings(&in->args, &s.settings))
         return EXIT_USAGE;
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
-        struct stack_plan plan = { .prunes = true };
+        struct stack_plan plan = { .prunes = true, .is_rollback = true };
         struct stack_status status;
 
         s.rollback_to = r->revision;

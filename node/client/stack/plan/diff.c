@@ -1,7 +1,6 @@
 /* Shows how two specs differ.
  * Each spec becomes a set of lines, one for each setting; the difference of the sets is the result. */
 #include "node/client/stack/plan/diff.h"
-#include "node/client/stack/file/paths.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -229,6 +228,11 @@ json_t *stack_diff_shares(const json_t *before, const json_t *after)
     return warnings;
 }
 
+static struct slice before_template(const char *source)
+{
+    return slice_of(source, strcspn(source, "{"));
+}
+
 static const char *kind_of_data(const json_t *mount)
 {
     if (text_is(mount, "Type", "bind"))
@@ -236,48 +240,59 @@ static const char *kind_of_data(const json_t *mount)
     return text_is(mount, "Type", "volume") && *text_at(mount, "Source") != '\0' ? "volume" : NULL;
 }
 
-/* Warns if a mount changes its kind of storage, for example from a bind mount to a volume, because
- * new tasks would not see the old files. There is no warning if this deploy copies the project's
- * files into the new volume. */
-static void compare_mounts(const json_t *stack, const char *service, const json_t *before,
-                           const json_t *after, json_t *warnings)
+/* Whether `m` shows other data than `old`, because the user has said so. A deploy copies the files of a
+ * bind into the volume of a project's path. */
+static bool leaves_data(const json_t *old, const json_t *m, const json_t *container)
+{
+    json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
+
+    if (kind_of_data(old) == NULL || kind_of_data(m) == NULL ||
+        !slice_equal(stack_mount_target(old), stack_mount_target(m)))
+        return false;
+    if (text_is(old, "Type", "volume")) /* a template of slots may be added to the name */
+        return !slice_equal(before_template(text_at(old, "Source")),
+                            before_template(text_at(m, "Source")));
+    EACH_ITEM (e, entries) {
+        if (json_equal(at(e.value, "Target"), at(m, "Target")))
+            return false;
+    }
+    return text_is(m, "Type", "volume");
+}
+
+static void compare_mounts(const char *service, const json_t *before, const json_t *after,
+                           json_t *notes)
 {
     EACH_ITEM (old, at(before, "ContainerSpec.Mounts")) {
         EACH_ITEM (m, at(after, "ContainerSpec.Mounts")) {
-            const char *was = kind_of_data(old.value), *is = kind_of_data(m.value);
-
-            if (was == NULL || is == NULL || strcmp(was, is) == 0 ||
-                !slice_equal(stack_mount_target(old.value), stack_mount_target(m.value)) ||
-                (text_is(m.value, "Type", "volume") &&
-                 stack_paths_fill(stack, text_at(m.value, "Source"))))
+            if (!leaves_data(old.value, m.value, at(after, "ContainerSpec")))
                 continue;
             (void)json_array_append_new(
-                warnings,
-                json_sprintf("%s: %s changes from the %s %s to the %s %s, so new tasks "
+                notes,
+                json_sprintf("note: %s: %s changes from the %s %s to the %s %s, so new tasks "
                              "will not see its present files; nothing is copied or deleted",
-                             service, text_at(m.value, "Target"), was, text_at(old.value, "Source"),
-                             is, text_at(m.value, "Source")));
+                             service, text_at(m.value, "Target"), kind_of_data(old.value),
+                             text_at(old.value, "Source"), kind_of_data(m.value),
+                             text_at(m.value, "Source")));
         }
     }
 }
 
-json_t *stack_diff_binds(const json_t *before, const json_t *after)
+json_t *stack_diff_left_data(const json_t *before, const json_t *after)
 {
-    json_t *warnings = json_array();
+    json_t *notes = json_array();
 
     EACH_FIELD (s, at(after, "services")) {
         const json_t *held = stack_get(before, "services", s.key);
         json_auto_t *sidecars = stack_get_sidecars(s.value),
                     *held_sidecars = stack_get_sidecars(held);
 
-        compare_mounts(after, s.key, at(held, "TaskTemplate"), at(s.value, "TaskTemplate"),
-                       warnings);
+        compare_mounts(s.key, at(held, "TaskTemplate"), at(s.value, "TaskTemplate"), notes);
         EACH_ITEM (sidecar, sidecars) {
             EACH_ITEM (other, held_sidecars) {
                 if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
-                    compare_mounts(after, s.key, other.value, sidecar.value, warnings);
+                    compare_mounts(s.key, other.value, sidecar.value, notes);
             }
         }
     }
-    return warnings;
+    return notes;
 }

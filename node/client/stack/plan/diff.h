@@ -12,9 +12,9 @@ json_t *stack_diff_service(const json_t *before, const json_t *after);
  * other. */
 json_t *stack_diff_shares(const json_t *before, const json_t *after);
 
-/* An owned array of warnings, one for each path of a container that has a named volume in one of two stacks and a
- * bind in the other. */
-json_t *stack_diff_binds(const json_t *before, const json_t *after);
+/* An owned array of notes, one for each mount that the user gives another volume or bind, so that its data
+ * stays behind. */
+json_t *stack_diff_left_data(const json_t *before, const json_t *after);
 
 /* Whether two references have the same repository and tag: "web" and "docker.io/library/web:latest@..". */
 bool stack_is_same_tag(const char *a, const char *b);

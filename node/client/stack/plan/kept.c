@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/shared/object/image_volumes.h"
+#include "node/shared/object/kept_mounts.h"
 #include "node/shared/object/slot_name.h"
 
 #define HOSTNAME STACK_CONTAINER ".Hostname"
@@ -317,6 +318,37 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
     while (count > 0)
         str_list_clear(&paths[--count]);
     str_list_clear(&taken);
+    return rc == 0 || stack_report("%s: %s", text_at(spec, "Name"), why.text);
+}
+
+/* --- Rollbacks */
+
+bool stack_keep_converted(struct stack_plan *plan, json_t *spec)
+{
+    struct service_spec now = { 0 }, earlier = { 0 };
+    json_t *held = held_spec(plan, spec), *container = NULL;
+    struct errmsg why = { "out of memory" };
+    int rc;
+
+    if (!is_read_as_compose(held))
+        return true;
+    rc = fields_from_json(&service_spec_type, held, FIELDS_JSON_PLAIN, &now, &why);
+    if (rc == 0)
+        rc = fields_from_json(&service_spec_type, spec, FIELDS_JSON_PLAIN, &earlier, &why);
+    if (rc == 0)
+        rc = kept_mounts_carry(&now, &earlier, &why);
+    if (rc > 0 && (rc = fields_to_json(&task_container_type, earlier.task.container,
+                                       FIELDS_JSON_SECRETS, &container)) == 0) {
+        spec_put(spec, STACK_CONTAINER, container);
+        (void)json_object_set(spec_object(spec, "Labels"), LABEL_STACK_READING,
+                              stack_get(held, "Labels", LABEL_STACK_READING));
+        (void)json_array_append_new(
+            plan->notes, json_sprintf("note: service %s keeps its volumes, because they have all "
+                                      "that it has written since that revision",
+                                      text_at(spec, "Name")));
+    }
+    fields_deinit(&service_spec_type, &now);
+    fields_deinit(&service_spec_type, &earlier);
     return rc == 0 || stack_report("%s: %s", text_at(spec, "Name"), why.text);
 }
 

@@ -21,6 +21,10 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
  * after printing an error. */
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared);
 
+/* For a rollback: gives `spec` the volumes of a later conversion, as the managers do (kept_mounts.h), so
+ * that the plan shows them. Returns false after printing an error. */
+bool stack_keep_converted(struct stack_plan *plan, json_t *spec);
+
 /* The callbacks that make requests to the cluster. */
 struct stack_cluster {
     struct stack_api *api;

@@ -7,7 +7,6 @@
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/kept.h"
 #include "node/client/stack/plan/renames.h"
-#include "node/client/stack/plan/warnings.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
 
@@ -333,13 +332,12 @@ static void plan_orphan(struct stack_plan *plan, const char *name, json_t *spec)
             str_or_empty(next.service));
 }
 
-static void warn_of_mounts(const struct stack_plan *plan)
+static void note_mounts(const struct stack_plan *plan)
 {
-    json_auto_t *warnings = stack_diff_shares(plan->current, plan->wanted);
-    json_auto_t *of_binds = stack_diff_binds(plan->current, plan->wanted);
-    json_auto_t *joined = stack_join_warnings(of_binds, at(plan->wanted, "services"));
+    json_auto_t *warnings = stack_diff_shares(plan->current, plan->wanted),
+                *left = stack_diff_left_data(plan->current, plan->wanted);
 
-    (void)json_array_extend(warnings, joined);
+    (void)json_array_extend(plan->notes, left);
     EACH_ITEM (warning, warnings)
         (void)stack_report("warning: %s", text_at(warning.value, ""));
 }
@@ -362,13 +360,14 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
     if (is_good)
         inherit_images(api, plan);
     EACH_FIELD (s, at(plan->wanted, "services"))
-        is_good = is_good && stack_complete(&cluster, plan, s.key, done) &&
+        is_good = is_good && (!plan->is_rollback || stack_keep_converted(plan, s.value)) &&
+                  stack_complete(&cluster, plan, s.key, done) &&
                   plan_service(api, plan, s.key, s.value);
     EACH_FIELD (s, at(plan->current, "services")) {
         if (is_good && stack_get(plan->wanted, "services", s.key) == NULL)
             plan_orphan(plan, s.key, s.value);
     }
-    warn_of_mounts(plan);
+    note_mounts(plan);
     return is_good && check_references(api, plan);
 }
 

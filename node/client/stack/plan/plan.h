@@ -5,9 +5,10 @@
 #include "node/client/stack/plan/api.h"
 
 struct stack_plan {
-    json_t *wanted; /* set by the caller; owned */
-    bool prunes;    /* set by the caller: what is not wanted is removed */
-    bool restarts;  /* set by the caller: a service that has given up counts as changed */
+    json_t *wanted;   /* set by the caller; owned */
+    bool prunes;      /* set by the caller: what is not wanted is removed */
+    bool restarts;    /* set by the caller: a service that has given up counts as changed */
+    bool is_rollback; /* set by the caller: `wanted` is an earlier revision */
     json_t *current;
     json_t *created; /* collection -> name -> spec, without services */
     json_t *changed; /* service -> the lines of its diff; none for a new one */

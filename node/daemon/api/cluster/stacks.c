@@ -248,6 +248,8 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
         return errmsg_set(&r->err, ERR_FORBIDDEN,
                           "Rewind: a rollback that also rewinds volumes needs the role admin");
     request_admit(r, &a);
+    if (rc == 0)
+        rc = stack_keep_mounts(request_store(r), r->args[0], request, &r->err);
     if (rc == 0 && role_has_scope(r->role))
         rc = warnings_add_all(r, backup_life_keep(request_store(r), &request->services, &texts),
                               &texts, NULL);

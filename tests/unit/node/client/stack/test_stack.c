@@ -410,13 +410,15 @@ TEST(test_a_change_between_a_volume_and_a_bind_is_named)
         { bind, volume, "s: /d changes from the bind /v to the volume v, so" },
         { volume, MOUNTING("bind", "/v", "/other"), NULL },
         { MOUNTING("volume", "", "/d"), bind, NULL },
+        { volume, MOUNTING("volume", "w", "/d"), "from the volume v to the volume w" },
+        { volume, MOUNTING("volume", "v{{.Task.Slot}}", "/d"), NULL },
         { bind, bind, NULL },
         { "{}", bind, NULL },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *a = parse(rows[i][0]), *b = parse(rows[i][1]);
-        json_auto_t *warnings = stack_diff_binds(a, b);
+        json_auto_t *warnings = stack_diff_left_data(a, b);
 
         assert_int_equal(json_array_size(warnings), rows[i][2] != NULL);
         if (rows[i][2] != NULL)

@@ -449,7 +449,7 @@ TEST(test_a_sidecar_that_would_not_see_its_files_is_warned_of)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *a = stack_with_sidecar(rows[i].before), *b = stack_with_sidecar(rows[i].after);
-        json_auto_t *of_binds = stack_diff_binds(a, b), *of_shares = stack_diff_shares(a, b);
+        json_auto_t *of_binds = stack_diff_left_data(a, b), *of_shares = stack_diff_shares(a, b);
 
         assert_int_equal(json_array_size(of_binds), rows[i].of_binds);
         assert_int_equal(json_array_size(of_shares), rows[i].of_shares);

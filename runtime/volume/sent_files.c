@@ -1,5 +1,7 @@
 /* Fills a volume with the files of a Compose project, and updates them on later deploys.
  *
+ * An update lists the three versions of each file, lets sent_compare() decide, and then acts.
+ *
  * The state is kept in extended attributes:
  *   - VERSION_ATTRIBUTE, on the volume's root, says which version of the files the volume has.
  *     During the initial copy (the "first fill"), its value is FILLING.
@@ -11,9 +13,8 @@
  * Invariants:
  *   - An entry that was sent and is missing stays missing: the application has deleted it.
  *   - After the first fill, only pristine files are replaced.
- *   - When a file disappears from the project, it is deleted from the volume only if all files
- *     there are pristine. If the application writes to the volume, the file may be part of its
- *     data, which the user's checkout need not contain.
+ *   - When a file disappears from the project, it is deleted if it is pristine. A client before 0.16.0
+ *     sends no rules, and its checkout may just lack the file. Then all files must be pristine.
  *   - Symlinks in the volume are never followed, because other containers may change the volume at
  *     the same time. */
 #include "runtime/volume/sent_files.h"
@@ -26,9 +27,12 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "base/sys/file.h"
-#include "runtime/host/digest.h"
+#include "base/units.h"
 #include "runtime/host/tree.h"
+#include "runtime/spec/sent_compare.h"
+#include "runtime/volume/sent_image.h"
 #include "runtime/volume/sent_names.h"
 
 #define VERSION_ATTRIBUTE "trusted.shoal_files"
@@ -37,12 +41,21 @@
 #define FILLING   "filling"
 #define TEMPORARY ".shoal-sending"
 #define DEPTH_MAX 256
+#define LARGE_LEN (16 * (off_t)MIB) /* a larger file of the volume is read only if its size fits */
+
+static const struct digest unknown = { "unknown" }; /* differs from every real digest */
 
 struct walk {
     const struct sent_files *s;
-    bool is_first;     /* the application has not used the volume yet */
-    bool knows_before; /* the files of the volume's present version are known */
-    bool is_pristine;  /* no entry visited so far was changed by the application */
+    bool is_first;                /* the application has not used the volume yet */
+    bool knows_before;            /* the files of the volume's present version are known */
+    bool is_pristine;             /* no entry visited so far was changed by the application */
+    bool records_digests;         /* during the first fill */
+    json_t *rules, *rules_before; /* of the two versions; NULL: it has none */
+    /* One version was made from the other, or both from a third. What the new one lacks was then
+     * deleted by the user, and is not just missing in another checkout. */
+    bool is_related;
+    struct sent_entries entries;
     /* If true, the container's user becomes the owner of copied files that belonged to `sender`.
      * `sender` is the owner of the source tree's root. All other files keep their owner. */
     bool gives_away;
@@ -58,7 +71,7 @@ struct level {
     struct walk *w;
     int from, to, before;
     int (*visit)(const struct level *l, const char *name);
-    struct sent_names *names; /* of `to`, while entries are copied */
+    struct sent_names *names; /* of `to` */
 };
 
 static struct path path_at(int dir, const char *name)
@@ -112,46 +125,6 @@ static int each_entry(struct level l, int listed)
 
 /* --- Digests */
 
-static int digest_file(int path_fd, struct digest_state *state)
-{
-    const int fd = open(path_of("/proc/self/fd/%d", path_fd).text, O_RDONLY | O_CLOEXEC);
-    uint8_t piece[16 * KIB];
-    ssize_t n = -1;
-    int rc;
-
-    while (fd >= 0 && (n = read(fd, piece, sizeof(piece))) > 0)
-        digest_update(state, slice_of(piece, (size_t)n));
-    rc = n < 0 ? -errno : 0;
-    fd_close(fd);
-    return rc;
-}
-
-/* Hashes the entry's path together with its content, or with its target if it is a symlink. Sets
- * *out to "" for other types. The path is included so that a renamed file counts as changed.
- * Returns -ENOENT if the entry does not exist. */
-static int digest_entry(const struct walk *w, int dir, const char *name, struct stat *out_st,
-                        struct digest *out)
-{
-    const int fd = openat(dir, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
-    struct digest_state state;
-    struct path target = { "" };
-    int rc = fd < 0 || fstat(fd, out_st) < 0 ? err_errno() : 0;
-
-    *out = (struct digest){ "" };
-    digest_begin(&state);
-    digest_add_part(&state, slice_of_str(w->path));
-    if (rc == 0 && S_ISREG(out_st->st_mode)) {
-        rc = digest_file(fd, &state);
-        *out = digest_end(&state);
-    } else if (rc == 0 && S_ISLNK(out_st->st_mode)) {
-        rc = readlinkat(fd, "", target.text, sizeof(target.text) - 1) < 0 ? -errno : 0;
-        digest_add_part(&state, slice_of_str(target.text));
-        *out = digest_end(&state);
-    }
-    fd_close(fd);
-    return rc;
-}
-
 /* Returns the digest recorded when a deploy copied this entry into the volume, or "" if there is
  * none. */
 static struct digest sent_digest(int dir, const char *name)
@@ -177,16 +150,25 @@ static bool is_same(const struct digest *a, const struct digest *b)
 /* Whether two folders have a file or link of that name with the same content. */
 static bool is_same_in(const struct walk *w, int dir, int other_dir, const char *name)
 {
-    struct digest one, other;
-    struct stat st;
+    struct sent_file one, other;
 
-    return digest_entry(w, dir, name, &st, &one) == 0 &&
-           digest_entry(w, other_dir, name, &st, &other) == 0 && is_same(&one, &other);
+    return sent_file_read(dir, name, w->path, &one) == 0 &&
+           sent_file_read(other_dir, name, w->path, &other) == 0 &&
+           is_same(&one.digest, &other.digest);
+}
+
+/* Describes the visited file if that version has it, but its image does not carry it. Else NULL. */
+static const json_t *kept_by(const struct walk *w, const json_t *rules)
+{
+    return json_object_get(json_object_get(rules, "Kept"), w->path);
+}
+
+static bool was_in_version(const struct level *l, const char *name)
+{
+    return has_entry(l->before, name) || kept_by(l->w, l->w->rules_before) != NULL;
 }
 
 /* --- Entries that the volume lacks */
-
-#define COPY_IT ". To add it anyway, use `shoal cp`"
 
 /* Whether `name` is the journal of a database that has other contents in the volume. The application
  * creates and deletes such files itself, and would apply this one to the wrong database. */
@@ -214,15 +196,162 @@ static const char *why_withheld(const struct level *l, const char *name)
 
     if (w->is_first || has_entry(l->to, name))
         return NULL;
-    if (sent_names_have(l->names, name) ||
-        (!l->names->record.is_complete && has_entry(l->before, name)))
-        return "the application has deleted it" COPY_IT;
+    if (sent_names_have(l->names, name) || sent_names_is_gone(l->to, name) ||
+        (!l->names->record.is_complete && was_in_version(l, name)))
+        return "the application has deleted it";
     if (!l->names->record.is_complete && !w->knows_before && !w->is_pristine)
-        return "the application may have deleted it: the volume does not record what was "
-               "sent" COPY_IT;
+        return "the application may have deleted it: the volume does not record what was sent";
     if (is_foreign_journal(l, name))
         return "it is the journal of a database that the application has changed";
     return NULL;
+}
+
+/* --- The three versions of each file */
+
+/* A missing entry has the digest "". */
+static int read_if_there(const struct walk *w, int dir, const char *name, struct sent_file *out)
+{
+    const int rc = sent_file_read(dir, name, w->path, out);
+
+    return rc == -ENOENT ? 0 : rc;
+}
+
+static int read_version(const struct walk *w, int dir, const json_t *rules, const char *name,
+                        struct sent_file *out)
+{
+    const json_t *kept = kept_by(w, rules);
+
+    if (kept == NULL)
+        return read_if_there(w, dir, name, out);
+    *out = (struct sent_file){ .st.st_size = json_integer_value(json_object_get(kept, "Size")) };
+    return digest_parse(slice_of_str(json_field_text(kept, "Digest")), &out->digest);
+}
+
+/* Reads the volume's file, unless it is plain that it equals neither `next` nor what was sent. */
+static int read_present(const struct level *l, const char *name, const struct sent_file *next,
+                        const struct sent_file *was, struct sent_file *out)
+{
+    *out = (struct sent_file){ 0 };
+    if (l->to < 0 || fstatat(l->to, name, &out->st, AT_SYMLINK_NOFOLLOW) < 0)
+        return 0;
+    if (S_ISDIR(out->st.st_mode) && was_in_version(l, name) && was->digest.text[0] == '\0')
+        return 0; /* a folder of the project that becomes a file */
+    if ((S_ISREG(out->st.st_mode) || S_ISLNK(out->st.st_mode)) &&
+        (out->st.st_size > LARGE_LEN && was->digest.text[0] != '\0'
+             ? out->st.st_size == next->st.st_size || out->st.st_size == was->st.st_size
+             : next->digest.text[0] != '\0' || was->digest.text[0] != '\0' ||
+                   sent_digest(l->to, name).text[0] != '\0'))
+        return read_if_there(l->w, l->to, name, out);
+    out->digest = unknown;
+    return 0;
+}
+
+static int list_file(const struct level *l, const char *from_name, const char *to_name)
+{
+    struct walk *w = l->w;
+    struct sent_file next, was, now;
+    struct sent_entry *e;
+    int rc = read_version(w, l->from, w->rules, from_name, &next);
+
+    if (rc == 0)
+        rc = read_version(w, l->before, w->rules_before, from_name, &was);
+    if (rc == 0)
+        rc = read_present(l, to_name, &next, &was, &now);
+    if (rc < 0)
+        return rc;
+    e = sent_entries_add(&w->entries, w->path);
+    if (e == NULL)
+        return -ENOMEM;
+    e->volume = now.digest;
+    e->is_binary = next.is_binary || now.is_binary;
+    if (now.digest.text[0] != '\0') {
+        e->sent = sent_digest(l->to, to_name);
+        /* The user may have settled a conflict, by copying the project's file into the volume. */
+        if (e->sent.text[0] == '\0' || is_same(&now.digest, &was.digest))
+            e->sent = was.digest;
+    } else if (l->names != NULL && why_withheld(l, to_name) != NULL) {
+        e->sent = was.digest.text[0] != '\0' ? was.digest : unknown;
+    }
+    e->project = kept_by(w, w->rules) != NULL ? e->sent : next.digest;
+    return 0;
+}
+
+static bool is_folder(int dir, const char *name)
+{
+    struct stat st;
+
+    return dir >= 0 && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode);
+}
+
+/* Calls `walk` with the three subfolders `name`. */
+static int descend(const struct level *l, const char *name, int (*walk)(struct level l))
+{
+    const struct level sub = { .w = l->w,
+                               .from = open_dir(l->from, name),
+                               .to = open_dir(l->to, name),
+                               .before = open_dir(l->before, name) };
+    const int rc = walk(sub);
+
+    fd_close(sub.before);
+    fd_close(sub.to);
+    fd_close(sub.from);
+    return rc;
+}
+
+static int list_folder(struct level l);
+
+static int list_entry(const struct level *l, const char *name)
+{
+    const bool is_in_project = is_folder(l->from, name), is_in_volume = is_folder(l->to, name);
+    const int rc = is_in_volume || (is_in_project && why_withheld(l, name) == NULL)
+                       ? descend(l, name, list_folder)
+                       : 0;
+
+    if (rc < 0 || (is_in_project && (is_in_volume || !has_entry(l->to, name))) ||
+        (is_in_volume && !has_entry(l->from, name)))
+        return rc;
+    return list_file(l, name, name);
+}
+
+static int list_if_unsent(const struct level *l, const char *name)
+{
+    return has_entry(l->from, name) ? 0 : list_entry(l, name);
+}
+
+/* An entry that the application has deleted leaves the project, and may return with a rollback. */
+static int note_if_gone(const struct level *l, const char *name)
+{
+    return has_entry(l->from, name) || has_entry(l->to, name) || sent_names_have(l->names, name)
+               ? 0
+               : sent_names_note_gone(l->to, name);
+}
+
+static int list_folder(struct level l)
+{
+    struct sent_names names = { .record.is_complete = true };
+    int rc;
+
+    if (l.to >= 0)
+        sent_names_read(l.to, &names);
+    l.names = &names;
+    l.visit = list_entry;
+    rc = l.from < 0 ? 0 : each_entry(l, l.from);
+    l.visit = list_if_unsent;
+    if (rc == 0 && l.to >= 0)
+        rc = each_entry(l, l.to);
+    l.visit = note_if_gone;
+    return rc < 0 || l.before < 0 || names.record.is_complete ? rc : each_entry(l, l.before);
+}
+
+/* A version without rules is a first one, to which a rollback returns, or that of an older client. */
+static int compare(struct walk *w)
+{
+    const json_t *rules = w->rules != NULL || w->s->updates ? w->rules : w->rules_before;
+    const json_int_t caution = json_integer_value(json_object_get(rules, "Caution"));
+
+    return sent_compare(&w->entries, caution < 0 || caution > SENT_IN_DATA
+                                         ? SENT_IN_DATA
+                                         : (enum sent_caution)caution);
 }
 
 /* --- Copying */
@@ -302,29 +431,57 @@ static int report_kept(const struct walk *w, const char *reason)
     return 0;
 }
 
-static int update_file(const struct level *l, const char *from_name, const char *to_name)
-{
-    const struct digest sent = sent_digest(l->to, to_name);
-    struct stat next_st = { 0 }, now_st = { 0 };
-    struct digest next, now;
-    int rc = digest_entry(l->w, l->from, from_name, &next_st, &next);
+#define CHANGED  "the application has changed it"
+#define IN_DOUBT "the change may come from an application that has run in the project's folder"
 
-    if (rc < 0)
-        return rc;
-    rc = l->w->is_first ? -ENOENT : digest_entry(l->w, l->to, to_name, &now_st, &now);
-    if (rc < 0)
-        return rc == -ENOENT ? install(l, from_name, to_name, with_new_owner(l->w, next_st), &next)
-                             : rc;
-    if (!is_same(&now, &sent) && !is_same(&now, &next))
-        return is_same(&sent, &next) ? 0 : report_kept(l->w, "the application has changed it");
+/* Other containers may have written to the volume since its files were compared. */
+static bool is_still(const struct level *l, const char *name, const struct sent_entry *e)
+{
+    struct sent_file now;
+
+    return e->volume.text[0] == '\0' ? !has_entry(l->to, name)
+                                     : sent_file_read(l->to, name, l->w->path, &now) == 0 &&
+                                           is_same(&now.digest, &e->volume);
+}
+
+static int update_file(const struct level *l, const char *from_name, const char *to_name,
+                       struct stat next)
+{
+    const struct sent_entry *e = sent_entries_find(&l->w->entries, l->w->path);
+    struct stat now;
+    const bool exists = fstatat(l->to, to_name, &now, AT_SYMLINK_NOFOLLOW) == 0;
+
+    if (e == NULL || e->verdict == SENT_CONFLICT)
+        return report_kept(l->w, CHANGED);
+    /* The file counts as sent, so that it does not follow later, when the signs of doubt are gone. */
+    if (e->verdict == SENT_DOUBT) {
+        (void)report_kept(l->w, IN_DOUBT);
+        return exists ? record_digest(l->to, to_name, &e->project) : 0;
+    }
+    if (e->verdict == SENT_LEAVE && (!exists || !is_same(&e->project, &e->volume)))
+        return 0;
     /* Keep a file that already has the new content, unless the new version adds the executable bit.
      * Ignore the other permission bits. The application may have tightened them on purpose, and
      * replacing the file would undo that. */
-    if (is_same(&now, &next) && (next_st.st_mode & ~now_st.st_mode & S_IXUSR) == 0)
-        return is_same(&now, &sent) ? 0 : record_digest(l->to, to_name, &next);
-    next_st.st_uid = now_st.st_uid;
-    next_st.st_gid = now_st.st_gid;
-    return install(l, from_name, to_name, next_st, &next);
+    if (e->verdict == SENT_LEAVE && (next.st_mode & ~now.st_mode & S_IXUSR) == 0)
+        return record_digest(l->to, to_name, &e->project);
+    if (!is_still(l, to_name, e))
+        return report_kept(l->w, CHANGED);
+    next = with_new_owner(l->w, next);
+    if (exists) {
+        next.st_uid = now.st_uid;
+        next.st_gid = now.st_gid;
+    }
+    return install(l, from_name, to_name, next, &e->project);
+}
+
+static int fill_file(const struct level *l, const char *from_name, const char *to_name,
+                     struct stat st, bool needs_digest)
+{
+    struct sent_file file = { 0 };
+    const int rc = needs_digest ? sent_file_read(l->from, from_name, l->w->path, &file) : 0;
+
+    return rc < 0 ? rc : install(l, from_name, to_name, with_new_owner(l->w, st), &file.digest);
 }
 
 static int copy_entry(const struct level *l, const char *name);
@@ -386,9 +543,35 @@ static int copy_by_type(const struct level *l, const char *name)
         return copy_folder(l, name, with_new_owner(l->w, st));
     if (!S_ISREG(st.st_mode) && !S_ISLNK(st.st_mode))
         return 0;
-    return l->w->s->updates
-               ? update_file(l, name, name)
-               : install(l, name, name, with_new_owner(l->w, st), &(struct digest){ "" });
+    return l->w->is_first ? fill_file(l, name, name, st, l->w->records_digests)
+                          : update_file(l, name, name, st);
+}
+
+static int check_same_folder(struct level l);
+
+/* Fails if the project has added or changed the entry, or one below it, since the volume's version. */
+static int check_same(const struct level *l, const char *name)
+{
+    struct sent_file next, was;
+
+    if (is_folder(l->from, name))
+        return is_folder(l->before, name) ? descend(l, name, check_same_folder) : ERR_NOT_FOUND;
+    return read_if_there(l->w, l->from, name, &next) == 0 &&
+                   read_version(l->w, l->before, l->w->rules_before, name, &was) == 0 &&
+                   is_same(&next.digest, &was.digest)
+               ? 0
+               : ERR_NOT_FOUND;
+}
+
+static int check_same_folder(struct level l)
+{
+    const size_t len = strlen(l.w->path);
+    int rc;
+
+    l.visit = check_same;
+    rc = each_entry(l, l.from);
+    l.w->path[len] = '\0';
+    return rc;
 }
 
 static int copy_entry(const struct level *l, const char *name)
@@ -398,7 +581,7 @@ static int copy_entry(const struct level *l, const char *name)
 
     if (reason == NULL)
         rc = copy_by_type(l, name);
-    else if (!is_same_in(l->w, l->from, l->before, name))
+    else if (check_same(l, name) < 0)
         rc = report_kept(l->w, reason);
     if (rc == 0)
         sent_names_add(l->names, name);
@@ -407,19 +590,7 @@ static int copy_entry(const struct level *l, const char *name)
 
 /* --- Files that are no longer sent */
 
-/* Calls `l->visit` for each entry of the volume's subfolder `name`. */
-static int descend(const struct level *l, const char *name)
-{
-    const int to = open_dir(l->to, name), from = open_dir(l->from, name);
-    const int rc =
-        to < 0 ? 0
-               : each_entry((struct level){ .w = l->w, .from = from, .to = to, .visit = l->visit },
-                            to);
-
-    fd_close(from);
-    fd_close(to);
-    return rc;
-}
+static int check_folder(struct level l);
 
 /* Clears `is_pristine` if the application has changed or added this file. For a folder, checks the
  * files in it. An added empty file does not count, because it may be a mount point that the runtime
@@ -427,51 +598,90 @@ static int descend(const struct level *l, const char *name)
 static int check_pristine(const struct level *l, const char *name)
 {
     const struct digest sent = sent_digest(l->to, name);
-    struct digest now;
+    struct sent_file now;
     struct stat st;
 
     if (!l->w->is_pristine || fstatat(l->to, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return 0;
     if (S_ISDIR(st.st_mode))
-        return descend(l, name);
+        return descend(l, name, check_folder);
     l->w->is_pristine =
         sent.text[0] == '\0'
             ? st.st_size == 0 || is_same_in(l->w, l->from, l->to, name)
-            : digest_entry(l->w, l->to, name, &st, &now) == 0 && is_same(&now, &sent);
+            : sent_file_read(l->to, name, l->w->path, &now) == 0 && is_same(&now.digest, &sent);
     return 0;
 }
 
-/* The name is forgotten first, so that a crash cannot make this look like the application's work. */
-static int delete_file(const struct level *l, const char *name)
+static int check_folder(struct level l)
+{
+    l.visit = check_pristine;
+    return l.to < 0 ? 0 : each_entry(l, l.to);
+}
+
+/* Call it before deleting, so that a crash cannot make that look like the application's work. */
+static int forget_name(const struct level *l, const char *name)
 {
     struct sent_names names;
-    int rc;
 
     sent_names_read(l->to, &names);
     sent_names_remove(&names, name);
-    rc = sent_names_write(l->to, &names);
+    return sent_names_write(l->to, &names);
+}
+
+static int remove_file(const struct level *l, const char *name, const struct sent_entry *e)
+{
+    const struct walk *w = l->w;
+    const char *reason = NULL;
+    int rc;
+
+    if (w->rules == NULL && !w->is_related) {
+        if (!w->is_pristine)
+            return report_kept(
+                w, "the application writes to the volume and may need it, although " SENT_LACKED);
+    } else if (!w->is_related || (w->knows_before && !was_in_version(l, name))) {
+        return 0;
+    } else if (e->verdict == SENT_DOUBT) {
+        reason = "the application may need it, although " SENT_LACKED;
+    }
+    if (reason == NULL && (e->verdict != SENT_DELETE || !is_still(l, name, e)))
+        reason = CHANGED ", although " SENT_LACKED;
+    if (reason != NULL) {
+        /* The file is the application's from now on. */
+        (void)lremovexattr(path_at(l->to, name).text, DIGEST_ATTRIBUTE);
+        return report_kept(w, reason);
+    }
+    rc = forget_name(l, name);
     if (rc < 0)
         return rc;
-    l->w->s->on_deleted(l->w->s->ctx, l->w->path);
+    w->s->on_deleted(w->s->ctx, w->path);
     return unlinkat(l->to, name, 0) < 0 && errno != ENOENT ? -errno : 0;
 }
 
+static int remove_in_folder(struct level l);
+
 static int remove_unsent(const struct level *l, const char *name)
 {
-    struct stat st;
+    const struct sent_entry *e = sent_entries_find(&l->w->entries, l->w->path);
+    int rc;
 
-    if (fstatat(l->to, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-        return 0;
-    if (S_ISDIR(st.st_mode))
-        return descend(l, name);
-    if (has_entry(l->from, name) || sent_digest(l->to, name).text[0] == '\0')
-        return 0;
-    if (!l->w->is_pristine)
-        return report_kept(
-            l->w,
-            "Shoal does not delete files from a volume that the application writes to. The file is "
-            "no longer in the Compose project, so delete it yourself if it is not needed");
-    return delete_file(l, name);
+    if (!is_folder(l->to, name))
+        return e == NULL || e->project.text[0] != '\0' || e->sent.text[0] == '\0'
+                   ? 0
+                   : remove_file(l, name, e);
+    rc = descend(l, name, remove_in_folder);
+    if (rc < 0 || !l->w->is_related || is_folder(l->from, name) || !is_folder(l->before, name) ||
+        dir_check_empty(path_at(l->to, name).text) < 0)
+        return rc;
+    rc = forget_name(l, name);
+    if (rc == 0)
+        (void)unlinkat(l->to, name, AT_REMOVEDIR); /* it may be in use as a mount point */
+    return rc;
+}
+
+static int remove_in_folder(struct level l)
+{
+    l.visit = remove_unsent;
+    return l.to < 0 ? 0 : each_entry(l, l.to);
 }
 
 /* --- The whole */
@@ -519,21 +729,38 @@ static int start_empty(struct walk *w, int volume)
     return set_metadata(volume, &st);
 }
 
-/* Opens the source folder of the version that the volume has. */
+/* Reads the rules of the version that the volume has. Returns its source folder, or -1. */
 static int open_before(struct walk *w, const char *version)
 {
     const int dir = w->is_first ? -1 : w->s->open_version(w->s->ctx, version);
-    const int before = open_dir(dir, w->s->from_name);
+    const int before =
+        sent_rules_read(dir, &w->rules_before) < 0 ? -1 : open_dir(dir, w->s->from_name);
+    const char *first = json_field_text(w->rules, "First");
 
     fd_close(dir);
     w->knows_before = before >= 0 || strcmp(version, SENT_FILES_NONE) == 0;
+    w->is_related = before < 0
+                        ? *first != '\0'
+                        : strcmp(str_or(first, w->s->version),
+                                 str_or(json_field_text(w->rules_before, "First"), version)) == 0;
     return before;
 }
 
-static int copy_top(struct walk *w, int volume, const char *had)
+static int prepare_update(struct level top)
 {
-    const int before = open_before(w, had);
+    int rc = check_folder(top);
+
+    if (rc == 0)
+        rc = list_folder(top);
+    if (rc == 0)
+        rc = compare(top.w);
+    return rc < 0 ? rc : remove_in_folder(top);
+}
+
+static int copy_top(struct walk *w, int volume, int before)
+{
     const int from = open_dir(w->s->from_dir, w->s->from_name);
+    const struct level top = { .w = w, .from = from, .to = volume, .before = before };
     struct stat st = { 0 };
     int rc = from < 0 ? from : fstat(from, &st) < 0 ? -errno : 0;
 
@@ -541,18 +768,21 @@ static int copy_top(struct walk *w, int volume, const char *had)
     st = with_new_owner(w, st);
     w->is_pristine = true;
     if (rc == 0 && !w->is_first)
-        rc = each_entry(
-            (struct level){ .w = w, .from = from, .to = volume, .visit = check_pristine }, volume);
-    if (rc == 0 && !w->is_first)
-        rc = each_entry(
-            (struct level){ .w = w, .from = from, .to = volume, .visit = remove_unsent }, volume);
+        rc = prepare_update(top);
     if (rc == 0)
-        rc = copy_entries((struct level){ .w = w, .from = from, .to = volume, .before = before });
+        rc = copy_entries(top);
     if (rc == 0 && w->is_first)
         rc = set_metadata(volume, &st);
-    fd_close(before);
+    EACH_FIELD (kept, w->is_first ? json_object_get(w->rules, "Kept") : NULL)
+        w->s->on_kept(w->s->ctx, kept.key, "the volume is new, and only an earlier deploy had it");
     fd_close(from);
     return rc;
+}
+
+/* A volume that an import or a copy has filled is newer than the first version of its files. */
+static bool wants_update(const struct walk *w, bool is_unmarked)
+{
+    return w->s->updates || w->is_related || (w->rules != NULL && !is_unmarked);
 }
 
 static int apply_folder(struct walk *w, int volume)
@@ -561,14 +791,20 @@ static int apply_folder(struct walk *w, int volume)
     char had[128] = "";
     const bool is_unmarked = fgetxattr(volume, VERSION_ATTRIBUTE, had, sizeof(had) - 1) < 0;
     const bool is_new = is_unmarked && dir_check_empty(path_at(volume, ".").text) == 0;
-    int rc;
+    int before, rc;
 
     w->is_first = is_new || strcmp(had, FILLING) == 0;
-    if (!w->is_first && (!s->updates || s->from_dir < 0 || strcmp(had, s->version) == 0))
+    if (!w->is_first && (s->from_dir < 0 || strcmp(had, s->version) == 0))
         return 0;
+    before = open_before(w, had);
+    if (!w->is_first && !wants_update(w, is_unmarked)) {
+        fd_close(before);
+        return 0;
+    }
     rc = is_new ? record_version(volume, FILLING) : 0;
     if (rc == 0)
-        rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume, had);
+        rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume, before);
+    fd_close(before);
     /* After a failure, remove the files copied so far. Otherwise a container that mounts this as an
      * ordinary volume would mistake them for the application's data. */
     if (rc < 0 && is_new)
@@ -579,25 +815,42 @@ static int apply_folder(struct walk *w, int volume)
 static int apply_file(struct walk *w, int volume)
 {
     const struct sent_files *s = w->s;
-    const struct level l = { .w = w, .from = s->from_dir, .to = volume };
+    const struct level l = { .w = w, .from = s->from_dir, .to = volume, .before = -1 };
     const bool exists = faccessat(volume, s->to_name, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
     struct stat st;
+    int rc;
 
-    if (s->from_dir < 0 || (exists && !s->updates))
+    if (s->from_dir < 0 || (exists && !s->updates && w->rules == NULL))
         return 0;
     if (fstatat(s->from_dir, s->from_name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return -errno;
     if (!S_ISREG(st.st_mode))
         return -EISDIR;
     choose_owner(w, &st);
-    return update_file(&l, s->from_name, s->to_name);
+    if (!exists)
+        return fill_file(&l, s->from_name, s->to_name, st, /*needs_digest=*/true);
+    rc = list_file(&l, s->from_name, s->to_name);
+    if (rc == 0)
+        rc = compare(w);
+    return rc < 0 ? rc : update_file(&l, s->from_name, s->to_name, st);
 }
 
 int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f)
 {
     struct walk w = { .s = s };
-    const int rc = s->to_name[0] == '\0' ? apply_folder(&w, volume_fd) : apply_file(&w, volume_fd);
+    int rc = sent_rules_read(s->from_dir, &w.rules);
 
+    /* The rules of a first version only say who has sent it. */
+    w.records_digests = s->updates || w.rules != NULL;
+    if (json_object_get(w.rules, "Caution") == NULL) {
+        json_decref(w.rules);
+        w.rules = NULL;
+    }
+    if (rc == 0)
+        rc = s->to_name[0] == '\0' ? apply_folder(&w, volume_fd) : apply_file(&w, volume_fd);
+    sent_entries_clear(&w.entries);
+    json_decref(w.rules_before);
+    json_decref(w.rules);
     return rc < 0 ? errmsg_system(f, rc, "cannot copy the project's files%s%.300s",
                                   w.path[0] == '\0' ? "" : ", at ", w.path)
                   : 0;

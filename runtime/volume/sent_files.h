@@ -23,8 +23,8 @@ struct sent_files {
      * contents are copied to the volume's root. */
     const char *to_name;
     const char *version; /* changes whenever the sent files change */
-    /* If true, files from earlier deploys are updated. If false, a folder is copied only into a
-     * new, empty volume, and a single file only if the volume lacks it. */
+    /* If true, files from earlier deploys are updated. If false, and `from_dir` has no rules, a folder
+     * is copied only into a new, empty volume, and a single file only if the volume lacks it. */
     bool updates;
     /* The user and group that the container runs as. Copied files normally keep their owner. But
      * suppose that `from_name` belongs to user A, and `uid` may not write to it. Then the copies of

@@ -6,7 +6,10 @@
 #include <string.h>
 #include <sys/xattr.h>
 
-#define NAMES_ATTRIBUTE "trusted.shoal_names"
+#define NAMES_ATTRIBUTE    "trusted.shoal_names"
+#define GONE_ATTRIBUTE     "trusted.shoal_gone"
+#define GONE_LEN           1536
+#define GONE_BITS_PER_NAME 6
 
 struct name_hash {
     uint8_t bytes[crypto_hash_sha256_BYTES];
@@ -22,12 +25,17 @@ void sent_names_read(int dir_fd, struct sent_names *out)
         *out = (struct sent_names){ 0 };
 }
 
+static bool lacks_room(void)
+{
+    return errno == ENOSPC || errno == ERANGE || errno == E2BIG;
+}
+
 int sent_names_write(int dir_fd, const struct sent_names *names)
 {
     if (fsetxattr(dir_fd, NAMES_ATTRIBUTE, &names->record, 1 + names->count * SENT_NAME_HASH_LEN,
                   0) == 0)
         return 0;
-    if (errno != ENOSPC && errno != ERANGE && errno != E2BIG)
+    if (!lacks_room())
         return -errno;
     return fremovexattr(dir_fd, NAMES_ATTRIBUTE) < 0 && errno != ENODATA ? -errno : 0;
 }
@@ -72,4 +80,39 @@ void sent_names_remove(struct sent_names *names, const char *name)
 
     if (i < names->count)
         memmove(names->record.hashes[i], names->record.hashes[--names->count], SENT_NAME_HASH_LEN);
+}
+
+/* Reads the folder's filter and adds `name` to it. Returns whether it had the name already. */
+static bool read_gone_with(int dir_fd, const char *name, uint8_t filter[GONE_LEN])
+{
+    const struct name_hash hash = hash_of(name);
+    bool had = true;
+
+    if (fgetxattr(dir_fd, GONE_ATTRIBUTE, filter, GONE_LEN) != GONE_LEN)
+        memset(filter, 0, GONE_LEN);
+    for (size_t i = 0; i < GONE_BITS_PER_NAME; i++) {
+        const unsigned bit = (hash.bytes[2 * i] * 256U + hash.bytes[2 * i + 1]) % (8 * GONE_LEN);
+        const uint8_t mask = (uint8_t)(1U << bit % 8);
+
+        had = had && (filter[bit / 8] & mask) != 0;
+        filter[bit / 8] |= mask;
+    }
+    return had;
+}
+
+int sent_names_note_gone(int dir_fd, const char *name)
+{
+    uint8_t filter[GONE_LEN];
+
+    return read_gone_with(dir_fd, name, filter) ||
+                   fsetxattr(dir_fd, GONE_ATTRIBUTE, filter, GONE_LEN, 0) == 0 || lacks_room()
+               ? 0
+               : -errno;
+}
+
+bool sent_names_is_gone(int dir_fd, const char *name)
+{
+    uint8_t filter[GONE_LEN];
+
+    return read_gone_with(dir_fd, name, filter);
 }

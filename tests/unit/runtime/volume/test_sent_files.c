@@ -1,8 +1,10 @@
 /* Sent files fill a volume, and later replace only what the application has left as it was. */
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -26,7 +28,8 @@ struct row {
     const char *name;    /* of a single file */
     const char *deleted; /* the paths that are reported as deleted */
     bool is_once, is_same_version;
-    bool lacks_names; /* the top folder, after the first call, as with 0.15.0 */
+    bool reports_many; /* `kept` is not checked */
+    bool lacks_names;  /* the top folder, after the first call, as with 0.15.0 */
     uid_t uid;
 };
 
@@ -97,7 +100,10 @@ static void apply(const struct row *row, const char *version, struct path *kept)
 
     if (try_apply(row, version, kept, &why) < 0)
         fail_msg("%s", why.text);
-    run(path_of("mkdir -p sent.%s; [ ! -e files ] || cp -a files sent.%s", version, version).text);
+    run(path_of("mkdir -p sent.%s; [ ! -e files ] || cp -a files sent.%s; [ ! -e rules ] || cp "
+                "rules sent.%s",
+                version, version, version)
+            .text);
 }
 
 static void check(const struct row *rows, size_t count)
@@ -123,7 +129,8 @@ static void check(const struct row *rows, size_t count)
         }
         run(row->holds);
         assert_string_equal(deleted.text, str_or_empty(row->deleted));
-        assert_string_equal(kept.text, str_or_empty(row->kept));
+        if (!row->reports_many)
+            assert_string_equal(kept.text, str_or_empty(row->kept));
     }
 }
 
@@ -274,6 +281,7 @@ TEST(test_what_the_application_has_deleted_stays_deleted)
         { .why = "a folder",
           .first = TWO_FILES,
           .second = "rm -r v/d",
+          .third = "echo 2 >files/d/b",
           .holds = "[ ! -e v/d ]",
           .kept = "/d;" },
         { .why = "after a version without it, as in a rollback",
@@ -292,6 +300,12 @@ TEST(test_what_the_application_has_deleted_stays_deleted)
           .first = "mkdir files; cd files; touch $(seq 600)",
           .second = "rm v/*; echo 2 >files/c",
           .holds = "[ \"$(ls v)\" = c ]" },
+        { .why = "also after a version without them",
+          .first = "mkdir files; cd files; touch $(seq 600)",
+          .second = "rm v/* files/*; echo 2 >files/c",
+          .third = "cd files; touch $(seq 600)",
+          .holds = "[ \"$(ls v)\" = c ]",
+          .reports_many = true },
         { .why = "in a volume without names",
           .lacks_names = true,
           .first = TWO_FILES,
@@ -314,6 +328,56 @@ TEST(test_what_the_application_has_deleted_stays_deleted)
     check(rows, ARRAY_LEN(rows));
 }
 
+#define RULES(caution, more) "echo '{\"First\": \"1\", \"Caution\": " #caution more "}' >rules; "
+#define KEPT_DB              ", \"Kept\": {\"/db\": {\"Digest\": \"sha256:'$(printf %064d 0)'\"}}"
+#define HOME                 "mkdir files; echo 1 >files/a.yaml; echo 1 >files/b.yaml; printf 'old\\0' >files/db; "
+
+TEST(test_a_version_with_rules_is_compared_file_by_file)
+{
+    static const struct row rows[] = {
+        { .why = "an edit and a deletion arrive beside a database",
+          .is_once = true,
+          .first = HOME,
+          .second =
+              RULES(2, KEPT_DB) "echo own >v/db; rm files/db files/b.yaml; echo 2 >files/a.yaml",
+          .holds = "is a.yaml 2; is db own; [ ! -e v/b.yaml ]",
+          .deleted = "/b.yaml;" },
+        { .why = "a file that the image leaves out stays",
+          .first = HOME,
+          .second = RULES(0, KEPT_DB) "rm files/db",
+          .holds = "[ -s v/db ]" },
+        { .why = "a changed file is not deleted",
+          .first = HOME,
+          .second = RULES(1, "") "echo own >v/b.yaml; rm files/b.yaml",
+          .holds = "is b.yaml own",
+          .kept = "/b.yaml;" },
+        { .why = "an unchanged database is not replaced",
+          .is_once = true,
+          .first = HOME,
+          .second = RULES(2, "") "printf 'new\\0' >files/db",
+          .holds = "cmp v/db sent.1/files/db",
+          .kept = "/db;" },
+        { .why = "a copy by the user settles a conflict",
+          .first = HOME,
+          .second = RULES(1, "") "echo own >v/a.yaml; echo 2 >files/a.yaml",
+          .third = "echo 2 >v/a.yaml; echo 3 >files/a.yaml",
+          .holds = "is a.yaml 3",
+          .kept = "/a.yaml;" },
+        { .why = "data knows what was sent without the first image",
+          .is_once = true,
+          .first = HOME "echo '{}' >rules",
+          .second = RULES(2, "") "rm -r sent.1; echo 2 >files/a.yaml",
+          .holds = "is a.yaml 2" },
+        { .why = "another first version does not update data",
+          .is_once = true,
+          .first = HOME "echo '{}' >rules",
+          .second = "echo 2 >files/a.yaml",
+          .holds = "is a.yaml 1" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 TEST(test_an_interrupted_first_copy_is_completed)
 {
     struct path kept = { "" };
@@ -331,13 +395,20 @@ TEST(test_a_folder_from_a_failed_update_has_its_owner_and_mode)
 {
     const struct row row = { 0 };
     struct path kept = { "" };
+    struct rlimit usual;
+    int rc;
 
     assert_int_equal(dir_clear(dir), 0);
     run(TWO_FILES "mkdir v");
     apply(&row, "1", &kept);
-    run("mkdir -p files/new/$(seq -s / 256); chown 70 files/new; chmod 750 files/new");
-    assert_int_equal(try_apply(&row, "2", &kept, &(struct errmsg){ "" }), -ENAMETOOLONG);
-    run("rm -r files/new/1 v/new/1");
+    run("mkdir files/new; seq 9999 >files/new/large; chown 70 files/new; chmod 750 files/new");
+    (void)signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ KIB, usual.rlim_max }), 0);
+    rc = try_apply(&row, "2", &kept, &(struct errmsg){ "" });
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &usual), 0);
+    assert_int_equal(rc, -EFBIG);
+    run("[ -d v/new ]");
     apply(&row, "3", &kept);
     run(OWNER("new", "70:750"));
 }
@@ -348,6 +419,7 @@ int main(void)
         cmocka_unit_test(test_data_is_copied_once),
         cmocka_unit_test(test_settings_replace_only_what_the_application_has_not_written),
         cmocka_unit_test(test_what_the_application_has_deleted_stays_deleted),
+        cmocka_unit_test(test_a_version_with_rules_is_compared_file_by_file),
         cmocka_unit_test(test_an_interrupted_first_copy_is_completed),
         cmocka_unit_test(test_a_folder_from_a_failed_update_has_its_owner_and_mode),
     };

@@ -131,6 +131,17 @@ static void print_new_path(const json_t *root)
         printable_printf(stdout, "+ path %s\n", text_at(line, ""));
 }
 
+static void note_real_path(const char *dir, const char *source, const json_t *root)
+{
+    char real[PATH_MAX], real_dir[PATH_MAX];
+
+    if (paths_below(source, dir) != NULL && realpath(source, real) != NULL &&
+        realpath(dir, real_dir) != NULL && paths_below(real, real_dir) == NULL &&
+        (json_is_true(at(root, "Sends")) || at(root, "Caution") != NULL))
+        (void)stack_report("note: %s leads out of the project, to %s; the deploy sends those files",
+                           text_at(root, "Path"), real);
+}
+
 /* Uploads the project's bind-mounted paths, and makes the services in `wanted` mount the uploaded
  * files. This applies only to a project that is read with Compose semantics.
  *
@@ -151,8 +162,10 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
     writers = stack_paths_find_writers(wanted, services, roots);
     if (roots == NULL || !stack_convert_check(api, wanted, writers, converts, roots))
         return false;
-    EACH_FIELD (root, roots)
+    EACH_FIELD (root, roots) {
         print_new_path(root.value);
+        note_real_path(text_at(wanted, "Dir"), root.key, root.value);
+    }
     *out_stopped = is_dry ? NULL : json_incref(writers);
     if (!is_dry && (!stack_convert_stop(api, writers) ||
                     !stack_fetch_paths(api, text_at(wanted, "Name"), roots)))

@@ -20,6 +20,7 @@
 #include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/convert.h"
 #include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/file_notes.h"
 #include "node/client/stack/plan/record.h"
 #include "node/client/stack/plan/rewind_rules.h"
 
@@ -180,11 +181,18 @@ static enum attempt attempt_of(bool is_good)
 static enum attempt hand_over(struct stack_api *api, const struct stack_plan *plan,
                               const struct stack_status *status, struct stack_submission *s)
 {
+    json_auto_t *updated = file_notes_prepare(api, plan);
     json_int_t revision = stack_submit(api, plan, status, s);
 
     if (revision <= 0)
         return revision == 0 ? ATTEMPT_OVERTAKEN : ATTEMPT_FAILED;
-    return attempt_of(stack_follow(api, text_at(plan->wanted, "Name"), (uint64_t)revision, s));
+    if (!stack_follow(api, text_at(plan->wanted, "Name"), (uint64_t)revision, s))
+        return ATTEMPT_FAILED;
+    if (s->settings.detaches)
+        file_notes_refer(updated);
+    else
+        file_notes_print(api, plan, updated, s->is_rollback);
+    return ATTEMPT_DONE;
 }
 
 /* Frees what the attempts have shared. */

@@ -24,6 +24,7 @@
 #include "node/shared/object/project_files.h"
 #include "runtime/dockerfile/ignore.h"
 #include "runtime/dockerfile/recipe.h"
+#include "runtime/spec/sent_compare.h"
 
 #define RULES_FILE ".dockerignore"
 #define OWN_RULES  RULES_FILE "\n" CONTEXT_DOCKERFILE "\n"
@@ -173,9 +174,8 @@ struct walk {
     bool is_one_file;     /* in `from` */
     struct archive *tar;  /* NULL: only the fingerprint is wanted */
     struct errmsg *f;
-    /* An array of the subfolders to pack without their contents. It is non-NULL when packing a
-     * bind-mounted path, and NULL when packing an ordinary build context. */
-    const json_t *hollow;
+    const struct context_path
+        *bound; /* NULL: an ordinary build context, or the rules, are packed */
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
     char piece[64 * KIB]; /* buffer for file contents or a link's target */
@@ -185,7 +185,7 @@ static int unreadable(struct walk *w, int err)
 {
     return errmsg_set(w->f, err, "cannot read %.200s/%.200s: %s%s", w->c->dir, w->path,
                       err_text(err),
-                      w->path[0] == '\0' || w->hollow != NULL
+                      w->path[0] == '\0' || w->bound != NULL
                           ? ""
                           : "; if the build does not need it, add it to " RULES_FILE);
 }
@@ -227,7 +227,7 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     note(w, target, strlen(target) + 1);
     /* For a bind-mounted path, add the file's owner to the fingerprint. Skip this for the current
      * user's files, so that two users with identical checkouts get the same fingerprint. */
-    if (w->hollow != NULL && st->st_uid != getuid())
+    if (w->bound != NULL && st->st_uid != getuid())
         note(w, numbers,
              (size_t)snprintf(numbers, sizeof(numbers), "%u:%u", (unsigned)st->st_uid,
                               (unsigned)st->st_gid) +
@@ -237,13 +237,13 @@ static int put_header(struct walk *w, const char *name, const struct stat *st, c
     entry = archive_entry_new();
     if (entry == NULL)
         return unreadable(w, -ENOMEM);
-    if (w->hollow != NULL) {
+    if (w->bound != NULL) {
         (void)snprintf(packed, sizeof(packed), PROJECT_FILES_ENTRY "%s%s", *name == '\0' ? "" : "/",
                        name);
         archive_entry_set_uid(entry, st->st_uid);
         archive_entry_set_gid(entry, st->st_gid);
     }
-    archive_entry_copy_pathname(entry, w->hollow != NULL ? packed : name);
+    archive_entry_copy_pathname(entry, w->bound != NULL ? packed : name);
     archive_entry_set_mode(entry, st->st_mode);
     archive_entry_set_size(entry, size);
     archive_entry_set_mtime(entry, st->st_mtime, 0);
@@ -303,12 +303,16 @@ static int put_directory(struct walk *w, int parent_fd, const char *name);
 
 static bool is_left_out(const struct walk *w)
 {
-    EACH_ITEM (folder, w->hollow) {
+    const struct context_path *p = w->bound;
+
+    if (p == NULL)
+        return strcmp(w->path, RULES_FILE) == 0 || strcmp(w->path, CONTEXT_DOCKERFILE) == 0;
+    EACH_ITEM (folder, p->hollow) {
         if (strcmp(w->path, json_string_value(folder.value)) == 0)
             return true;
     }
-    return w->hollow == NULL &&
-           (strcmp(w->path, RULES_FILE) == 0 || strcmp(w->path, CONTEXT_DOCKERFILE) == 0);
+    return p->packed != NULL && !(w->is_in_git && p->packs_git) &&
+           json_object_get(p->packed, path_of("/%.4000s", w->path).text) == NULL;
 }
 
 /* Sockets, pipes and devices are left out. */
@@ -410,6 +414,41 @@ static int put_context(struct walk *w)
     return rc < 0 ? rc : put_directory(w, AT_FDCWD, w->c->dir);
 }
 
+static json_int_t number_in(const json_t *entry, const char *key)
+{
+    return json_integer_value(json_object_get(entry, key));
+}
+
+static int put_added(struct walk *w, const char *name, const json_t *entry)
+{
+    const json_t *bytes = json_object_get(entry, "Bytes");
+    const struct stat st = { .st_mode = (mode_t)number_in(entry, "Mode"),
+                             .st_uid = (uid_t)number_in(entry, "UID"),
+                             .st_gid = (gid_t)number_in(entry, "GID"),
+                             .st_mtime = (time_t)number_in(entry, "Time"),
+                             .st_size = (off_t)json_string_length(bytes) };
+    const int rc = put_header(w, name, &st, json_field_text(entry, "Link"));
+
+    return rc < 0 || st.st_size == 0 ? rc
+                                     : put_bytes(w, json_string_value(bytes), (size_t)st.st_size);
+}
+
+static int put_rules(struct walk *w)
+{
+    const struct context_path *p = w->bound;
+    const crypto_generichash_state without = w->hash;
+    char *text = json_dumps(p->rules, JSON_COMPACT | JSON_SORT_KEYS);
+    int rc;
+
+    w->bound = NULL;
+    rc = text == NULL ? unreadable(w, -ENOMEM) : put_text(w, SENT_RULES_ENTRY, text);
+    w->bound = p;
+    if (p->packed == NULL)
+        w->hash = without;
+    free(text);
+    return rc;
+}
+
 /* Packs a file or folder that the Compose project bind-mounts. As with a bind mount, a path that is
  * itself a symbolic link is followed, and a missing path becomes an empty folder. */
 static int put_path(struct walk *w)
@@ -426,12 +465,16 @@ static int put_path(struct walk *w)
         rc = S_ISDIR(st.st_mode) ? put_header(w, "", &st, "") : put_file(w, AT_FDCWD, real, &st);
     if (rc == 0 && real != NULL && S_ISDIR(st.st_mode))
         rc = put_directory(w, AT_FDCWD, real);
-    EACH_ITEM (hollow, w->hollow) {
+    EACH_ITEM (hollow, w->bound->hollow) {
         if (rc == 0)
             rc = put_header(w, json_string_value(hollow.value), &folder, "");
     }
+    EACH_FIELD (added, w->bound->added) {
+        if (rc == 0)
+            rc = put_added(w, added.key + (added.key[0] == '/'), added.value);
+    }
     free(real);
-    return rc;
+    return rc < 0 || w->bound->rules == NULL ? rc : put_rules(w);
 }
 
 static int read_all(struct walk *w, int (*put)(struct walk *w), int tar_fd, struct fingerprint *out)
@@ -495,12 +538,10 @@ static int wrap_archive(int fd, struct errmsg *f)
     return rc;
 }
 
-int context_read_path(const char *path, const json_t *hollow, int tar_fd, struct fingerprint *out,
+int context_read_path(const struct context_path *p, int tar_fd, struct fingerprint *out,
                       struct errmsg *f)
 {
-    struct walk w = { .c = &(struct context){ .dir = path },
-                      .f = f,
-                      .hollow = hollow != NULL ? hollow : json_null() };
+    struct walk w = { .c = &(struct context){ .dir = p->path }, .f = f, .bound = p };
     int rc;
 
     if (tar_fd >= 0 && lseek(tar_fd, WRAPPING_LEN, SEEK_SET) < 0)

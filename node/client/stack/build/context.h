@@ -42,14 +42,25 @@ NODISCARD int context_rename_bases(struct context *c, const json_t *query,
 NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
                            struct errmsg *f);
 
-/* Packs the bind-mounted file or folder `path` as a build context, and writes it to `tar_fd`, which
+/* The members of `struct context_path` other than `path` may be NULL. */
+struct context_path {
+    const char *path;
+    const json_t *hollow; /* an array of subfolders, which are packed as empty folders */
+    /* Only the entries that are keys of this object, such as "/a/b", are packed. NULL: all are. */
+    const json_t *packed;
+    bool packs_git; /* .git is packed, whether `packed` has it or not */
+    /* More entries, in the form of GET /images/NAME/files. A file has its bytes as the string "Bytes". */
+    const json_t *added;
+    /* Packed as SENT_RULES_ENTRY. They count for the fingerprint only together with `packed`. */
+    const json_t *rules;
+};
+
+/* Packs a bind-mounted file or folder as a build context, and writes it to `tar_fd`, which
  * must be empty. If `tar_fd` is -1, only the fingerprint is computed. In the container image built
- * from that context, `path` appears as PROJECT_FILES_ENTRY. Files keep their owners, and
- * .dockerignore does not apply.
- *
- * The subfolders in the array `hollow` are packed as empty folders. `hollow` may be NULL. */
-NODISCARD int context_read_path(const char *path, const json_t *hollow, int tar_fd,
-                                struct fingerprint *out, struct errmsg *f);
+ * from that context, the path appears as PROJECT_FILES_ENTRY. Files keep their owners, and
+ * .dockerignore does not apply. */
+NODISCARD int context_read_path(const struct context_path *p, int tar_fd, struct fingerprint *out,
+                                struct errmsg *f);
 
 /* The same for the archive of one file or folder in `from_fd`, as a container's files are read.
  * Fails with ERR_INVALID if `is_file` does not say which of the two it has. */

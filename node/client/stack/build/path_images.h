@@ -19,7 +19,8 @@ json_t *stack_path_follow(const char *path, const char *dir);
 FILE *stack_open_scratch_file(void);
 
 /* Uploads bind-mounted paths to the cluster, each as an image. It handles the entries of `roots`
- * (see paths.h) in which "Sends" is true, and stores each image's name in the entry's "Image".
+ * (see paths.h) that have "Sends" or "Caution", and stores each image's name in the entry's "Image".
+ * It names the files that have changed, and those whose changes it does not send.
  *
  * The upload is skipped in a dry run, or if the cluster already has the image. Returns false after
  * printing an error. */

@@ -3,8 +3,10 @@
  *
  * A "root" is a file or folder that is stored as one unit. Each root has one of three "uses":
  *   - read-only: containers only read the files.
- *   - data: the application owns the files. Only the deploy that adds the root sends them.
- *   - settings: containers may write to the files, and each deploy updates the files too.
+ *   - data: the application owns the files, and may have left some in the user's copy too.
+ *   - settings: containers may write to the files, but mostly the user does.
+ * Unless the user has declared a root as data, each deploy sends what the user has changed in it. The
+ * use then only says how readily a change is doubted, and what a node before 0.16.0 does.
  *
  * Invariants:
  *   - Once a root has a volume, later deploys keep that volume and the root's use. Only the user
@@ -14,8 +16,7 @@
  *   - A new volume's name is derived from the stack's name and the path. A deploy can thus find the
  *     volume again after `stack rm`, which keeps the volumes but forgets the roots.
  *   - If a settings root is missing on the client, the cluster keeps the files sent earlier.
- *   - In case of doubt, a folder counts as data. The folder might hold a database, and overwriting
- *     some of its files with a developer's versions would damage that database. */
+ *   - In case of doubt, a folder counts as data. */
 #include "node/client/stack/file/paths.h"
 
 #include <ctype.h>
@@ -26,6 +27,7 @@
 #include "node/client/stack/file/paths_impl.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/image_volumes.h"
+#include "runtime/spec/sent_compare.h"
 
 #define SETTINGS_BYTES_MAX (64 * MIB)
 #define SETTINGS_FILES_MAX 4096
@@ -423,14 +425,16 @@ static void keep_volume(const json_t *held, json_t *root)
         spec_put(root, members[i], json_deep_copy(at(held, members[i])));
 }
 
-/* Returns whether this deploy should upload the local path `source` again. `root` describes what an
- * earlier deploy has stored for that path. */
-static bool sends_again(const struct planner *p, const char *source, const json_t *root,
-                        const struct path_facts *facts)
+/* Returns whether the local path can be compared with what an earlier deploy has stored for it, which
+ * `root` describes. */
+static bool is_comparable(const json_t *root, const struct path_facts *facts)
 {
     const char *path = text_at(root, "Path");
     const bool was_file = at(root, "Name") != NULL;
 
+    /* A checkout need not have the data. */
+    if (text_is(root, "Use", "data"))
+        return facts->file_count > 0 && was_file == (facts->kind == PATH_FILE);
     /* Treat a folder that has become empty like a missing one: a Git checkout without the files may
      * still have the folder, with only a .gitkeep. */
     if (facts->kind == PATH_MISSING ||
@@ -445,13 +449,35 @@ static bool sends_again(const struct planner *p, const char *source, const json_
             "warning: %s is not sent to the cluster, because it was a %s at the first deploy and "
             "is no longer one. To send it, rename it and update the Compose file",
             path, was_file ? "file" : "folder");
-    if (facts->has_binary && *setting_of(p, source) == '\0')
-        return stack_report(
-            "warning: %s is not sent to the cluster, because it now contains binary files, which "
-            "may be application data rather than configuration. To send it anyway, add `paths: "
-            "{\"%s\": settings}` to x-shoal",
-            path, path);
     return true;
+}
+
+static enum sent_caution caution_for(const json_t *bind, const json_t *root, const char *setting)
+{
+    if (*setting != '\0' || text_is(root, "Use", "read-only"))
+        return SENT_TRUSTED;
+    if (text_is(root, "Use", "settings"))
+        return SENT_PLAIN;
+    return is_meant_for_data(bind) || at(root, "Image") == NULL ? SENT_IN_DATA : SENT_NEAR_DATA;
+}
+
+/* Decides how a root that the cluster has already is sent. */
+static void plan_update(const json_t *bind, const char *setting, const struct path_facts *facts,
+                        json_t *root)
+{
+    const enum sent_caution caution = caution_for(bind, root, setting);
+    /* An import has copied its data without a list of the files. */
+    const bool is_sent_once = strcmp(setting, "data") == 0 ||
+                              (text_is(root, "Use", "data") && at(root, "Image") == NULL &&
+                               json_is_true(at(root, "HasFiles")));
+    const bool is_compared = !is_sent_once && is_comparable(root, facts);
+
+    spec_put(root, "IsSentOnce", json_boolean(is_sent_once));
+    if (is_compared && (at(root, "Image") != NULL || caution != SENT_TRUSTED))
+        spec_put(root, "Caution", json_integer(caution));
+    spec_put(root, "Sends",
+             json_boolean(is_compared && (caution == SENT_TRUSTED ||
+                                          (caution == SENT_PLAIN && !facts->has_binary))));
 }
 
 static void check_size(struct planner *p, const json_t *root, const struct path_facts *facts)
@@ -487,27 +513,14 @@ static struct path_facts examine_root(const struct planner *p, const char *sourc
 }
 
 /* Returns whether `source` was missing at the first deploy and is now a file. That deploy wrongly
- * took the missing path for an empty data folder, so the caller must decide again how to store it.
- * If `source` has appeared as a folder of settings instead, this only prints a warning. */
+ * took the missing path for an empty data folder, so the caller must decide again how to store it. */
 static bool has_appeared_as_file(const struct planner *p, const char *source, const json_t *bind)
 {
     const json_t *volume = recorded_volume(p, bind);
-    const char *path = text_at(bind, "Path");
-    struct path_facts facts;
 
-    if (!text_is(volume, "Use", "data") || at(volume, "Image") != NULL ||
-        at(volume, "Name") != NULL)
-        return false;
-    facts = examine_root(p, source, /*is_new=*/false);
-    if (facts.kind == PATH_FOLDER && *setting_of(p, source) == '\0' &&
-        strcmp(guess_use(bind, &facts), "settings") == 0)
-        (void)stack_report(
-            "warning: the folder %s is not sent to the cluster. Because it was missing at the "
-            "first deploy, Shoal assumes that the application stores its data there. To send your "
-            "files, add `paths: {\"%s\": settings}` to x-shoal. To silence this warning without "
-            "sending them, use `data` instead of `settings`",
-            path, path);
-    return facts.kind == PATH_FILE;
+    return text_is(volume, "Use", "data") && at(volume, "Image") == NULL &&
+           at(volume, "Name") == NULL &&
+           examine_root(p, source, /*is_new=*/false).kind == PATH_FILE;
 }
 
 /* Adds the bind-mounted path `source` to p->roots. The new entry says how the path is stored, and
@@ -522,14 +535,13 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
     const json_t *held = begins_anew ? NULL : json_object_get(p->record, text_at(bind, "Path")),
                  *volume = begins_anew ? NULL : recorded_volume(p, bind);
     const char *setting = setting_of(p, source);
-    /* Application data is uploaded only once. After that, the local files need no scan. */
-    const bool is_filled =
-        volume != NULL && strcmp(str_or(setting, text_at(volume, "Use")), "data") == 0;
+    /* Declared data is uploaded only once. After that, the local files need no scan. */
+    const bool is_filled = volume != NULL && strcmp(setting, "data") == 0;
     const struct path_facts facts =
         is_filled ? (struct path_facts){ 0 } : examine_root(p, source, volume == NULL);
     json_t *root;
 
-    if (facts.kind == PATH_SPECIAL)
+    if (facts.kind == PATH_SPECIAL && !text_is(volume, "Use", "data"))
         return;
     if (p->in->bytes_max > PATH_BYTES_MAX && facts.bytes > PATH_BYTES_TO_COPY)
         use = NULL;
@@ -539,9 +551,11 @@ static void add_root(struct planner *p, const char *source, const json_t *bind, 
         keep_volume(held, root);
         if (*setting != '\0')
             spec_put(root, "Use", json_string(setting));
-        spec_put(root, "Sends", json_boolean(!is_filled && sends_again(p, source, root, &facts)));
+        plan_update(bind, setting, &facts, root);
     } else {
         spec_put(root, "IsNew", json_true());
+        if (strcmp(setting, "data") == 0 || p->in->bytes_max > PATH_BYTES_MAX)
+            spec_put(root, "IsSentOnce", json_true());
         spec_put(root, "Use",
                  json_string(use != NULL ? use : str_or(setting, guess_use(bind, &facts))));
         spec_put(root, "Sends", json_boolean(use != NULL || facts.kind != PATH_MISSING));
@@ -613,7 +627,7 @@ static bool begins_volume(const struct planner *p, const char *source, const jso
 
 /* Warns about a likely configuration file that deploys will not update. For example, one container
  * mounts the data folder ./data, and another mounts the text file ./data/app.conf read-only. The
- * file is stored in the folder's volume, and deploys do not update a data folder. */
+ * file is stored in the folder's volume, and deploys do not update a folder that is sent once. */
 static void warn_of_settings_in_data(const struct planner *p, const char *source,
                                      const json_t *bind)
 {
@@ -621,8 +635,8 @@ static void warn_of_settings_in_data(const struct planner *p, const char *source
     const json_t *root = outer == NULL ? NULL : json_object_get(p->roots, outer);
     struct path_facts facts;
 
-    if (needs_volume(p, source, bind) || !text_is(root, "Use", "data") ||
-        strcmp(outer, source) == 0)
+    if (needs_volume(p, source, bind) || !json_is_true(at(root, "IsSentOnce")) ||
+        !text_is(root, "Use", "data") || strcmp(outer, source) == 0)
         return;
     facts = p->in->examine(source, NULL);
     if (facts.kind == PATH_FILE && !facts.has_binary)
@@ -708,10 +722,13 @@ json_t *stack_paths_describe(const json_t *root)
             "the cluster's copy, run `shoal cp %s .`",
             path, volume, at_task);
     return json_sprintf(
-        "%s is treated as application data and stored in the volume %s, which %s. Later deploys do "
-        "not update the volume. To copy files in or out, use `shoal cp` with the path %s",
+        "%s is treated as application data and stored in the volume %s, which %s. %s. To copy "
+        "files in or out, use `shoal cp` with the path %s",
         path, volume,
         json_is_true(at(root, "Sends")) ? "is filled with your local files when it is created"
                                         : "starts empty",
+        json_is_true(at(root, "IsSentOnce"))
+            ? "Later deploys do not update the volume"
+            : "Later deploys send your own edits, but no file of a database",
         at_task);
 }

@@ -6,11 +6,14 @@
  * path of each root to an object with these members:
  *
  *   - "Path": the path as shown in labels and messages, such as "./data".
- *   - "Use": "read-only"; "data", which is sent once and then belongs to the application; or
- *     "settings", which are writable but updated by each deploy. See project_files.h.
+ *   - "Use": "read-only"; "data", which belongs to the application; or
+ *     "settings", which are writable but mostly the user's. See project_files.h.
  *   - "Volume": the volume that stores the root; absent if the root is read-only.
  *   - "Name": if the root is a single file, its name in that volume.
- *   - "Sends": true if the client's files must be packed into an image and sent.
+ *   - "Sends": true if all of the client's files can be packed into an image and sent.
+ *   - "Caution": an enum sent_caution. If it is there, the files are compared with those that were
+ *     sent before, and only the user's changes are sent. "Sends" then applies if that is impossible.
+ *   - "IsSentOnce": true if a root of data gets no updates: it is declared as data, or imported.
  *   - "Hollow": the subfolders that have their own volumes, and so are packed without contents.
  *   - "Links": some bind mounts reach this root through a symbolic link. This maps their source
  *     paths to the real paths.

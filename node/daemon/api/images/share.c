@@ -4,6 +4,7 @@
 #include "base/fields/json_each.h"
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
+#include "node/manager/plan/nodes.h"
 #include "node/shared/object/project_files.h"
 #include "runtime/image_files.h"
 
@@ -28,14 +29,17 @@ void handle_image_share(struct request *r)
 
 /* --- GET /images/{name}/files */
 
-/* JSON cannot hold a path that is not UTF-8, so that is left out. */
-static void on_files(void *owner, int err, const char *message, const struct str_list *paths)
-{
-    json_t *files = json_array();
+/* The rules of these images came in the same release. */
+#define CAPABILITY_FILE_RULES CAPABILITY_SPARES
 
-    for (size_t i = 0; i < paths->count; i++)
-        (void)json_array_append_new(files, json_string(paths->items[i]));
-    reply_result_json(owner, err, message, MHD_HTTP_OK, json_pack("{s:o}", "Files", files));
+static void on_files(void *owner, int err, const char *message, json_t *answer)
+{
+    const struct store *store = request_is_over(owner) ? NULL : request_store(owner);
+    const struct node *old = store == NULL ? NULL : live_node_lacking(store, CAPABILITY_FILE_RULES);
+
+    if (old != NULL)
+        (void)json_object_set_new(answer, "OldNode", json_string(old->description.hostname));
+    reply_result_json(owner, err, message, MHD_HTTP_OK, json_incref(answer));
 }
 
 void handle_image_files(struct request *r)
@@ -45,7 +49,8 @@ void handle_image_files(struct request *r)
     if (rt == NULL)
         return;
     request_hold(r);
-    runtime_image_files(rt, r->args[0], PROJECT_FILES_ENTRY, on_files, r);
+    runtime_image_files(rt, r->args[0], PROJECT_FILES_ENTRY,
+                        str_or_empty(request_query(r, "content")), on_files, r);
 }
 
 /* --- GET /images/layers */

@@ -30,6 +30,8 @@ struct row {
 
 static const struct path_facts *all_paths; /* NULL: a path's name says what it is */
 
+static bool shows_compared; /* a root of which only changes are sent ends in "?" and its caution */
+
 static struct path_facts look(const char *path, const json_t *skipped)
 {
     const char *name = strrchr(path, '/');
@@ -98,6 +100,9 @@ static json_t *deploy(const char *text, const json_t *earlier, const char *versi
     EACH_FIELD (root, roots) {
         if (json_is_true(at(root.value, "Sends")))
             spec_put(root.value, "Image", json_string(version));
+        else if (at(root.value, "Caution") != NULL && shows_compared)
+            spec_put(root.value, "Image",
+                     json_sprintf("?%d", (int)number_at(root.value, "Caution")));
     }
     stack_paths_apply(stack, roots);
     return roots == NULL ? NULL : json_incref(stack);
@@ -118,7 +123,9 @@ static void describe_container(const json_t *container, FILE *out)
             (void)fprintf(out, "/%s", text_at(mount, "VolumeOptions.Subpath"));
         (void)fprintf(out, ",%s%s%s ", text_at(e.value, "Use"),
                       json_is_true(at(mount, "ReadOnly")) ? ",ro" : "",
-                      text_is(e.value, "Image", "new") ? "!" : "");
+                      text_is(e.value, "Image", "new")    ? "!"
+                      : *text_at(e.value, "Image") == '?' ? text_at(e.value, "Image")
+                                                          : "");
     }
     EACH_ITEM (m, at(container, "Mounts")) {
         if (text_is(m.value, "Type", "bind"))
@@ -184,7 +191,10 @@ TEST(test_each_path_gets_a_use_at_the_first_deploy)
           "/a=s_data_dir,data,ro! /b=s_data_dir,data! " },
         { "a path inside another shares its files",
           .file = BOTH("'./data/x/y:/a', './data/z.txt:/z:ro'", "'./data:/b'"),
-          "/a=s_data_dir/x/y,data! /z=s_data_dir/z.txt,data,ro! /b=s_data_dir,data! ",
+          "/a=s_data_dir/x/y,data! /z=s_data_dir/z.txt,data,ro! /b=s_data_dir,data! " },
+        { "which get no updates if they are declared as data",
+          .file = BOTH("'./data/z.txt:/z:ro'", "'./data:/b'") SETTING("./data: data"),
+          "/z=s_data_dir/z.txt,data,ro! /b=s_data_dir,data! ",
           "./data/z.txt is inside the data folder ./data" },
         { "data inside settings is a root, and does not make them data",
           .file = BOTH("'./tree:/a'", "'./tree/binary:/b'"),
@@ -407,13 +417,12 @@ TEST(test_a_root_is_described_by_its_use)
 TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
 {
     static const struct row rows[] = {
-        { "data is not sent again", .earlier = WEB("'./data:/a'"), WEB("'./data:/b'"),
+        { "data is not sent whole again", .earlier = WEB("'./data:/a'"), WEB("'./data:/b'"),
           "/b=s_data_dir,data " },
         { "however large it has become", .earlier = WEB("'./data:/a'"), WEB("'./data:/a'"),
           "/a=s_data_dir,data ", .later = { PATH_FOLDER, PATH_BYTES_MAX + 1, 1, true } },
         { "data does not turn into settings", .earlier = WEB("'./missing:/a'"),
-          WEB("'./missing:/a'"), "/a=s_missing_dir,data ", "it was missing at the first deploy",
-          .later = { PATH_FOLDER, 1, 1, false } },
+          WEB("'./missing:/a'"), "/a=s_missing_dir,data ", .later = { PATH_FOLDER, 1, 1, false } },
         { "a missing path that turns out to be a file is sent", .earlier = WEB("'./missing:/a'"),
           WEB("'./missing:/a'"), "/a=s_files/missing,settings! ",
           .later = { PATH_FILE, 1, 1, false } },
@@ -435,12 +444,8 @@ TEST(test_a_later_deploy_keeps_the_data_and_sends_the_settings)
           "/a=s_conf_dir,settings /c=image,read-only ",
           "./c is missing locally",
           { PATH_MISSING, 1, 0, false } },
-        { "or a database has appeared in them",
-          .earlier = WEB("'./conf:/a'"),
-          WEB("'./conf:/a'"),
-          "/a=s_conf_dir,settings ",
-          "now contains binary files",
-          { PATH_FOLDER, 1, 1, true } },
+        { "or a database has appeared in them", .earlier = WEB("'./conf:/a'"), WEB("'./conf:/a'"),
+          "/a=s_conf_dir,settings ", .later = { PATH_FOLDER, 1, 1, true } },
         { "which a setting overrides", .earlier = WEB("'./conf:/a'"),
           WEB("'./conf:/a'") SETTING("./conf: settings"), "/a=s_conf_dir,settings! ",
           .later = { PATH_FOLDER, 1, 1, true } },
@@ -531,6 +536,27 @@ TEST(test_the_former_name_of_a_folder_does_not_get_its_volume_again)
     EACH_ITEM (m, at(both, "services.s_web." STACK_CONTAINER ".Mounts"))
         assert_string_equal(text_at(m.value, "Source"),
                             m.index == 0 ? "s_missing_dir" : "s_missing_dir2");
+}
+
+TEST(test_a_later_deploy_compares_all_but_declared_data)
+{
+#define LATER(mount) .earlier = WEB(mount), WEB(mount)
+    static const struct row rows[] = {
+        { "settings beside a database", LATER("'./binary:/a'"), "/a=s_binary_dir,data?2 " },
+        { "a folder that is meant for data", LATER("'./data:/a'"), "/a=s_data_dir,data?3 " },
+        { "one that was missing", LATER("'./missing:/a'"), "/a=s_missing_dir,data?3 ",
+          .later = { PATH_FOLDER, 1, 1, false } },
+        { "settings in which a database has appeared", LATER("'./conf:/a'"),
+          "/a=s_conf_dir,settings?1 ", .later = { PATH_FOLDER, 1, 1, true } },
+        { "a checkout without the data", LATER("'./data:/a'"), "/a=s_data_dir,data ",
+          .later = { PATH_FOLDER, 1, 0, false } },
+        { "declared data", .earlier = WEB("'./binary:/a'"),
+          WEB("'./binary:/a'") SETTING("./binary: data"), "/a=s_binary_dir,data " },
+    };
+
+    shows_compared = true;
+    check(rows, ARRAY_LEN(rows));
+    shows_compared = false;
 }
 
 TEST(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to)
@@ -664,7 +690,7 @@ TEST(test_nested_and_recorded_paths_keep_their_places)
         { "local data in a path that was missing", AGAIN(WEB("'./missing:/a'")),
           "/a=s_missing_dir,data ", .later = { PATH_FOLDER, 1, 1, true } },
         { "what is not sent has no limit", AGAIN(WEB("'./conf:/a'")), "/a=s_conf_dir,settings ",
-          "now contains binary", .later = { PATH_FOLDER, PATH_BYTES_MAX + 1, 1, true } },
+          .later = { PATH_FOLDER, PATH_BYTES_MAX + 1, 1, true } },
         { "a setting changes the use", .earlier = WEB("'./conf:/a'"),
           WEB("'./conf:/a'") SETTING("./conf: data"), "/a=s_conf_dir,data " },
         { "or gives up the volume", .earlier = WEB("'./data:/a'"),
@@ -755,6 +781,7 @@ int main(void)
         cmocka_unit_test(test_a_later_deploy_keeps_the_data_and_sends_the_settings),
         cmocka_unit_test(test_a_volume_follows_a_folder_that_has_moved),
         cmocka_unit_test(test_the_former_name_of_a_folder_does_not_get_its_volume_again),
+        cmocka_unit_test(test_a_later_deploy_compares_all_but_declared_data),
         cmocka_unit_test(test_a_link_shares_the_volume_of_the_folder_that_it_leads_to),
         cmocka_unit_test(test_a_link_is_followed_in_a_checkout_that_lacks_its_data),
         cmocka_unit_test(test_only_a_new_stack_takes_its_reading_from_the_key),

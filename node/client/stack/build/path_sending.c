@@ -1,0 +1,326 @@
+/* Builds an image from each bind-mounted path that the user has changed, and names the changes. */
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/sys/file.h"
+#include "base/text/cluster_registry.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/stack/build/checkout.h"
+#include "node/client/stack/build/path_changes.h"
+#include "node/client/stack/build/path_images.h"
+#include "node/client/stack/build/request.h"
+#include "node/client/stack/plan/diff.h"
+#include "node/client/stack/plan/progress.h"
+
+#define NAMED_FILES_MAX 20 /* in one list; all deleted files are named */
+
+struct sending {
+    struct stack_api *api;
+    const char *repository, *source;
+    const char *path; /* as the user knows it */
+    json_t *root;
+    struct fingerprint checkout;
+    bool is_dry;
+};
+
+/* --- Images */
+
+/* Opens a temporary file, by default in /var/tmp. Many systems keep /tmp in RAM, which may be too
+ * small for the packed files. */
+FILE *stack_open_scratch_file(void)
+{
+    struct path name = path_of("%.3000s/shoal-XXXXXX", str_or(getenv("TMPDIR"), "/var/tmp"));
+    const int fd = mkstemp(name.text);
+    FILE *file;
+
+    if (fd < 0)
+        return tmpfile();
+    (void)unlink(name.text);
+    file = fdopen(fd, "w+");
+    if (file == NULL)
+        fd_close(fd);
+    return file;
+}
+
+static bool build(const struct sending *s, const struct context_path *p, const char *name)
+{
+    FILE *context = stack_open_scratch_file();
+    struct fingerprint packed;
+    struct errmsg why;
+    bool is_good = false;
+
+    if (context == NULL)
+        (void)stack_report("cannot create a temporary file: %s", strerror(errno));
+    else if (context_read_path(p, fileno(context), &packed, &why) < 0)
+        (void)stack_report("%s", why.text);
+    else if (strcmp(packed.text, strrchr(name, ':') + 1) != 0)
+        (void)stack_report("bind-mounted path %s has changed during the deploy. Stop the program "
+                           "that writes to that path, and deploy again",
+                           s->path);
+    else
+        is_good = build_request_quietly(s->api, fileno(context), name);
+    if (context != NULL)
+        (void)fclose(context); /* deletes it */
+    return is_good;
+}
+
+static bool report_unreadable(const struct errmsg *why)
+{
+    return stack_report("%s. A service bind-mounts that path, so the user who deploys the stack "
+                        "must be able to read it",
+                        why->text);
+}
+
+static bool send_image(const struct sending *s, const struct context_path *p)
+{
+    json_auto_t *name = NULL, *digest = NULL;
+    struct fingerprint fingerprint;
+    struct errmsg why;
+
+    if (context_read_path(p, -1, &fingerprint, &why) < 0)
+        return report_unreadable(&why);
+    name = json_sprintf("%s:%s", s->repository, fingerprint.text);
+    /* Reuse the last deploy's image if the files are unchanged. Look the image up by digest,
+     * because a node that fetched it from another node may lack the tag. */
+    if (stack_is_same_tag(text_at(s->root, "Image"), text_at(name, "")))
+        digest = stack_api_own_digest(s->api, text_at(s->root, "Image"));
+    if (digest != NULL)
+        return true;
+    digest = stack_api_own_digest(s->api, text_at(name, ""));
+    if (digest == NULL && !s->is_dry) {
+        stack_say(s->path, "sending");
+        if (!build(s, p, text_at(name, "")))
+            return stack_report(
+                "cannot send bind-mounted path %s to the cluster; no service was changed", s->path);
+        if ((digest = stack_api_digest(s->api, text_at(name, ""))) == NULL)
+            return stack_report(
+                "the files of bind-mounted path %s were sent to the cluster in an image, but "
+                "looking up that image afterwards failed. Deploy again. %s",
+                s->path, s->api->why);
+    }
+    spec_put(s->root, "Image",
+             digest == NULL ? json_incref(name)
+                            : json_sprintf("%s@%s", text_at(name, ""), text_at(digest, "")));
+    return s->is_dry || build_share(s->api, text_at(name, ""), digest);
+}
+
+static bool send_whole(const struct sending *s)
+{
+    json_auto_t *rules = json_pack("{s:s}", "Sender", s->checkout.text);
+
+    return send_image(s, &(struct context_path){
+                             .path = s->source, .hollow = at(s->root, "Hollow"), .rules = rules });
+}
+
+/* Adds the "Bytes" of a file of the earlier image to its entry. */
+static bool fetch_file(const struct sending *s, const char *file, json_t *entry)
+{
+    char *escaped = client_escape(s->api->client, file), *bytes = NULL;
+    json_auto_t *answer = NULL;
+    const bool is_read =
+        escaped != NULL && exit_of(stack_api_try(s->api, "GET", "images", text_at(s->root, "Image"),
+                                                 path_of("/files?content=.%.4000s", escaped).text,
+                                                 NULL, &answer)) == EXIT_OK;
+    const char *text = text_at(answer, "Content");
+    size_t len = 0;
+    const bool is_good = is_read && (bytes = malloc(strlen(text) + 1)) != NULL &&
+                         sodium_base642bin((uint8_t *)bytes, strlen(text) + 1, text, strlen(text),
+                                           NULL, &len, NULL, sodium_base64_VARIANT_ORIGINAL) == 0 &&
+                         json_object_set_new(entry, "Bytes", json_stringn_nocheck(bytes, len)) == 0;
+
+    free(bytes);
+    free(escaped);
+    return is_good ||
+           stack_report("cannot keep %s%s, which only the cluster has: %s. Copy the file "
+                        "into this checkout, and deploy again",
+                        s->path, file, s->api->why);
+}
+
+static bool send_changes(const struct sending *s, const struct path_versions *v,
+                         const json_t *changes)
+{
+    json_int_t bytes = 0;
+
+    EACH_FIELD (e, at(changes, "Packed"))
+        bytes += number_at(json_object_get(v->local, e.key), "Size");
+    if (bytes > (json_int_t)PATH_BYTES_MAX)
+        return stack_report("the changes of %s have more than %d GiB, which is too much to send "
+                            "with a deploy. Use `shoal cp`, and add `paths: {\"%s\": data}` to "
+                            "x-shoal",
+                            s->path, (int)(PATH_BYTES_MAX / GIB), s->path);
+    EACH_FIELD (e, at(changes, "Fetched")) {
+        if (number_at(e.value, "Size") > 0 && *text_at(e.value, "Digest") != '\0' &&
+            *text_at(e.value, "Link") == '\0' && !fetch_file(s, e.key, e.value))
+            return false;
+    }
+    return send_image(s, &(struct context_path){ .path = s->source,
+                                                 .hollow = at(s->root, "Hollow"),
+                                                 .packed = at(changes, "Packed"),
+                                                 .packs_git = !path_is_data(v->caution),
+                                                 .added = at(changes, "Fetched"),
+                                                 .rules = at(changes, "Rules") });
+}
+
+/* --- Output */
+
+/* Returns "./a/b, ./a/c and 7 more". */
+static struct path names_of(const struct sending *s, const json_t *files)
+{
+    const size_t count = json_array_size(files);
+    struct path all = { "" };
+    size_t i = 0;
+
+    for (; i < MIN(count, NAMED_FILES_MAX) && strlen(all.text) < 2000; i++)
+        all = path_of("%.2000s%s%.500s%.1000s", all.text, i == 0 ? "" : ", ", s->path,
+                      text_at(json_array_get(files, i), ""));
+    return i == count ? all : path_of("%.3600s and %zu more", all.text, count - i);
+}
+
+static void print_changes(const struct sending *s, const json_t *changes)
+{
+    if (at(changes, "Written") != NULL)
+        printable_printf(stdout, "~ changed in the project: %s\n",
+                         names_of(s, at(changes, "Written")).text);
+    EACH_ITEM (file, at(changes, "Deleted"))
+        printable_printf(stdout, "- file %s%s is no longer in the project, and is deleted%s\n",
+                         s->path, text_at(file.value, ""),
+                         at(s->root, "Volume") == NULL ? ""
+                                                       : " unless the application has changed it");
+}
+
+static void warn_of_unsent(const struct sending *s, const json_t *changes)
+{
+    (void)fflush(stdout);
+    if (at(changes, "Spared") != NULL && !text_is(s->root, "Use", "data"))
+        (void)stack_report("note: the cluster keeps %s, which Git ignores and this checkout lacks. "
+                           "To delete such a file, deploy once with it and then without",
+                           names_of(s, at(changes, "Spared")).text);
+    if (at(changes, "Doubted") != NULL)
+        (void)stack_report(
+            "warning: these changes are not sent, because they may come from an application that "
+            "has run in your copy of the project: %s. If they are yours, add `paths: {\"%s\": "
+            "settings}` to x-shoal, or copy single files with `shoal cp`. If no change of %s "
+            "should "
+            "ever be sent, use `data` instead of `settings`",
+            names_of(s, at(changes, "Doubted")).text, s->path, s->path);
+}
+
+/* --- Comparing */
+
+/* Without the list of the sent files, only a whole version can be sent. */
+static bool send_uncompared(const struct sending *s, const char *why)
+{
+    if (json_is_true(at(s->root, "Sends"))) {
+        const struct path had = path_of("%s", text_at(s->root, "Image"));
+
+        if (!send_whole(s))
+            return false;
+        if (!stack_is_same_tag(had.text, text_at(s->root, "Image")))
+            (void)stack_report("warning: the services lose the files of %s that your copy lacks, "
+                               "and this manager cannot list them: %s",
+                               s->path, why);
+        return true;
+    }
+    (void)stack_report(
+        "warning: no change of %s is sent, because this manager cannot list the files "
+        "that were sent before: %s. Use another or a newer manager, or `shoal cp`",
+        s->path, why);
+    return true;
+}
+
+/* An older node ignores the rules of an image: it updates no data, and takes an image for complete. */
+static bool needs_rules(const struct sending *s, const json_t *changes)
+{
+    return text_is(s->root, "Use", "data") || at(changes, "Rules.Kept") != NULL;
+}
+
+static bool send_compared(const struct sending *s, const json_t *sent)
+{
+    struct path_versions v = { .sent = sent,
+                               .checkout = s->checkout.text,
+                               .caution = (enum sent_caution)number_at(s->root, "Caution"),
+                               .is_read_only = at(s->root, "Volume") == NULL };
+    struct errmsg why;
+    json_auto_t *lacking = NULL, *ignored = NULL, *changes = NULL;
+    json_auto_t *local = checkout_list(
+        &(struct checkout_query){ s->source, at(s->root, "Hollow"), sent, path_is_data(v.caution) },
+        &why);
+
+    if (local == NULL && json_is_true(at(s->root, "Sends")))
+        return report_unreadable(&why);
+    if (local == NULL)
+        return !stack_report("warning: no change of %s is sent: %s. If only the application writes "
+                             "there, add `paths: {\"%s\": data}` to x-shoal",
+                             s->path, why.text, s->path);
+    v.local = local;
+    lacking = path_changes_lacking(&v);
+    v.ignored = ignored = checkout_ignored(s->source, lacking);
+    if ((changes = path_changes_decide(&v)) == NULL)
+        return stack_report("out of memory");
+    warn_of_unsent(s, changes);
+    if (at(changes, "Differs") == NULL)
+        return true;
+    if (at(sent, "OldNode") != NULL && needs_rules(s, changes))
+        return !stack_report("warning: the changes of %s are not sent, because node %s is too old "
+                             "to compare files. Upgrade it, or use `shoal cp`",
+                             s->path, text_at(sent, "OldNode"));
+    print_changes(s, changes);
+    return send_changes(s, &v, changes);
+}
+
+/* Spares the node from reading all files of the image. */
+static bool is_as_first_sent(const struct sending *s)
+{
+    json_auto_t *digest = NULL;
+    struct fingerprint now;
+
+    if (!json_is_true(at(s->root, "Sends")) ||
+        context_read_path(&(struct context_path){ s->source, .hollow = at(s->root, "Hollow") }, -1,
+                          &now, &(struct errmsg){ "" }) < 0 ||
+        !stack_is_same_tag(text_at(s->root, "Image"),
+                           path_of("%s:%s", s->repository, now.text).text))
+        return false;
+    digest = stack_api_own_digest(s->api, text_at(s->root, "Image"));
+    return digest != NULL;
+}
+
+static bool send_path(const struct sending *s)
+{
+    /* A fresh one does not limit the time, which a large image needs. */
+    struct stack_api patient = { .client = s->api->client };
+    const char *image = text_at(s->root, "Image");
+    json_auto_t *sent = NULL;
+    int status;
+
+    if (at(s->root, "Caution") == NULL)
+        return !json_is_true(at(s->root, "Sends")) || send_whole(s);
+    if (*image == '\0')
+        return send_compared(s, NULL);
+    if (is_as_first_sent(s))
+        return true;
+    status = stack_api_try(&patient, "GET", "images", image, "/files", NULL, &sent);
+    return status >= 0 &&
+           (exit_of(status) == EXIT_OK ? send_compared(s, sent) : send_uncompared(s, patient.why));
+}
+
+bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry)
+{
+    const struct cluster_repository repository =
+        cluster_repository_of(path_of("%s-project-files", stack).text);
+
+    EACH_FIELD (root, roots) {
+        if (!send_path(&(struct sending){ .api = api,
+                                          .repository = repository.text,
+                                          .source = root.key,
+                                          .path = text_at(root.value, "Path"),
+                                          .root = root.value,
+                                          .checkout = checkout_id(root.key),
+                                          .is_dry = is_dry }))
+            return false;
+    }
+    return true;
+}

@@ -82,7 +82,7 @@ expect_success '^no changes' shoal 1 stack deploy
 git rm -q site/old.html
 for version in 2 3; do
     echo $version | tee conf/app.conf config/app.yaml >site/index.html
-    expect_success 'the cluster keeps \./site/password, which Git ignores' shoal 1 stack deploy
+    expect_success 'the cluster keeps \./site/password, which this checkout lacks' shoal 1 stack deploy
 done
 expect_has '3 3 3 1 1 cluster index.html password' \
     'cat /site/index.html /conf/app.conf /config/app.yaml /site/password /conf/keys/a /config/history.db; busybox ls /site'

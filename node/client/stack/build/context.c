@@ -21,6 +21,7 @@
 #include "base/fields/json_each.h"
 #include "base/sys/file.h"
 #include "base/units.h"
+#include "node/client/stack/build/path_changes.h"
 #include "node/shared/object/project_files.h"
 #include "runtime/dockerfile/ignore.h"
 #include "runtime/dockerfile/recipe.h"
@@ -601,7 +602,9 @@ static int put_archive(struct walk *w)
             archive_entry_hardlink(entry) != NULL)
             rc = copy_entry(w, entry);
     }
-    return rc == 0 && status != ARCHIVE_EOF ? unreadable_archive(w) : rc;
+    if (rc == 0 && status != ARCHIVE_EOF)
+        return unreadable_archive(w);
+    return rc < 0 ? rc : put_text(w, SENT_RULES_ENTRY, "{\"Sender\":\"" PATH_SENDER_NODE "\"}");
 }
 
 int context_read_archive(int from_fd, bool is_file, int tar_fd, struct fingerprint *out,

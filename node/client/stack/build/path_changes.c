@@ -92,6 +92,12 @@ static struct digest digest_in(const json_t *entry)
     return d;
 }
 
+static bool is_spared(const struct path_versions *v, const char *path)
+{
+    return json_object_get(v->ignored, path) != NULL ||
+           (strcmp(sender_of(v, path), PATH_SENDER_NODE) == 0 && has_room_for(v, path));
+}
+
 static bool list_file(const struct path_versions *v, const char *path, struct sent_entries *list)
 {
     const json_t *was = sent_file(v, path), *now = file_in(v, v->local, path);
@@ -100,7 +106,7 @@ static bool list_file(const struct path_versions *v, const char *path, struct se
     if (e == NULL)
         return false;
     e->sent = e->volume = digest_in(was);
-    e->project = digest_in(json_object_get(v->ignored, path) != NULL ? was : now);
+    e->project = digest_in(is_spared(v, path) ? was : now);
     e->is_binary = json_is_true(at(was, "IsBinary")) || json_is_true(at(now, "IsBinary"));
     return true;
 }
@@ -275,8 +281,12 @@ json_t *path_changes_decide(const struct path_versions *v)
     const bool is_good =
         out != NULL && list_files(&d, &list) && sent_compare(&list, v->caution) == 0;
 
-    for (size_t i = 0; is_good && i < list.count; i++)
+    for (size_t i = 0; is_good && i < list.count; i++) {
+        if (list.items[i].verdict != SENT_LEAVE && v->caution != SENT_TRUSTED &&
+            text_is(v->sent, "Rules.Sender", PATH_SENDER_NODE))
+            list.items[i].verdict = SENT_DOUBT;
         follow_verdict(&d, &list.items[i]);
+    }
     sent_entries_clear(&list);
     if (!is_good)
         return NULL;

@@ -15,6 +15,10 @@
 #define PATH_RESENT_BYTES_MAX (64 * MIB)
 #define PATH_SMALL_FILE_LEN   MIB
 
+/* The sender of files that were copied from a bind mount on a node. What a checkout lacks of them stays,
+ * and its other differences are in doubt, because the node's files may be the newer ones. */
+#define PATH_SENDER_NODE "node"
+
 struct path_versions {
     const json_t *sent;  /* the answer of GET /images/NAME/files; empty if nothing was sent */
     const json_t *local; /* the project's files, in the form of its "Entries" */

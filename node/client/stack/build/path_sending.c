@@ -196,9 +196,10 @@ static void warn_of_unsent(const struct sending *s, const json_t *changes)
 {
     (void)fflush(stdout);
     if (at(changes, "Spared") != NULL && !text_is(s->root, "Use", "data"))
-        (void)stack_report("note: the cluster keeps %s, which Git ignores and this checkout lacks. "
-                           "To delete such a file, deploy once with it and then without",
-                           names_of(s, at(changes, "Spared")).text);
+        (void)stack_report(
+            "note: the cluster keeps %s, which this checkout lacks and has not sent. "
+            "To delete such a file, deploy once with it and then without",
+            names_of(s, at(changes, "Spared")).text);
     if (at(changes, "Doubted") != NULL)
         (void)stack_report(
             "warning: these changes are not sent, because they may come from an application that "

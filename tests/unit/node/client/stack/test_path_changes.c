@@ -59,6 +59,8 @@ TEST(test_a_version_has_the_users_changes_and_all_else_as_it_was)
         { "this one's", "/key=1", "", .sender = "me", .ignores = true, .differs = true },
         { "one whose folder has become a file", "/f=d /f/key=1", "/f=1", .ignores = true,
           .packed = "/f", .differs = true },
+        { "the files of a node may be newer", "/a.ini=2 /key.ini=1", "/a.ini=1",
+          .sender = PATH_SENDER_NODE, .caution = SENT_NEAR_DATA, .kept = "/a.ini/key.ini" },
         { "a commit changes nothing", "/.git=d /.git/HEAD=1", "", .is_read_only = true },
     };
 

@@ -125,6 +125,8 @@ bool stack_is_stuck(const struct store *s, const struct stack *st, wall_ns now);
 NODISCARD int stack_list_given_up(const struct store *s, const char *name, struct str_list *out);
 /* Returns stack_support.former_reading, or "". */
 const char *stack_former_reading(const struct store *s, const char *name);
+/* If the stack has no services now, returns the last ones that it had, as far as they are kept. */
+const struct stack_content *stack_former_content(const struct store *s, const char *name);
 /* If the stack has no services now, appends the names of its former services to `out`. -ENOMEM */
 NODISCARD int stack_former_services(const struct store *s, const char *name, struct str_list *out);
 /* For a removed stack, appends the names of the services whose last specs were too large to store.

@@ -199,6 +199,29 @@ static bool has_several_slots(const struct service_spec *spec)
     return (count != NULL && *count > 1) || str_map_get(&spec->labels, LABEL_AUTOSCALE_MAX) != NULL;
 }
 
+static bool is_with_number(const char *source, const char *name)
+{
+    const size_t len = strlen(name);
+
+    return strncmp(source, name, len) == 0 &&
+           source[len + strspn(source + len, "0123456789")] == '\0';
+}
+
+/* Whether `source` was generated for the same path of a service that has been renamed since. `ending`
+ * is the part of its name that the path decides. A volume that another service mounts too has come by
+ * `volumes_from` instead. */
+static bool is_inherited(const struct naming *n, const char *source, const char *ending)
+{
+    const struct str_list *taken = n->in->taken;
+    const char *stack = stack_of(n->spec), *at = strstr(source, ending);
+    size_t uses = 0;
+
+    for (size_t i = 0; taken != NULL && i < taken->count; i++)
+        uses += strncmp(taken->items[i], source, strlen(source)) == 0;
+    return uses == 1 && at != NULL && is_with_number(at, ending) &&
+           strncmp(source, stack, strlen(stack)) == 0;
+}
+
 /* Appends a template to the volume name in `m`, so that the service's replicas get separate
  * volumes: NAME, NAME-2 and so on. This is done only if Shoal generated the name for an
  * anonymous volume, because replicas must not share those. A name that the user chose is
@@ -206,10 +229,10 @@ static bool has_several_slots(const struct service_spec *spec)
 static int divide_among_slots(const struct naming *n, struct mount *m)
 {
     char name[NAME_MAX_LEN + sizeof(IMAGE_VOLUME_OF_SLOT)];
-    const size_t len = usual_name(n, str_or_empty(m->target), name);
 
-    if (!is_named(m) || strncmp(m->source, name, len) != 0 ||
-        m->source[len + strspn(m->source + len, "0123456789")] != '\0')
+    (void)usual_name(n, str_or_empty(m->target), name);
+    if (!is_named(m) ||
+        !(is_with_number(m->source, name) || is_inherited(n, m->source, name + strlen(n->owner))))
         return 0;
     (void)snprintf(name, sizeof(name), "%.255s" IMAGE_VOLUME_OF_SLOT, m->source);
     return str_set(&m->source, name);

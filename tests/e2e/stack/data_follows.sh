@@ -22,13 +22,13 @@ deploy_with() { # SOURCE [SERVICE]
 name: shop
 x-shoal: {survive: true}
 services:
-  ${2:-db}: {image: "web:1", command: [sleep, 1d], stop_signal: KILL, volumes: ["$1:/data"], deploy: {update_config: {monitor: 100ms}}}
+  ${2:-db}: {image: "web:1", command: [sleep, 1d], stop_signal: KILL, volumes: ["$1:/data", /index], deploy: {replicas: ${REPLICAS:-1}, update_config: {monitor: 100ms}}}
 YAML
     shoal 1 stack deploy -c $FILE
 }
 expect_rows() { expect_prints "$1" shoal 1 exec "shop_${2:-db}.1" busybox xargs -a /data/rows; } # ROWS [SERVICE]
 expect_exit 0 deploy_with ./data
-expect_exit 0 shoal 1 exec shop_db.1 sh -c 'echo second >>/data/rows'
+expect_exit 0 shoal 1 exec shop_db.1 sh -c 'echo second >>/data/rows; echo word >/index/words'
 
 say "-- a mistyped folder, and its correction"
 expect_success './dtaa takes the place of ./data' deploy_with ./dtaa
@@ -47,6 +47,18 @@ say "-- the file moves, and the service gets another name"
 FILE=deploy/compose.yaml
 expect_success 'shop_store takes the place of shop_db' deploy_with ../storage store
 expect_rows 'first second' store
+expect_prints word shoal 1 exec shop_store.1 cat /index/words
+
+say "-- the volumes are found again after a removal"
+expect_exit 0 shoal 1 stack rm shop
+expect_exit 0 deploy_with ../storage store
+expect_rows 'first second' store
+expect_prints word shoal 1 exec shop_store.1 cat /index/words
+
+say "-- a further replica has its own anonymous volume"
+REPLICAS=2 expect_exit 0 deploy_with ../storage store
+expect_prints word shoal 1 exec shop_store.1 cat /index/words
+expect_exit 1 shoal 1 exec shop_store.2 cat /index/words
 
 say "-- a node's folder becomes a volume, from another computer"
 mkdir -p "$WORK/2/srv" "$WORK/meals"

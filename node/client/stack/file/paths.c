@@ -14,7 +14,7 @@
  *     first and turns out to be a file; see has_appeared_as_file().
  *   - A volume follows a root that is renamed or moved; see paths_moves.c.
  *   - A new volume's name is derived from the stack's name and the path. A deploy can thus find the
- *     volume again after `stack rm`, which keeps the volumes but forgets the roots.
+ *     volume again after `stack rm`, even if the managers have forgotten the roots.
  *   - If a settings root is missing on the client, the cluster keeps the files sent earlier.
  *   - In case of doubt, a folder counts as data. */
 #include "node/client/stack/file/paths.h"
@@ -40,6 +40,7 @@ struct planner {
     json_t *binds; /* absolute path -> { "Path", "IsWritten", "Service", "Target" } */
     json_t *roots;
     bool has_failed;
+    json_t *former; /* as `record`, of the stack before its removal */
 };
 
 /* --- Names */
@@ -98,12 +99,12 @@ static json_t *words_of(const char *path)
 
 /* --- What the cluster has */
 
-static void record_container(struct planner *p, const json_t *container)
+static void record_container(json_t *record, const json_t *container)
 {
     json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
 
     EACH_ITEM (e, entries) {
-        const json_t *earlier = json_object_get(p->record, text_at(e.value, "Path"));
+        const json_t *earlier = json_object_get(record, text_at(e.value, "Path"));
 
         EACH_ITEM (m, at(container, "Mounts")) {
             if (text_is(m.value, "Target", text_at(e.value, "Target")))
@@ -113,18 +114,18 @@ static void record_container(struct planner *p, const json_t *container)
          * entries for the same path. Prefer the entry that names a volume, so that the volume is
          * not forgotten. */
         if (at(earlier, "Volume") == NULL)
-            (void)json_object_set(p->record, text_at(e.value, "Path"), e.value);
+            (void)json_object_set(record, text_at(e.value, "Path"), e.value);
     }
 }
 
-static void read_record(struct planner *p)
+static void read_record(json_t *record, const json_t *services)
 {
-    EACH_FIELD (s, p->in->services) {
+    EACH_FIELD (s, services) {
         json_auto_t *sidecars = stack_get_sidecars(s.value);
 
-        record_container(p, at(s.value, STACK_CONTAINER));
+        record_container(record, at(s.value, STACK_CONTAINER));
         EACH_ITEM (sidecar, sidecars)
-            record_container(p, at(sidecar.value, "ContainerSpec"));
+            record_container(record, at(sidecar.value, "ContainerSpec"));
     }
 }
 
@@ -410,10 +411,8 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
     spec_put(root, "Volume", json_incref(name));
     if (is_file)
         spec_put(root, "Name", json_string(slash == NULL ? path : slash + 1));
-    for (unsigned number = 2;
-         stack_get(p->in->stack, "DeclaredVolumes", text_at(root, "Volume")) != NULL ||
-         paths_is_taken(p->record, root);
-         number++)
+    paths_take_former_name(p->former, root);
+    for (unsigned number = 2; !paths_is_free(p->in->stack, p->record, p->former, root); number++)
         spec_put(root, "Volume", json_sprintf("%s%u", text_at(name, ""), number));
 }
 
@@ -683,10 +682,11 @@ static void list_hollows(const struct planner *p)
 json_t *stack_paths_decide(const struct path_planner *in)
 {
     json_auto_t *record = json_object(), *binds = json_object(), *roots = json_object(),
-                *links = NULL;
-    struct planner p = { in, text_at(in->stack, "Dir"), record, binds, roots, false };
+                *former = json_object(), *links = NULL;
+    struct planner p = { in, text_at(in->stack, "Dir"), record, binds, roots, false, former };
 
-    read_record(&p);
+    read_record(record, in->services);
+    read_record(former, at(in->stack, "Former"));
     read_binds(&p);
     links = follow_links(&p);
     EACH_FIELD (held, record)

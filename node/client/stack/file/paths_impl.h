@@ -34,7 +34,11 @@ enum path_move paths_judge_move(struct path_move_facts f);
  * mounts now to objects with a "Path". Returns false after printing an error. */
 bool paths_follow_moves(const struct path_planner *in, const json_t *binds, json_t *record);
 
-/* Whether the "Volume" and "Name" of the new `root` are those of another path, which has moved. */
-bool paths_is_taken(const json_t *record, const json_t *root);
+/* A path that has moved keeps the name of its volume, also after `stack rm`. `former` is the record of
+ * the removed stack. The first gives the new `root` the "Volume" and "Name" that its path had there.
+ * The second says whether no other path or declared volume has those of `root`. */
+void paths_take_former_name(const json_t *former, json_t *root);
+bool paths_is_free(const json_t *stack, const json_t *record, const json_t *former,
+                   const json_t *root);
 
 #endif /* NODE_CLIENT_STACK_FILE_PATHS_IMPL_H */

@@ -194,7 +194,9 @@ bool paths_follow_moves(const struct path_planner *in, const json_t *binds, json
     return true;
 }
 
-bool paths_is_taken(const json_t *record, const json_t *root)
+/* --- Names */
+
+static bool is_taken(const json_t *record, const json_t *root)
 {
     EACH_FIELD (held, record) {
         if (!text_is(root, "Path", held.key) &&
@@ -203,4 +205,21 @@ bool paths_is_taken(const json_t *record, const json_t *root)
             return true;
     }
     return false;
+}
+
+bool paths_is_free(const json_t *stack, const json_t *record, const json_t *former,
+                   const json_t *root)
+{
+    return stack_get(stack, "DeclaredVolumes", text_at(root, "Volume")) == NULL &&
+           !is_taken(record, root) && !is_taken(former, root);
+}
+
+void paths_take_former_name(const json_t *former, json_t *root)
+{
+    const json_t *held = json_object_get(former, text_at(root, "Path"));
+
+    if (at(held, "Volume") == NULL || (at(held, "Name") == NULL) != (at(root, "Name") == NULL))
+        return;
+    spec_put(root, "Volume", json_deep_copy(at(held, "Volume")));
+    spec_put(root, "Name", json_deep_copy(at(held, "Name")));
 }

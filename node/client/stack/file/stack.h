@@ -12,6 +12,7 @@
  *       "PathSettings": { PATH: "data", "settings" or "bind" },
  *       "DeclaredVolumes": { NAME: true },
  *       "VolumesFrom": { SERVICE: { SERVICE: is read-only } },
+ *       "Former": { SERVICE: SPEC },                   only from files, for a stack that was removed
  *       "ImageVolumes": { SERVICE: [ PATH ] },         only from an import, which knows what its images declare
  *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
  *

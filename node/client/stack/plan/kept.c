@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/client/stack/plan/renames.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/kept_mounts.h"
 #include "node/shared/object/slot_name.h"
@@ -285,9 +286,22 @@ static void note_changes(struct stack_plan *plan, const char *owner, const json_
     }
 }
 
+/* Returns the spec whose anonymous volumes `spec` keeps: its own, also from before `stack rm`, or that of
+ * its former name. */
+static json_t *spec_with_volumes(const struct stack_plan *plan, const json_t *spec)
+{
+    const char *name = text_at(spec, "Name");
+    json_t *held = held_spec(plan, spec), *former = stack_get(plan->wanted, "Former", name);
+
+    if (held != NULL)
+        return held;
+    return is_read_as_compose(former) ? former
+                                      : stack_find_predecessor(plan->current, plan->wanted, name);
+}
+
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared)
 {
-    json_auto_t *given = NULL, *held = NULL, *wanted = NULL;
+    json_auto_t *given = NULL, *before = NULL, *held = NULL, *wanted = NULL;
     struct str_list paths[TASK_CONTAINERS_MAX] = { { 0 } }, taken = { 0 };
     struct image_volumes in = { .taken = &taken };
     struct errmsg why = { "out of memory" };
@@ -297,7 +311,10 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
     if (!is_read_as_compose(spec))
         return true;
     given = stack_containers(spec);
-    held = stack_containers(held_spec(plan, spec));
+    before = json_deep_copy(spec_with_volumes(plan, spec));
+    if (before != NULL)
+        spec_put(before, "Name", json_string(text_at(spec, "Name")));
+    held = stack_containers(before);
     rc = list_taken(plan->wanted, &taken);
     if (rc == 0)
         rc = list_taken(plan->current, &taken);
@@ -310,7 +327,7 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
         count++;
     }
     if (rc == 0)
-        rc = rewrite(in, held_spec(plan, spec), spec, &why);
+        rc = rewrite(in, before, spec, &why);
     wanted = rc == 0 ? stack_containers(spec) : NULL;
     EACH_FIELD (c, wanted)
         note_changes(plan, c.key, json_object_get(given, c.key), json_object_get(held, c.key),

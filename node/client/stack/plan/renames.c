@@ -184,3 +184,42 @@ struct stack_successor stack_find_successor(const json_t *current, const json_t 
     }
     return found;
 }
+
+/* Whether the new service `name` is the service `left` of `current` under another name. The two may
+ * have no files in common yet, so they have to be as alike as they can be. */
+static bool continues(const json_t *current, const json_t *wanted, const char *left,
+                      const char *name)
+{
+    const json_t *a = stack_get(current, "services", left),
+                 *b = stack_get(wanted, "services", name);
+    struct stack_successor next;
+
+    if (stack_get(wanted, "services", left) != NULL ||
+        stack_get(wanted, "Inactive", left) != NULL ||
+        stack_get(current, "services", name) != NULL || !keeps_running(a) || !keeps_running(b))
+        return false;
+    next = stack_find_successor(current, wanted, left);
+    if (next.is_renamed)
+        return strcmp(next.service, name) == 0;
+    return share_an_alias(a, b) ||
+           (compare_programs(at(a, STACK_CONTAINER), at(b, STACK_CONTAINER)) == SAME_SETTINGS &&
+            likeness_needed(current, wanted, a) < SAME_SETTINGS);
+}
+
+json_t *stack_find_predecessor(const json_t *current, const json_t *wanted, const char *name)
+{
+    const char *found = NULL;
+
+    EACH_FIELD (s, at(current, "services")) {
+        if (!continues(current, wanted, s.key, name))
+            continue;
+        if (found != NULL)
+            return NULL;
+        found = s.key;
+    }
+    EACH_FIELD (s, found == NULL ? NULL : at(wanted, "services")) {
+        if (strcmp(s.key, name) != 0 && continues(current, wanted, found, s.key))
+            return NULL;
+    }
+    return found == NULL ? NULL : stack_get(current, "services", found);
+}

@@ -16,4 +16,8 @@ struct stack_successor {
 struct stack_successor stack_find_successor(const json_t *current, const json_t *wanted,
                                             const char *name);
 
+/* Returns the spec in `current` that the new service `name` of `wanted` had under its former name, or
+ * NULL if there is none or any doubt. Once `name` has its anonymous volumes, it is its successor. */
+json_t *stack_find_predecessor(const json_t *current, const json_t *wanted, const char *name);
+
 #endif /* NODE_CLIENT_STACK_PLAN_RENAMES_H */

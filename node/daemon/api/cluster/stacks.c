@@ -111,6 +111,8 @@ void handle_stack_revision(struct request *r)
         revision = stack_revision(st, number);
     if (revision != NULL && revision->state == OUTCOME_DONE)
         content = store_stack_content(store, &revision->content);
+    else if (strcmp(r->args[1], "former") == 0)
+        content = stack_former_content(store, r->args[0]);
     if (content == NULL) {
         reply_status(r, MHD_HTTP_NOT_FOUND,
                      "revision %.32s is not kept, or its deploy has not succeeded; `shoal stack "

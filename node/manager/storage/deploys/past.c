@@ -325,6 +325,17 @@ const char *stack_former_reading(const struct store *s, const char *name)
     return last.is_compose ? "compose" : last.survives ? "swarm" : "";
 }
 
+const struct stack_content *stack_former_content(const struct store *s, const char *name)
+{
+    struct states all = { 0 };
+
+    if (stack_has_services(s, name))
+        return NULL;
+    add_record(s, find_record(s, name), &all);
+    add_revisions(s, stack_named(s, name), &all);
+    return all.count == 0 ? NULL : all.items[all.count - 1].content;
+}
+
 int stack_unkept_services(const struct store *s, const char *name, struct str_list *out)
 {
     const struct stack_content *record = stack_named(s, name) == NULL ? find_record(s, name) : NULL;

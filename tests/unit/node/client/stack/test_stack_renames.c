@@ -79,10 +79,38 @@ TEST(test_which_service_takes_the_place_of_one_that_has_left_the_files)
     }
 }
 
+TEST(test_which_service_hands_its_anonymous_volumes_to_a_new_one)
+{
+#define PLAIN "old: {image: pg}"
+    static const struct {
+        bool has_predecessor;
+        const char *before, *after;
+    } rows[] = {
+        { true, PLAIN BYSTANDER, NEW("image: pg") BYSTANDER },
+        { true, OLD BYSTANDER, NEW("image: other, " ON_V) BYSTANDER },
+        { true, "old: {image: a, container_name: db}", NEW("image: b, container_name: db") },
+        { false, PLAIN, NEW("image: pg") }, /* perhaps another file of the stack */
+        { false, PLAIN BYSTANDER, NEW("image: pg, environment: [A=1]") BYSTANDER },
+        { false, PLAIN BYSTANDER, PLAIN ", " NEW("image: pg") BYSTANDER },
+        { false, PLAIN BYSTANDER, "old: {image: pg, profiles: [p]}, " NEW("image: pg") BYSTANDER },
+        { false, PLAIN BYSTANDER, NEW("image: pg") ", twin: {image: pg}" BYSTANDER },
+        { false, PLAIN ", twin: {image: pg}" BYSTANDER, NEW("image: pg") BYSTANDER },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *before = read_services(rows[i].before), *after = read_services(rows[i].after);
+
+        print_message("  %s\n", rows[i].after);
+        assert_string_equal(text_at(stack_find_predecessor(before, after, "s_new"), "Name"),
+                            rows[i].has_predecessor ? "s_old" : "");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_which_service_takes_the_place_of_one_that_has_left_the_files),
+        cmocka_unit_test(test_which_service_hands_its_anonymous_volumes_to_a_new_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,6 +6,7 @@ cd "$(dirname "$0")"
 . ../lib_volume.sh
 
 needs_mirrors
+scale_timers 10
 for i in 1 2; do disk "$WORK/$i/state" 1G ext4; done # small, so that the volumes begin small
 DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 2
@@ -85,3 +86,10 @@ say "-- a rollback does not return to that folder"
 expect_exit 0 shoal 1 exec meals_app.1 sh -c 'echo later >>/data/rows'
 expect_exit 0 shoal 1 service rollback meals_app
 expect_prints 'started last started later' shoal 1 exec meals_app.1 busybox xargs -a /data/rows
+
+say "-- the last writes of a removed stack can be fetched"
+expect_success "keeps the data of $WORK/2/srv" shoal 1 stack rm meals
+expect_exit 0 shoal 1 volume extract "$(grep -o 'meals_[^ ]*_dir' <<<"$ERR")" / -o meals.tar
+mkdir out
+tar -xf meals.tar -C out
+expect_prints 'started last started later last' xargs -a out/rows

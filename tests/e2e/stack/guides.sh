@@ -299,8 +299,15 @@ YAML
     expect_prints good cat photo.jpg
     expect_state blog-old_db 1 good
     expect_state blog_db 1 bad
+
+    guide back-to-compose
+    REPLACE='s/ busybox tar/ web:1 busybox tar/; s/blog_db:/former_db:/'
+    store last
+    run 5
+    expect_prints last cat uploads/2026/12/photo.jpg
+    expect_prints last as_user 'docker run --rm -v former_db:/db web:1 cat /db/table'
 else
-    for page in survive rewind; do leave_out_guide $page "skipped: the kernel lacks FUSE or loop devices"; done
+    for page in survive rewind back-to-compose; do leave_out_guide $page "skipped: the kernel lacks FUSE or loop devices"; done
 fi
 guides_end
 say "the guides work, after $SECONDS s"

@@ -15,6 +15,7 @@
 #include "node/client/cli/stacks/point_list.h"
 #include "node/client/cli/stacks/rewind.h"
 #include "node/client/cli/stacks/stack_cloning.h"
+#include "node/client/cli/stacks/way_out.h"
 #include "node/client/stack/file/stack.h"
 
 static const struct option_def rewind_options[] = {
@@ -197,6 +198,7 @@ static bool is_stderr_apart(void)
 static int run_extract(struct invocation *in)
 {
     const char *volume = in->args.positional[0], *output = args_text(&in->args, "output", NULL);
+    const bool may_speak = output != NULL || is_stderr_apart();
     char url[3 * PATH_MAX_LEN];
     struct found_point point;
     wall_ns time;
@@ -204,14 +206,16 @@ static int run_extract(struct invocation *in)
 
     if (!moment_of_option(&in->args, "at", &time))
         return EXIT_USAGE;
-    if (!find_point(in, time, &point))
+    if ((!args_given(&in->args, "at") &&
+         !way_out_await_last_point(in, volume, !may_speak, &time)) ||
+        !find_point(in, time, &point))
         return EXIT_ERROR;
     (void)snprintf(url, sizeof(url), "/cluster/volumes/%s/points/file?time=%s&path=%s",
                    in_url(in, volume).text, exact_time(point.time).text,
                    in_url(in, in->args.positional[1]).text);
     result = output == NULL ? container_tar_save(in->client, url, STDOUT_FILENO)
                             : container_tar_save_as(in->client, url, output, 0600);
-    if (result == EXIT_OK && (output != NULL || is_stderr_apart()))
+    if (result == EXIT_OK && may_speak)
         (void)stack_report("extracted from volume %s as of %s", volume,
                            moment_show_exactly(point.name).text);
     return result;

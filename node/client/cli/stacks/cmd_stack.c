@@ -16,6 +16,7 @@
 #include "node/client/cli/stacks/stack_files.h"
 #include "node/client/cli/stacks/stack_import.h"
 #include "node/client/cli/stacks/stack_steps.h"
+#include "node/client/cli/stacks/way_out.h"
 #include "node/client/stack/file/clone.h"
 #include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/convert.h"
@@ -573,16 +574,24 @@ static bool forget(struct stack_api *api, const char *name)
     return true;
 }
 
-bool stack_remove(struct stack_api *api, const char *name)
+/* Returns what the stack had, or NULL if not all of it is gone. The caller owns it. */
+static json_t *remove_all(struct stack_api *api, const char *name)
 {
     json_auto_t *stack = forget(api, name) ? fetch_existing(api, name) : NULL;
-    bool is_gone = stack != NULL;
+    bool is_gone = true;
 
     EACH_FIELD (objects, stack) { /* services come first */
         EACH_FIELD (m, objects.value)
             is_gone &= stack_api_remove(api, objects.key, m.key);
     }
-    return is_gone;
+    return is_gone ? json_incref(stack) : NULL;
+}
+
+bool stack_remove(struct stack_api *api, const char *name)
+{
+    json_auto_t *removed = remove_all(api, name);
+
+    return removed != NULL;
 }
 
 static int run_remove(struct invocation *in)
@@ -591,10 +600,14 @@ static int run_remove(struct invocation *in)
     int result = EXIT_OK;
 
     for (size_t i = 0; i < in->args.count; i++) {
-        if (stack_remove(&api, in->args.positional[i]))
-            (void)puts(in->args.positional[i]);
-        else
+        json_auto_t *removed = remove_all(&api, in->args.positional[i]);
+
+        if (removed == NULL) {
             result = EXIT_ERROR;
+            continue;
+        }
+        (void)puts(in->args.positional[i]);
+        way_out_print_volumes(&api, at(removed, "services"));
     }
     return result;
 }

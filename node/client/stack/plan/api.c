@@ -365,3 +365,14 @@ bool stack_api_put_service(struct stack_api *api, const json_t *spec)
     stack_drop_autoscaled(copy);
     return insert_ids(api, copy) && put_service(api, copy);
 }
+
+bool stack_task_may_write(const json_t *task)
+{
+    static const char *const ended[] = { "complete", "shutdown", "failed",
+                                         "rejected", "remove",   "orphaned" };
+
+    for (size_t i = 0; i < ARRAY_LEN(ended); i++)
+        if (text_is(task, "Status.State", ended[i]))
+            return false;
+    return *text_at(task, "NodeID") != '\0';
+}

@@ -79,4 +79,8 @@ bool stack_api_put_service(struct stack_api *api, const json_t *spec);
 /* The stack as the cluster has it; empty if it does not exist. */
 json_t *stack_api_fetch(struct stack_api *api, const char *name);
 
+/* Returns whether the task may still write to its mounts: it is assigned to a node and has not
+ * ended. Its desired state does not matter. */
+bool stack_task_may_write(const json_t *task);
+
 #endif /* NODE_CLIENT_STACK_PLAN_API_H */

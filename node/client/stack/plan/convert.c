@@ -14,19 +14,6 @@ static json_t *list_tasks(struct stack_api *api, const char *service)
     return stack_api_filter(api, "tasks", json_pack("{s:[s]}", "service", service));
 }
 
-/* Returns whether the task may still write to its mounts: it is assigned to a node and has not
- * ended. Its desired state does not matter. */
-static bool may_write(const json_t *task)
-{
-    static const char *const ended[] = { "complete", "shutdown", "failed",
-                                         "rejected", "remove",   "orphaned" };
-
-    for (size_t i = 0; i < ARRAY_LEN(ended); i++)
-        if (text_is(task, "Status.State", ended[i]))
-            return false;
-    return *text_at(task, "NodeID") != '\0';
-}
-
 /* --- Checking */
 
 /* Adds the node on which the service has its files to `places`. A job without tasks has none. */
@@ -38,7 +25,7 @@ static bool find_place(struct stack_api *api, const char *name, const json_t *sp
     if (tasks == NULL)
         return false;
     EACH_ITEM (t, tasks) {
-        if (!may_write(t.value) && !text_is(t.value, "Status.State", "complete"))
+        if (!stack_task_may_write(t.value) && !text_is(t.value, "Status.State", "complete"))
             continue;
         if (found != NULL && !text_is(found, "NodeID", text_at(t.value, "NodeID")))
             return stack_report(
@@ -155,7 +142,7 @@ static int look_for_end(struct waiter *w)
     json_auto_t *tasks = list_tasks(s->api, s->service);
 
     EACH_ITEM (t, tasks) {
-        if (may_write(t.value))
+        if (stack_task_may_write(t.value))
             return WAIT_AGAIN;
     }
     return tasks == NULL ? EXIT_ERROR : EXIT_OK;

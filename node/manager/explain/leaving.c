@@ -101,6 +101,18 @@ static void explain_tied(struct explainer *e, const struct task *t, const struct
     say(e, is_due || (to != NULL && !waits) ? WHY_MOVING : WHY_MOVE_BLOCKED, t, state, why.text);
 }
 
+static void explain_unnamed(struct explainer *e, const struct task *t,
+                            const struct replacement *state)
+{
+    struct errmsg why;
+
+    errmsg_set(&why, 0,
+               "no other node has its anonymous volume at %.200s. Copy the files that you need "
+               "with `shoal cp`; `shoal service update --force` then moves the task without them",
+               handover_unnamed_data(&e->p, t));
+    say(e, WHY_MOVE_BLOCKED, t, state, why.text);
+}
+
 static void explain_unmoved(struct explainer *e, const struct task *t)
 {
     const struct node *n = plan_get_node(&e->p, &t->node_id);
@@ -113,7 +125,7 @@ static void explain_unmoved(struct explainer *e, const struct task *t)
     if (jobs_may_finish(&e->p, e->s, t))
         say(e, WHY_MOVING, t, &state, "the job is left to finish");
     else if (handover_of(&e->p, t) == HANDOVER_STAY)
-        explain_tied(e, t, &state);
+        (task_is_tied(&e->p, t) ? explain_tied : explain_unnamed)(e, t, &state);
     else
         say(e, WHY_MOVING, t, &state, "it waits for its turn to be replaced");
 }

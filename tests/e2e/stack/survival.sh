@@ -58,7 +58,9 @@ expect_within 90 running_off 2 reader 1 1
 expect_match_within 30 ' h3$' rows 2 reader
 expect_within 60 running_off 2 front 1 1
 
-say "-- a drain is not finished while the data of such a volume is left behind"
+say "-- a drain leaves the task with such a volume running"
 expect_exit 0 shoal 2 service rm reader front
 expect_within 60 running_off 2 db 1 1
-expect_error 'last copy of an anonymous volume, which service db mounts at /declared' shoal 2 node update --availability drain --wait "$(rows 2 db | cut -d ' ' -f 2)"
+task=$(rows 2 db)
+expect_error 'no other node has its anonymous volume at /declared' shoal 2 node update --availability drain --wait "$(rows 2 db | cut -d ' ' -f 2)"
+expect_prints "$task" rows 2 db

@@ -126,47 +126,6 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
 
 /* --- Volumes without a name, such as those that an image declares */
 
-/* Returns whether the task's anonymous volumes hold data that must not be lost. Only replicated
- * services with `survive: true` are considered. The data matters in two cases:
- * - The task is running.
- * - The task has stopped on a drained node, and is still up to date. It is outdated after a forced
- *   update or a change of the container spec, which would have replaced its anonymous volumes even
- *   without the drain. */
-static bool has_present_data(const struct node *n, const struct service *s, const struct task *t)
-{
-    if (s == NULL || s->pending_delete || !service_is_to_survive(&s->spec) ||
-        service_is_job(&s->spec) || service_is_global(&s->spec) || t->status.container == NULL ||
-        t->spec.container == NULL || s->spec.task.container == NULL)
-        return false;
-    return t->status.state == TASK_RUNNING ||
-           (t->status.state == TASK_SHUTDOWN && node_is_drained(n) &&
-            t->spec.force_update == s->spec.task.force_update &&
-            fields_equal(&task_container_type, t->spec.container, s->spec.task.container));
-}
-
-static bool is_cache_at(const struct mount_list *mounts, const char *path)
-{
-    for (size_t i = 0; i < mounts->count; i++)
-        if (strcmp(str_or_empty(mounts->items[i].target), path) == 0)
-            return mounts->items[i].read_only || mount_is_cache(&mounts->items[i]);
-    return false;
-}
-
-/* Returns the mount path of one of the task's anonymous volumes, or NULL if there is none. Caches
- * and read-only mounts are ignored. The path is unknown for a sidecar's volume, and on a node with
- * an older Shoal. The result is then a description to print in place of the path. */
-static const char *unnamed_path(const struct task *t)
-{
-    const struct container_status *status = t->status.container;
-
-    for (size_t i = 0; i < status->volumes.count; i++)
-        if (!is_cache_at(&t->spec.container->mounts, status->volumes.items[i].key))
-            return status->volumes.items[i].key;
-    return status->sidecar_has_volumes || (status->has_volumes && status->volumes.count == 0)
-               ? "a VOLUME path of its image"
-               : NULL;
-}
-
 static void find_unnamed_volumes(const struct search *q)
 {
     struct store_iter it;
@@ -176,8 +135,7 @@ static void find_unnamed_volumes(const struct search *q)
     STORE_EACH_OF_NODE (&it, q->store, &q->node->id, t) {
         const struct service *s = store_service(q->store, &t->service_id);
         struct last_copy copy = { .kind = LAST_COPY_OF_VOLUME,
-                                  .name =
-                                      has_present_data(q->node, s, t) ? unnamed_path(t) : NULL };
+                                  .name = task_unnamed_data(q->node, s, t) };
 
         if (copy.name == NULL)
             continue;

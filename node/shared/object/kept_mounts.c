@@ -68,9 +68,9 @@ static bool must_carry(const struct carrying *c, const struct project_file_list 
 
     if (!mount_is_named_volume(m))
         return false;
-    if (file_at(files, m->target) != NULL)
-        return old != NULL ? old->type == MOUNT_BIND
-                           : is_inside_converted(files, earlier, m->target);
+    if (file_at(files, m->target) != NULL &&
+        (old != NULL ? old->type == MOUNT_BIND : is_inside_converted(files, earlier, m->target)))
+        return true;
     return c->was_swarm && image_volumes_is_name(m->source) &&
            (old == NULL || (old->type == MOUNT_VOLUME && str_is_empty(old->source)));
 }

@@ -93,3 +93,19 @@ expect_exit 0 shoal 1 volume extract "$(grep -o 'meals_[^ ]*_dir' <<<"$ERR")" / 
 mkdir out
 tar -xf meals.tar -C out
 expect_prints 'started last started later last' xargs -a out/rows
+
+say "-- a conversion keeps what is in the volume of an image"
+mkdir "$WORK/notes"
+cd "$WORK/notes"
+printf '%s\n' 'FROM web:1' 'VOLUME /declared' >Dockerfile
+echo 'services: {app: {build: ., command: [sleep, 1d], stop_signal: KILL, volumes: [/other], deploy: {update_config: {monitor: 100ms}}}}' >compose.yaml
+expect_notes() { expect_prints "$(printf '%s\n' a b)" shoal 1 exec notes_app.1 cat /declared/note /other/note; }
+expect_exit 0 shoal 1 stack deploy
+expect_exit 0 shoal 1 exec notes_app.1 sh -c 'echo a >/declared/note; echo b >/other/note'
+echo 'x-shoal: {survive: true}' >>compose.yaml
+expect_success 'notes_app:/declared keeps its files' shoal 1 stack deploy --as-compose
+expect_notes
+expect_exit 0 shoal 1 stack rollback notes
+expect_notes
+expect_exit 0 shoal 1 stack deploy
+expect_notes

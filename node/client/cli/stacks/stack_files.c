@@ -15,6 +15,7 @@
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/plan/convert.h"
 #include "node/client/stack/plan/reading.h"
+#include "node/client/stack/plan/unnamed.h"
 
 #ifdef __APPLE__
 extern char **environ;
@@ -150,7 +151,8 @@ static void note_real_path(const char *dir, const char *source, const json_t *ro
 static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *services,
                           bool is_dry, bool converts, json_t **out_stopped)
 {
-    json_auto_t *roots = NULL, *writers = NULL;
+    json_auto_t *roots = NULL, *writers = NULL, *unnamed = NULL;
+    const char *name = text_at(wanted, "Name");
 
     if (at(wanted, "Dir") == NULL)
         return !converts ||
@@ -166,13 +168,18 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
         print_new_path(root.value);
         note_real_path(text_at(wanted, "Dir"), root.key, root.value);
     }
-    *out_stopped = is_dry ? NULL : json_incref(writers);
-    if (!is_dry && (!stack_convert_stop(api, writers) ||
-                    !stack_fetch_paths(api, text_at(wanted, "Name"), roots)))
+    if (converts && (unnamed = stack_unnamed_find(api, wanted, services, writers)) == NULL)
         return false;
-    if (!stack_send_paths(api, text_at(wanted, "Name"), roots, is_dry))
+    EACH_FIELD (root, unnamed)
+        printable_printf(stdout, "note: the anonymous volume %s keeps its files\n", root.key);
+    *out_stopped = is_dry ? NULL : json_incref(writers);
+    if (!is_dry && (!stack_convert_stop(api, writers) || !stack_fetch_paths(api, name, roots) ||
+                    !stack_fetch_paths(api, name, unnamed)))
+        return false;
+    if (!stack_send_paths(api, name, roots, is_dry))
         return false;
     stack_paths_apply(wanted, roots);
+    stack_unnamed_apply(wanted, unnamed);
     if (json_object_size(services) == 0 || converts)
         (void)puts("note: unlike under Compose, files outside volumes are lost when a task is "
                    "restarted or replaced. Also, a service's name resolves to a virtual IP instead "

@@ -92,11 +92,10 @@ bool stack_fetch_paths(struct stack_api *api, const char *stack, json_t *roots)
             continue;
         stack_say(text_at(root.value, "Path"), "copying from its node");
         if (!fetch(api, repository.text, root.value))
-            return stack_report("cannot copy %s on node %s into a volume, so service %s keeps its "
-                                "bind mount. Run this command on that node instead",
-                                text_at(root.value, "From.Source"),
-                                text_at(root.value, "From.Node"),
-                                text_at(root.value, "From.Service"));
+            return stack_report(
+                "cannot copy %s on node %s into a new volume, so service %s stays as it was",
+                text_at(root.value, "From.Source"), text_at(root.value, "From.Node"),
+                text_at(root.value, "From.Service"));
     }
     return true;
 }

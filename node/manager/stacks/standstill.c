@@ -1,6 +1,7 @@
-/* Finds the services of a stack that will not run unless somebody acts: those that fit on no node, and
- * those whose restart policy has given up. */
+/* Finds the services of a stack that will not run unless somebody acts: those that fit on no node,
+ * those whose restart policy has given up, and those that were left suspended. */
 #include "node/manager/orchestrator/service.h"
+#include "node/manager/orchestrator/suspended.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/stacks/impl.h"
@@ -49,7 +50,7 @@ static bool has_given_up(const struct store *store, const struct service *s)
     STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
         if (is_given_up(s, t))
             return true;
-    return false;
+    return service_is_suspended(s);
 }
 
 int stack_list_given_up(const struct store *s, const char *name, struct str_list *out)

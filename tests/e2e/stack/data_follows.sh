@@ -87,12 +87,21 @@ expect_exit 0 shoal 1 exec meals_app.1 sh -c 'echo later >>/data/rows'
 expect_exit 0 shoal 1 service rollback meals_app
 expect_prints 'started last started later' shoal 1 exec meals_app.1 busybox xargs -a /data/rows
 
+say "-- a deploy starts a service that an interrupted conversion has left suspended"
+expect_exit 0 deploy_meals "$WORK/2/srv: data"
+expect_exit 0 api 1 POST /services/meals_app/suspend
+has_stopped() { api 1 GET /tasks | holds 'all(.Status.State != "running" or (.Spec | tostring | contains("meals") | not))'; }
+expect_within 60 has_stopped
+expect_success 'was left stopped' deploy_meals "$WORK/2/srv: data"
+expect_running 1 meals_app 1
+
 say "-- the last writes of a removed stack can be fetched"
+expect_exit 0 shoal 1 exec meals_app.1 sh -c 'echo final >/data/rows'
 expect_success "keeps the data of $WORK/2/srv" shoal 1 stack rm meals
 expect_exit 0 shoal 1 volume extract "$(grep -o 'meals_[^ ]*_dir' <<<"$ERR")" / -o meals.tar
 mkdir out
 tar -xf meals.tar -C out
-expect_prints 'started last started later last' xargs -a out/rows
+expect_prints 'final last' xargs -a out/rows
 
 say "-- a conversion keeps what is in the volume of an image"
 mkdir "$WORK/notes"

@@ -153,7 +153,8 @@ static void plan_restarts(struct stack_plan *plan, const struct str_list *given_
             json_object_get(plan->changed, given_up->items[i]) == NULL)
             (void)json_object_set_new(
                 plan->changed, given_up->items[i],
-                json_pack("[s]", "a task has failed for good, and is started again"));
+                json_pack("[s]",
+                          "a task has failed for good or was left stopped, and is started again"));
 }
 
 static bool show_plan(struct stack_api *api, struct stack_plan *plan,

@@ -127,4 +127,7 @@ for file in refused.yaml refused_build.yaml; do
 done
 expect_exit 0 shoal 1 stack diff -c "$FILES/uncompared.yaml" other
 expect_absent uncompared.yaml echo "$ERR"
+
+say "-- edits, writes and deploys"
+. "$FILES/edits.sh"
 say "Compose and Shoal agree"

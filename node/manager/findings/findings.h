@@ -451,6 +451,12 @@
     F(FINDING_STACK_BACKUP_FAILS, "stack_backup", SEVERITY_WARNING, \
       "The backups of a stack fail or are overdue.", \
       "`shoal stack backup {STACK}` tries again, and shows the whole error") \
+    F(FINDING_STACK_BACKUP_REMARK, "stack_backup", SEVERITY_NOTE, \
+      "The last backup of a stack has succeeded, with a remark about its repository.", \
+      "`shoal stack trial {STACK}` tests that backup") \
+    F(FINDING_STACK_BACKUP_RIVAL, "stack_backup", SEVERITY_WARNING, \
+      "Two clusters back up one stack to the same repository.", \
+      "in the cluster that is a rehearsal or was replaced, remove the stack or change its `repository`") \
     F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
       "A stack's new backup settings (repository, password or credentials) do not work.", \
       "correct the backup settings and deploy the stack again; the deploy shows the whole error") \

@@ -41,7 +41,9 @@ FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
     /* The spec of the HTTPS proxy, if the proxy serves this stack. */                             \
     X(S, 11, OPT, service_spec, proxy, "Proxy", OPTIONAL)                                          \
     X(S, 12, STR, LEN(SAVED_CERTIFICATES_LEN_MAX), certificates, "Certificates", SECRET(OPTIONAL)) \
-    X(S, 13, LIST_STR, COUNT(STACK_PARTS_MAX), omissions, "Omissions", OPTIONAL) /* sentences */
+    X(S, 13, LIST_STR, COUNT(STACK_PARTS_MAX), omissions, "Omissions", OPTIONAL) /* sentences */   \
+    /* The services that had run to their end, and that a restore must not run again. */           \
+    X(S, 14, LIST_STR, COUNT(STACK_SERVICES_MAX), completed, "Completed", OPTIONAL)
 FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
 
 /* Decodes a manifest and validates it, including the rules that STACK_MANIFEST_FIELDS cannot
@@ -72,7 +74,9 @@ NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out
     /* snapshot to restore. In other requests it is empty. */                                      \
     X(S, 11, STR, LEN(64), trial_of, NULL, OPTIONAL)                                               \
     /* If the stack exists, only the data of its volumes is replaced. */                           \
-    X(S, 12, BOOL, ANY, replaces, "Replace", OPTIONAL)
+    X(S, 12, BOOL, ANY, replaces, "Replace", OPTIONAL)                                             \
+    /* Of a damaged backup, all that can be read is restored. */                                   \
+    X(S, 13, BOOL, ANY, skips_damaged, "SkipDamaged", OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 
 /* Validates the address of the backup repository, and the fields that depend on its kind:

@@ -107,14 +107,20 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     /* Identifies the last successful backup. It is the ID of the restic snapshot in which the */ \
     /* leader saved the stack's specs. */                                                         \
     X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                        \
-    X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)
+    X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)                                       \
+    /* What the last successful backup has to say, in fixed words. */                             \
+    X(S, 13, STR, LEN(BACKUP_ERROR_MAX), remark, "Remark", OPTIONAL)                              \
+    /* The time of a backup that another cluster has made between the last two of this one. */    \
+    X(S, 14, TIME, ANY, rival_at, "OtherClusterAt", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 
 /* The volumes that a restore downloads from a backup before it starts any service. */
 #define STACK_FETCH_FIELDS(X, S)                                                     \
     X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)                          \
     X(S, 2, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL) \
-    X(S, 3, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))
+    X(S, 3, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))         \
+    X(S, 4, BOOL, ANY, skips_damaged, NULL, OPTIONAL)                                \
+    X(S, 5, LIST_STR, COUNT(SAVED_VOLUMES_MAX), completed, NULL, OPTIONAL) /* as in the manifest */
 FIELDS_STRUCT(stack_fetch, STACK_FETCH_FIELDS);
 
 #endif /* NODE_SHARED_OBJECT_STACK_BACKUPS_H */

@@ -109,6 +109,7 @@ FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
     X(S, 13, STRUCT, backup_part, part, NULL, OPTIONAL)                                          \
     /* of a mirrored volume: changes with each rewind, and not with a failover */                \
     X(S, 14, ID, ANY, lineage, NULL, OPTIONAL)                                                   \
+    X(S, 15, BOOL, ANY, skips_damaged, NULL, OPTIONAL) /* a fetch takes what can be read */      \
     /* only their tasks may run the hook; none: any container, as for an admin's own hook */     \
     X(S, 12, LIST_ID, COUNT(HOOK_SERVICES_MAX), hook_services, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
@@ -197,7 +198,11 @@ FIELDS_STRUCT(restored_copy, RESTORED_COPY_FIELDS);
     X(S, 14, STR, LEN(BACKUP_ERROR_MAX), restored_with, "RestoredWith", OPTIONAL) /* names */      \
     X(S, 15, STRUCT, trial_record, trial, "Trial", OPTIONAL)                                       \
     X(S, 16, STRUCT, restored_copy, restored_as, "RestoredAs", OPTIONAL)                           \
-    X(S, 17, ID, ANY, expiring, NULL, OPTIONAL) /* the restore whose replaced data may go */
+    X(S, 17, ID, ANY, expiring, NULL, OPTIONAL) /* the restore whose replaced data may go */       \
+    /* What the last backup has to say although it has succeeded, in fixed words. */               \
+    X(S, 18, STR, LEN(BACKUP_ERROR_MAX), remark, "Remark", OPTIONAL)                               \
+    /* The files that the last restore could not read from a damaged backup. */                    \
+    X(S, 19, STR, LEN(BACKUP_ERROR_MAX), skipped, "Skipped", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
 
 /* The body of the API's requests. */
@@ -208,7 +213,8 @@ FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
     X(S, 4, BOOL, ANY, replaces, "Replace", OPTIONAL)             \
     X(S, 5, BOOL, ANY, is_off, "Off", OPTIONAL)                   \
     X(S, 6, STR, LEN(253), as, "As", OPTIONAL)                    \
-    X(S, 7, BOOL, ANY, expires, "ExpireReplaced", OPTIONAL)
+    X(S, 7, BOOL, ANY, expires, "ExpireReplaced", OPTIONAL)       \
+    X(S, 8, BOOL, ANY, skips_damaged, "SkipDamaged", OPTIONAL)
 FIELDS_STRUCT(backup_request, BACKUP_REQUEST_FIELDS);
 
 /* What every role may see of an error or a complaint: the node, and the cause in fixed words. A node's

@@ -198,6 +198,8 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     X(S, 16, STR, LEN(COPY_ERROR_MAX), complaint, NULL, OPTIONAL) /* why restic tries again */ \
     /* If the mirrored volume is too small: the size that it needs. */                         \
     X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL)                                            \
+    /* After a success: the `remark` of a backup, or what a fetch has `skipped`. */            \
+    X(S, 51, STR, LEN(COPY_ERROR_MAX), remark, NULL, OPTIONAL)                                 \
     X(S, 41, ENUM, barrier, reached, NULL, OPTIONAL)                                           \
     X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)

@@ -102,6 +102,57 @@ int text_decode(struct slice bytes, struct buf *out, enum text_encoding *encodin
     return rc == 0 ? buf_append_byte(out, 0) : rc;
 }
 
+/* --- Keys */
+
+static bool is_blank(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r';
+}
+
+static void trim_lines(struct buf *text, size_t start)
+{
+    size_t len = start;
+
+    for (size_t i = start; i < text->len; i++) {
+        const uint8_t byte = text->ptr[i];
+
+        while (byte == '\n' && len > start && is_blank(text->ptr[len - 1]))
+            len--;
+        if (len > start || !(byte == '\n' || is_blank(byte)))
+            text->ptr[len++] = byte;
+    }
+    while (len > start && (text->ptr[len - 1] == '\n' || is_blank(text->ptr[len - 1])))
+        len--;
+    text->len = len;
+}
+
+int text_decode_key(struct slice bytes, struct buf *out)
+{
+    const enum order order = order_of(bytes);
+    const size_t start = out->len,
+                 mark = bytes.len >= 3 && memcmp(bytes.ptr, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+    int rc = order == ORDER_NONE ? ERR_MALFORMED : decode_utf16(bytes, order, out);
+    const bool is_wide = rc == 0;
+
+    if (rc == ERR_MALFORMED) {
+        out->len = start;
+        rc = bytes.len == 0 ? 0 : buf_append(out, bytes.ptr + mark, bytes.len - mark);
+    }
+    trim_lines(out, start);
+    return rc < 0 ? rc : is_wide;
+}
+
+bool text_ends_line(struct slice start)
+{
+    const enum order order = start.len < 2 ? ORDER_NONE : order_of(slice_of(start.ptr, 2));
+
+    if (order != ORDER_NONE)
+        return start.len % 2 == 0 && unit_at(start, start.len - 2, order) == '\n';
+    return start.len > 0 && start.ptr[start.len - 1] == '\n';
+}
+
+/* --- Shells */
+
 void text_put_shell_word(struct buf *out, const char *text)
 {
     buf_put_byte(out, '\'');

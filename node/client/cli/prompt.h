@@ -7,7 +7,11 @@
 /* True with the option --yes, or if the user agrees at a terminal. */
 bool prompt_confirm(const struct invocation *in, const char *question);
 
-/* One line of standard input; a terminal shows `label` and does not echo. False: end of input. */
+/* The first line of standard input that is not empty, as text_decode_key() reads it. False: there
+ * was no input. */
+bool prompt_read_key(char *out, int len);
+
+/* The same; a terminal shows `label` and does not echo. */
 bool prompt_secret(const char *label, char *out, int len);
 
 #endif /* NODE_CLIENT_CLI_PROMPT_H */

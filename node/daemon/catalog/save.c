@@ -242,7 +242,7 @@ int catalog_save(struct catalog_job *j)
 {
     struct backup_history catalog = { 0 }, *h;
     struct set_history volumes = { 0 };
-    int rc = RESTIC_PROBE(&j->restic, "unlock"); /* `unlock` removes only stale locks */
+    int rc = restic_unlock(&j->restic);
 
     if (rc == ERR_NOT_FOUND)
         errmsg_prefix(

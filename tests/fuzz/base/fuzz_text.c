@@ -1,10 +1,22 @@
 /* Numbers stay within their bounds, and the parts of a text within the text. */
 #include "base/check.h"
+#include "base/text/encoding.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "base/text/reference.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
+
+static void check_key(struct slice bytes)
+{
+    struct buf key;
+
+    buf_init(&key, 2 * bytes.len);
+    if (text_decode_key(bytes, &key) >= 0 && key.len > 0)
+        CHECK(key.ptr[0] != '\n' && key.ptr[key.len - 1] != '\n');
+    (void)text_ends_line(bytes);
+    buf_deinit(&key);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
@@ -17,6 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 
     if (len == 0 || len >= sizeof(text))
         return 0;
+    check_key(slice_of(data, len));
     memcpy(text, data, len);
     if (parse_uint(text, 1, 1000, &n))
         CHECK(n >= 1 && n <= 1000 && parse_size(text, &last) && last == n);

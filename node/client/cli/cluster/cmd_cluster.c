@@ -226,7 +226,6 @@ static int run_join(struct invocation *in)
         (void)fputs("shoal: join: no token on standard input\n", stderr);
         return EXIT_USAGE;
     }
-    token[strcspn(token, "\r\n")] = '\0';
     if (!from_input && !args_given(&in->args, "token")) {
         (void)fputs(
             "shoal: join: --token is required; `shoal token worker` on a manager prints it\n",
@@ -526,7 +525,6 @@ static int run_unlock(struct invocation *in)
         (void)fputs("shoal: unlock: no key on standard input\n", stderr);
         return EXIT_USAGE;
     }
-    key[strcspn(key, "\r\n")] = '\0';
     body = json_pack("{s:s}", "UnlockKey", key);
     return exit_of(call(in, "POST", body, NULL, "/swarm/unlock"));
 }

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/text/encoding.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/client/destination.h"
 #include "node/client/cli/client/operation_wait.h"
@@ -15,7 +16,6 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/spec/moment.h"
-#include "node/client/cli/spec/text_file.h"
 #include "node/client/cli/stacks/rewind.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/shared/https/proxy.h"
@@ -95,8 +95,7 @@ static int run_trial(struct invocation *in)
 /* --- Building the request. A function that returns false has printed the error. */
 
 /* Reads the backup repository's password from --password-file or a prompt. The file is passed on
- * unchanged, just as the password secret was when the backups were made. A trailing newline does no
- * harm, because restic, the backup program, trims the password itself. */
+ * unchanged, just as the password secret was when the backups were made. The manager decodes it. */
 static bool read_password(const struct args *a, struct bytes *out)
 {
     const char *path = args_text(a, "password-file", NULL);
@@ -121,24 +120,19 @@ static bool read_password(const struct args *a, struct bytes *out)
            stack_report("the repository's password is empty; give it with --password-file");
 }
 
-/* Reads the backup repository's credentials from `path`. Carriage returns and NULs are dropped,
- * because ssh would refuse a key whose line endings were changed, for example by a password
- * manager. */
+/* The file is decoded here, because a manager before 0.16 would not do that. */
 static bool read_credentials(const char *path, struct bytes *out)
 {
-    enum text_encoding encoding;
-    struct buf text;
-    size_t len = 0;
+    struct buf raw, key;
     int rc;
 
-    buf_init(&text, SECRET_DATA_LEN_MAX);
-    rc = text_file_read(path, &text, &encoding);
-    for (size_t i = 0; i < text.len; i++)
-        if (text.ptr[i] != '\r' && text.ptr[i] != '\0')
-            text.ptr[len++] = text.ptr[i];
-    if (rc == 0)
-        rc = bytes_set(out, slice_of(text.ptr, len));
-    buf_wipe(&text);
+    buf_init(&raw, SECRET_DATA_LEN_MAX);
+    buf_init(&key, SECRET_DATA_LEN_MAX);
+    rc = file_read(AT_FDCWD, path, &raw);
+    if (rc == 0 && (rc = text_decode_key(buf_slice(&raw), &key)) >= 0)
+        rc = bytes_set(out, buf_slice(&key));
+    buf_wipe(&raw);
+    buf_wipe(&key);
     return rc == 0 || stack_report("--credentials-file %s: %s", path, err_text(rc));
 }
 

@@ -6,6 +6,7 @@
 #include "base/sys/clock.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/prompt.h"
 #include "node/client/cli/spec/moment.h"
 
 #define RECEIVERS "/notify/receivers"
@@ -43,23 +44,13 @@ static const char *type_of(const char *url)
     return "webhook";
 }
 
-/* A file that an editor has saved may begin with a byte order mark. */
-static const char *read_url(char *line, int cap)
-{
-    if (fgets(line, cap, stdin) == NULL)
-        return "";
-    line += strspn(line, "\xef\xbb\xbf \t");
-    for (size_t len = strlen(line); len > 0 && strchr(" \t\r\n", line[len - 1]) != NULL; len--)
-        line[len - 1] = '\0';
-    return line;
-}
-
 static int run_add(struct invocation *in)
 {
     char line[8192];
     const char *name = in->args.positional[0];
-    const char *url = strcmp(in->args.positional[1], "-") == 0 ? read_url(line, sizeof(line))
-                                                               : in->args.positional[1];
+    const char *url = strcmp(in->args.positional[1], "-") != 0 ? in->args.positional[1]
+                      : prompt_read_key(line, sizeof(line))    ? line
+                                                               : "";
     const char *type = args_text(&in->args, "type", type_of(url));
     json_auto_t *body =
         json_pack("{s:s,s:s,s:s,s:s,s:s}", "Name", name, "URL", url, "Type", type, "From",

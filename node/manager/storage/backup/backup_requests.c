@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/encoding.h"
 #include "base/time/cron.h"
 #include "base/unconst.h"
 #include "node/manager/plan/nodes.h"
@@ -34,10 +35,17 @@ static int check_s3_credentials(const struct plan *p, const char *name, struct e
 {
     const struct secret *s = object_secret(store_find_name(p->store, OBJECT_SECRET, name));
     struct s3_credentials keys;
+    struct buf text;
+    int rc;
 
-    return s == NULL || s->spec.data.len == 0
-               ? 0
-               : s3_credentials_parse(name, bytes_slice(&s->spec.data), &keys, why);
+    if (s == NULL || s->spec.data.len == 0)
+        return 0;
+    buf_init(&text, 2 * s->spec.data.len);
+    rc = text_decode_key(bytes_slice(&s->spec.data), &text);
+    if (rc >= 0)
+        rc = s3_credentials_parse(name, buf_slice(&text), &keys, why);
+    buf_wipe(&text);
+    return rc;
 }
 
 static int check_schedule(const struct plan *p, const char *schedule, struct errmsg *why)

@@ -318,7 +318,7 @@ static int save(struct copy *c, const struct restic *r)
 {
     const struct backup_settings *s = &c->report.command.backup->settings;
     struct point_view view = { 0 };
-    int rc = RESTIC_PROBE(r, "unlock");
+    int rc = restic_unlock(r);
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
         return errmsg_prefix(&c->job.errmsg, rc,

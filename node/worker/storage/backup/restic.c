@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/sys/process.h"
+#include "base/text/encoding.h"
 #include "base/text/parse.h"
 #include "node/shared/object/text/s3_credentials.h"
 #include "node/shared/object/volume_copy.h"
@@ -73,18 +74,55 @@ static int s3_file(const char *name, struct slice secret, struct errmsg *why)
     return rc;
 }
 
-/* Writes the SSH key to an in-memory file. Carriage returns are stripped, because ssh rejects a
- * key with CRLF line endings. */
-static int ssh_key_file(struct slice key)
+static int credentials_file(const struct restic *r, const char *name, struct slice secret)
 {
     struct buf text;
     int rc;
 
-    buf_init(&text, key.len + 1);
-    for (size_t i = 0; i < key.len; i++)
-        if (key.ptr[i] != '\r')
-            buf_put_byte(&text, key.ptr[i]);
-    rc = buf_error(&text) < 0 ? buf_error(&text) : memory_file("", buf_slice(&text));
+    buf_init(&text, 2 * secret.len + 1);
+    rc = text_decode_key(secret, &text);
+    if (rc >= 0)
+        rc = r->kind == REPOSITORY_S3 ? s3_file(name, buf_slice(&text), &r->job->errmsg)
+                                      : memory_file("", buf_slice(&text));
+    buf_wipe(&text);
+    return rc;
+}
+
+/* restic decodes UTF-16 only after a byte-order mark, and then reads a byte that is left over as
+ * U+FFFD. That is done here, because `key add` of restic 0.14 decodes nothing. */
+static int former_password_file(struct slice wide)
+{
+    enum text_encoding encoding;
+    struct buf text;
+    int rc;
+
+    if (memcmp(wide.ptr, "\xff\xfe", 2) != 0 && memcmp(wide.ptr, "\xfe\xff", 2) != 0)
+        return memory_file("", wide);
+    buf_init(&text, 2 * wide.len + 4);
+    rc = text_decode(wide, &text, &encoding);
+    if (rc == 0) {
+        text.len--; /* the NUL */
+        rc = buf_append_str(&text, "\xef\xbf\xbd");
+    }
+    if (rc == 0)
+        rc = memory_file("", buf_slice(&text));
+    buf_wipe(&text);
+    return rc;
+}
+
+/* Any other password than one in UTF-16 is passed on as it is, and restic trims it. */
+static int open_passwords(struct restic *r, struct slice secret)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, 2 * secret.len + 1);
+    rc = text_decode_key(secret, &text);
+    if (rc == 1)
+        rc = r->former_password_fd = former_password_file(secret);
+    if (rc >= 0)
+        rc = r->password_fd =
+            memory_file("", r->former_password_fd < 0 ? secret : buf_slice(&text));
     buf_wipe(&text);
     return rc;
 }
@@ -113,16 +151,16 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
     *r = (struct restic){ .job = bg,
                           .dir = dir,
                           .repository = repository_of(s->repository, volume),
-                          .password_fd = memory_file("", password),
+                          .password_fd = -1,
+                          .former_password_fd = -1,
                           .credentials_fd = -1,
                           .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
     rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
     if (rc < 0)
         return rc;
-    r->credentials_fd = r->kind == REPOSITORY_S3
-                            ? s3_file(str_or_empty(s->credentials), credentials, &bg->errmsg)
-                            : ssh_key_file(credentials);
-    rc = MIN(r->password_fd, MIN(r->credentials_fd, r->host_key_fd));
+    r->credentials_fd = credentials_file(r, str_or_empty(s->credentials), credentials);
+    rc = open_passwords(r, password);
+    rc = MIN(rc, MIN(r->credentials_fd, r->host_key_fd));
     if (rc < 0)
         return rc == ERR_INVALID
                    ? rc
@@ -136,7 +174,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
 
 void restic_close(struct restic *r)
 {
-    const int fds[] = { r->password_fd, r->credentials_fd, r->host_key_fd };
+    const int fds[] = { r->password_fd, r->former_password_fd, r->credentials_fd, r->host_key_fd };
 
     for (size_t i = 0; i < ARRAY_LEN(fds); i++)
         fd_close(fds[i]);
@@ -255,6 +293,7 @@ struct run {
     const struct disk_limit *min_free; /* only of a restore */
     bool is_look;                      /* the first at the repository, which has a time limit */
     bool was_stopped;                  /* for that limit */
+    enum restic_cause cause;           /* of its failure */
     int errors_fd;
     off_t errors_len; /* that `errors` has read */
     struct restic_output errors;
@@ -324,17 +363,16 @@ static int explain(struct run *run, int status)
     const char *proxy = run->is_look ? proxy_advice(run->restic) : "";
     int code = !run->was_stopped && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     struct errmsg *f = &run->restic->job->errmsg;
-    enum restic_cause cause;
 
     if (!run->was_stopped)
         read_errors(run);
-    cause = restic_output_end(&run->errors, code, &words);
+    run->cause = restic_output_end(&run->errors, code, &words);
     if (code == EXIT_NOT_FOUND)
         return errmsg_set(f, -ENOENT, "restic is not installed; install the package restic");
     /* From restic 0.19 on, `forget` fails with this code too. */
     if (code == EXIT_INCOMPLETE && strcmp(run->args[0], "backup") == 0)
         return errmsg_set(f, -ENODATA, "restic could not read all files: %s", words);
-    switch (cause) {
+    switch (run->cause) {
     case RESTIC_WRONG_PASSWORD:
         return errmsg_set(f, ERR_FORBIDDEN,
                           "wrong password for repository %.400s; name the secret that it was made "
@@ -372,7 +410,7 @@ static int explain(struct run *run, int status)
                       str_or(words, "restic was killed"));
 }
 
-static int perform(struct run *run, struct buf *output)
+static int perform_once(struct run *run, struct buf *output)
 {
     const struct restic *r = run->restic;
     int output_fd = output == NULL ? -1 : memory_file("", slice_of("", 0)), status = 0, rc;
@@ -399,6 +437,23 @@ static int perform(struct run *run, struct buf *output)
     return rc;
 }
 
+static int perform(struct run *run, struct buf *output)
+{
+    const struct run fresh = *run;
+    struct restic former = *run->restic; /* borrows */
+    int rc = perform_once(run, output);
+
+    if (run->cause != RESTIC_WRONG_PASSWORD || former.former_password_fd < 0)
+        return rc;
+    former.password_fd = former.former_password_fd;
+    former.job->errmsg.text[0] = '\0';
+    *run = fresh;
+    run->restic = &former;
+    rc = perform_once(run, output);
+    run->restic = fresh.restic;
+    return rc;
+}
+
 int restic_run(const struct restic *r, const char *const *args)
 {
     return perform(&(struct run){ .restic = r, .args = args }, NULL);
@@ -417,14 +472,43 @@ int restic_reach(const struct restic *r)
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_PROBE(r, "cat", "config", "--no-lock");
 }
 
+/* Lets both forms of a password in UTF-16 open the repository: the one that its owner knows, and
+ * the one that nodes before 0.16 use. If that fails, the next backup tries again. */
+static void add_missing_password(const struct restic *r)
+{
+    const int forms[] = { r->password_fd, r->former_password_fd };
+
+    for (size_t i = 0; r->former_password_fd >= 0 && i < ARRAY_LEN(forms); i++) {
+        struct restic one = *r; /* borrows */
+
+        one.password_fd = forms[i];
+        one.former_password_fd = -1;
+        if (RESTIC(&one, "cat", "config", "--no-lock") == ERR_FORBIDDEN)
+            IGNORE(RESTIC(r, "key", "add", "--new-password-file", path_of_fd(forms[i]).text));
+        r->job->errmsg.text[0] = '\0';
+    }
+}
+
+int restic_unlock(const struct restic *r)
+{
+    const int rc = RESTIC_PROBE(r, "unlock");
+
+    if (rc == 0)
+        add_missing_password(r);
+    return rc;
+}
+
 /* Creates a repository in format version 1. Releases of restic before 0.14 always use that format,
  * and reject the option that selects it. For them, the command is repeated without the option. */
 int restic_init(const struct restic *r)
 {
-    const int rc = RESTIC_PROBE(r, "init", "--repository-version", "1");
+    int rc = RESTIC_PROBE(r, "init", "--repository-version", "1");
 
-    return rc < 0 && strstr(r->job->errmsg.text, "unknown flag") != NULL ? RESTIC_PROBE(r, "init")
-                                                                         : rc;
+    if (rc < 0 && strstr(r->job->errmsg.text, "unknown flag") != NULL)
+        rc = RESTIC_PROBE(r, "init");
+    if (rc == 0)
+        add_missing_password(r);
+    return rc;
 }
 
 int restic_capture(const struct restic *r, const char *const *args, struct buf *out)

@@ -20,6 +20,9 @@ struct restic {
     enum repository_kind kind;
     struct slice server;
     int password_fd, credentials_fd, host_key_fd;
+    /* Before 0.16, restic got a password in UTF-16 with one more byte, and so read another one.
+     * This file has that form, which is tried second. -1 for other passwords. */
+    int former_password_fd;
     /* For background_job_call(), with the text of why restic tries again, or "" when that is over. May be NULL. */
     void (*on_complaint)(struct background_job *bg, void *words);
 };
@@ -44,6 +47,9 @@ NODISCARD int restic_probe(const struct restic *r, const char *const *args);
 /* Checks that a remote repository is reachable. Uses restic_probe() to read the repository's
  * configuration, and changes nothing. */
 NODISCARD int restic_reach(const struct restic *r);
+
+/* The first command of a backup, as restic_probe(). It removes the locks that are stale. */
+NODISCARD int restic_unlock(const struct restic *r);
 
 /* Creates the repository, in the format that every version of restic reads. */
 NODISCARD int restic_init(const struct restic *r);

@@ -231,7 +231,8 @@ static int find_or_add_archive(struct catalog_job *j, const struct str_list *nam
     const struct snapshot_record *s = entries_find(h, TAG_IMAGES, hash.text);
     int rc;
 
-    if (s == NULL && ((rc = add_archive(j, names, hash.text)) < 0 || (rc = job_list(j, h)) < 0))
+    if ((s == NULL || j->is_catalog_damaged) &&
+        ((rc = add_archive(j, names, hash.text)) < 0 || (rc = job_list(j, h)) < 0))
         return rc;
     if ((s = entries_find(h, TAG_IMAGES, hash.text)) == NULL)
         return errmsg_set(&j->bg.errmsg, -EIO,
@@ -379,6 +380,17 @@ static int load_images(struct catalog_job *j, const bool *lacks)
     return rc;
 }
 
+static int do_without_archive(struct catalog_job *j)
+{
+    return j->request.skips_damaged
+               ? str_list_append(&j->answer.warnings,
+                                 "the backup's images cannot be read, so each must come from its "
+                                 "registry, or be built or loaded again")
+               : errmsg_prefix(&j->bg.errmsg, -EIO,
+                               "the backup's images cannot be read; restore another backup, or "
+                               "the rest of this one with --skip-damaged");
+}
+
 /* Loads container images from the backup, unless this node has them already.
  *
  * A trial restore (a test of the backup) downloads the image archive to check that it can be read,
@@ -403,8 +415,13 @@ int catalog_restore_images(struct catalog_job *j)
                    image_short_name(image->reference).text);
         rc = is_trial ? ERR_NOT_FOUND : str_list_append(&j->answer.warnings, j->bg.errmsg.text);
     }
-    if (rc == 0 && lacks_any && (rc = fetch_archive(j)) == 0 && !is_trial)
-        rc = load_images(j, lacks);
+    if (rc == 0 && lacks_any) {
+        rc = fetch_archive(j);
+        if (rc == -EIO)
+            rc = do_without_archive(j);
+        else if (rc == 0 && !is_trial)
+            rc = load_images(j, lacks);
+    }
     free(lacks);
     return rc;
 }

@@ -145,11 +145,12 @@ static int store_outcome(struct admit *a, void *outcome)
     if (o->error.text[0] != '\0')
         errmsg_set(&error, 0, "node %.64s: %.900s",
                    member_description(o->j->catalog->cfg.member)->hostname, o->error.text);
-    return st == NULL ? 0
-                      : admit_catalog_result(a, st,
-                                             &(struct catalog_result){ o->j->work, o->j->id,
-                                                                       error.text, o->j->snapshot,
-                                                                       o->j->left_out.text });
+    return st == NULL
+               ? 0
+               : admit_catalog_result(a, st,
+                                      &(struct catalog_result){ o->j->work, o->j->id, error.text,
+                                                                o->j->snapshot, o->j->left_out.text,
+                                                                o->j->remark });
 }
 
 int job_run(struct background_job *bg)

@@ -42,6 +42,8 @@ struct catalog_job {
     char snapshot[65];           /* the ID of the backup that the job has saved */
     struct errmsg shortfall;     /* what is missing from the saved backup, or "" */
     struct errmsg left_out;      /* the images that it may lack, and does */
+    const char *remark;          /* about the repository, or NULL */
+    bool is_catalog_damaged;     /* so an earlier archive of images may be incomplete */
 };
 
 static inline struct catalog_job *job_of(struct background_job *bg)

@@ -13,6 +13,7 @@
 #include "base/text/parse.h"
 #include "node/daemon/catalog/entries.h"
 #include "node/daemon/catalog/job.h"
+#include "node/worker/storage/backup/repair.h"
 #include "node/worker/storage/backup/retention.h"
 
 /* --- New keys */
@@ -92,6 +93,13 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
                           "volume %s was backed up, but the manager cannot find that backup in "
                           "repository %.400s; all nodes must see the same storage at that location",
                           v->name, j->request.repository);
+    if (!str_is_empty(snapshot_tag(s, TAG_DAMAGED)))
+        errmsg_set(
+            &j->shortfall, 0,
+            "the backup is saved, but may be incomplete; the repository of volume %s is "
+            "damaged and could not be repaired. `restic check --read-data` names the "
+            "damaged files; move them out of it, run `restic rebuild-index`, and back up again",
+            v->name);
     v->files = leading_uint(snapshot_tag(s, TAG_SIZE));
     return str_set(&v->snapshot, s->id);
 }
@@ -118,7 +126,7 @@ static int write_manifest(struct catalog_job *j)
                   : 0;
 }
 
-static int add_manifest(struct catalog_job *j)
+static int add_manifest(struct catalog_job *j, const char *damage)
 {
     const struct stack_manifest *m = &j->manifest;
     struct restic r = j->restic; /* borrows */
@@ -129,9 +137,10 @@ static int add_manifest(struct catalog_job *j)
     for (size_t i = 0; i < m->volumes.count; i++)
         size += m->volumes.items[i].files;
     tags = path_of(TAG_CLUSTER "%s," TAG_STACK "%s," TAG_BACKUP "%s," TAG_TAKEN "%" PRId64
-                               "," TAG_SIZE "%" PRIu64 "," TAG_USES "%s",
+                               "," TAG_SIZE "%" PRIu64 "," TAG_USES "%s%s%s",
                    j->cluster.text, m->stack, j->id.text, m->taken_at, size,
-                   str_or(m->images_snapshot, "none"));
+                   str_or(m->images_snapshot, "none"), damage[0] == '\0' ? "" : "," TAG_DAMAGED,
+                   damage);
     r.dir = j->memory_dir.text;
     return rc < 0 ? rc
                   : RESTIC(&r, "backup", "--host", "shoal", "--tag", tags.text, "manifest",
@@ -140,8 +149,15 @@ static int add_manifest(struct catalog_job *j)
 
 static int record(struct catalog_job *j, struct backup_history *catalog)
 {
+    struct repair repair = { .remark = "" };
     int rc = job_list(j, catalog);
 
+    if (rc == 0 && (catalog->list.count > 0 || !str_is_empty(catalog->unreadable)))
+        repair_repository(&j->restic, catalog, &repair);
+    j->is_catalog_damaged = repair.was_damaged;
+    j->remark = repair.remark;
+    if (repair.damage[0] != '\0')
+        j->shortfall = repair.error;
     if (rc == 0)
         rc = catalog_save_images(j, catalog);
     if (rc == 0)
@@ -149,7 +165,7 @@ static int record(struct catalog_job *j, struct backup_history *catalog)
     /* The previous leader may have added this backup already. */
     if (rc < 0 || entries_find(catalog, TAG_BACKUP, j->id.text) != NULL)
         return rc;
-    rc = add_manifest(j);
+    rc = add_manifest(j, repair.damage);
     return rc < 0 ? rc : job_list(j, catalog);
 }
 
@@ -215,6 +231,10 @@ static int remove_old(struct catalog_job *j, struct backup_history *catalog,
             rc = retention_forget(&r, &volumes->items[i]);
         restic_close(&r);
     }
+    if (rc == -EROFS) {
+        j->remark = str_or(j->remark, NOTHING_WAS_REMOVED);
+        return 0;
+    }
     return rc < 0 ? errmsg_prefix(&j->bg.errmsg, rc,
                                   "the backup is saved, but old backups were not removed")
                   : 0;
@@ -233,6 +253,13 @@ static int conclude(struct catalog_job *j, struct backup_history *catalog,
                           "the repository does not list the backup that was just written; check "
                           "the server that stores the repository");
     (void)snprintf(j->snapshot, sizeof(j->snapshot), "%s", saved->id);
+    /* The parts of a backup that cannot be read would count as those of a failed one. */
+    if (!str_is_empty(catalog->unreadable) && j->shortfall.text[0] == '\0')
+        return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
+                          "the backup is saved, but old backups were not removed: snapshot %s "
+                          "cannot be read; move that file out of the folder " CATALOG_NAME
+                          "/snapshots of the repository",
+                          catalog->unreadable);
     return j->shortfall.text[0] != '\0' || !str_is_empty(j->record.trial.stack)
                ? 0
                : remove_old(j, catalog, volumes, saved->time);
@@ -249,6 +276,7 @@ int catalog_save(struct catalog_job *j)
             &j->bg.errmsg, rc,
             "the stack's earlier backups are not found. Check that every manager can reach their "
             "storage. To start afresh, set `repository` to a new folder and deploy again");
+    rc = MIN(rc, 0);
     for (size_t i = 0; rc == 0 && i < j->manifest.volumes.count; i++)
         rc = (h = LIST_ADD(&volumes.members)) == NULL
                  ? -ENOMEM

@@ -102,7 +102,9 @@ FIELDS_STRUCT(catalog_row, CATALOG_ROW_FIELDS);
     X(S, 4, TIME, ANY, time, "Time", OPTIONAL)                                                  \
     X(S, 5, LIST_STR, COUNT(INT32_MAX), warnings, "Warnings", OPTIONAL)                         \
     /* If data is replaced: each volume's restore, instead of a revision. They end together. */ \
-    X(S, 6, LIST_STR, COUNT(SAVED_VOLUMES_MAX), operations, "Operations", OPTIONAL)
+    X(S, 6, LIST_STR, COUNT(SAVED_VOLUMES_MAX), operations, "Operations", OPTIONAL)             \
+    /* For a restore: the volumes that it fills. */                                             \
+    X(S, 7, LIST_STR, COUNT(SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL)
 FIELDS_STRUCT(catalog_answer, CATALOG_ANSWER_FIELDS);
 
 enum catalog_use { CATALOG_LIST, CATALOG_RESTORE };

@@ -417,7 +417,9 @@ static int describe_backup(struct operation *op, const struct volume *v)
         return -ENOMEM;
     op->ended_at = v->backup.good_at;
     time_format(v->backup.good_at, time);
-    return operation_say(op, OUTCOME_DONE, "volume %s is backed up as of %s", v->name, time);
+    return operation_say(op, OUTCOME_DONE, "volume %s is backed up as of %s%s%s", v->name, time,
+                         str_is_empty(v->backup.remark) ? "" : "; ",
+                         str_or_empty(v->backup.remark));
 }
 
 static int describe_copy(struct operation *op, const struct volume *v)

@@ -47,6 +47,10 @@ static const char *after(const char *text, const char *prefix)
 static const struct {
     const char *mark, *outline;
 } causes[] = {
+    { "but may be incomplete", "the backup is saved, but its repository is damaged" },
+    { "with --skip-damaged",
+      "the backup is damaged; --skip-damaged restores all that is left of it" },
+    { "and may be the newest", "a backup that may be the newest cannot be read" },
     { "the service exited on", "the service exited on the restored data" },
     { "the check did not pass on", "the check did not pass on the restored data" },
     { "the service has no health check",

@@ -17,6 +17,7 @@
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/cli/stacks/rewind.h"
+#include "node/client/cli/volumes/skipped.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/catalog.h"
@@ -52,6 +53,7 @@ static const struct option_def restore_options[] = {
       .kind = OPTION_FLAG,
       .help = "if the stack exists, put the backup's data into all its volumes in one step; the "
               "existing data is set aside, and the services stay as they are" },
+    { .name = "skip-damaged", .kind = OPTION_FLAG, .help = SKIP_DAMAGED_HELP },
     { .name = "as",
       .placeholder = "NAME",
       .help = "restore an isolated copy under this name, like `stack clone`" },
@@ -169,6 +171,7 @@ static bool read_restore(const struct args *a, struct catalog_request *r)
     r->replaces = args_flag(a, "replace");
     if (r->replaces && args_given(a, "as"))
         return stack_report("--replace cannot be combined with --as");
+    r->skips_damaged = args_flag(a, "skip-damaged");
     r->keeps_egress = args_flag(a, "egress");
     r->keeps_schedules = args_flag(a, "schedules");
     if (duration_parse(slice_of_str(timeout), &r->timeout) < 0 || r->timeout < 0)
@@ -305,13 +308,18 @@ static int follow_deploy(struct invocation *in, const struct catalog_answer *a)
 
 static int follow(struct invocation *in, const struct catalog_answer *a)
 {
+    int status;
+
     print_overview(&a->backups);
     printable_printf(stdout, "restoring stack %s from the backup made at %s\n", a->stack,
                      moment_show(a->time).text);
     (void)fflush(stdout);
     for (size_t i = 0; i < a->warnings.count; i++)
         (void)stack_report("warning: %s", a->warnings.items[i]);
-    if ((a->operations.count > 0 ? follow_volumes : follow_deploy)(in, a) != EXIT_OK)
+    status = (a->operations.count > 0 ? follow_volumes : follow_deploy)(in, a);
+    for (size_t i = 0; args_flag(&in->args, "skip-damaged") && i < a->volumes.count; i++)
+        skipped_print(in, a->volumes.items[i]);
+    if (status != EXIT_OK)
         return EXIT_ERROR;
     printable_printf(stdout, "stack %s is restored, as of %s\n", a->stack,
                      moment_show(a->time).text);

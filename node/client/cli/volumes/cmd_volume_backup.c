@@ -10,6 +10,7 @@
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
+#include "node/client/cli/volumes/skipped.h"
 
 static const struct option_def repository_options[] = {
     { .name = "repository",
@@ -77,6 +78,7 @@ static const struct option_def restore_options[] = {
     { .name = "expire-replaced",
       .kind = OPTION_FLAG,
       .help = "with --replace: remove the replaced data after a day (default: keep it)" },
+    { .name = "skip-damaged", .kind = OPTION_FLAG, .help = SKIP_DAMAGED_HELP },
     { .name = "as",
       .placeholder = "NAME",
       .help = "restore into this new volume, and leave the original and its tasks alone" },
@@ -247,6 +249,9 @@ static void await_tasks(struct invocation *in, const char *volume)
         for (char *rest, *name = strtok_r(v.backup.restored_with, ", ", &rest);
              rc == 0 && name != NULL; name = strtok_r(NULL, ", ", &rest))
             rc = str_list_append(&volumes, name);
+    for (size_t i = 1; args_flag(&in->args, "skip-damaged") && i < volumes.count; i++)
+        if (strcmp(volumes.items[i], volume) != 0)
+            skipped_print(in, volumes.items[i]);
     ready_await_users(in, &volumes);
     fields_deinit(&volume_type, &v);
     str_list_clear(&volumes);
@@ -261,11 +266,16 @@ static int run_restore(struct invocation *in)
                   "Snapshot", in->args.count > 1 ? in->args.positional[1] : "", "Replace",
                   args_flag(&in->args, "replace"));
     json_auto_t *begun = NULL;
-    int result =
-        begin(in, as != NULL ? "restore-as" : "restore", REPOSITORY_SETTINGS, body, &begun);
+    const bool skips = args_flag(&in->args, "skip-damaged");
+    int result;
 
+    if (skips && json_object_set_new(body, "SkipDamaged", json_true()) < 0)
+        return EXIT_ERROR;
+    result = begin(in, as != NULL ? "restore-as" : "restore", REPOSITORY_SETTINGS, body, &begun);
     if (result == EXIT_OK)
         result = await_job(in, "restore", begun);
+    if (result == EXIT_OK && skips && !args_flag(&in->args, "detach"))
+        skipped_print(in, in->args.positional[0]);
     if (result == EXIT_OK && as == NULL && !args_flag(&in->args, "detach"))
         await_tasks(in, in->args.positional[0]);
     return result;

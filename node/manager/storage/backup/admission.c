@@ -69,7 +69,8 @@ int check_backups_spare(struct admit *a, const struct id *secret, const char *na
 
 static bool has_foreign_members(enum backup_step step, const struct backup_request *r)
 {
-    bool is_of_restore = r->replaces || r->expires || !str_is_empty(r->snapshot);
+    bool is_of_restore =
+        r->replaces || r->expires || r->skips_damaged || !str_is_empty(r->snapshot);
 
     if (step == BACKUP_COPYING)
         return r->is_off || r->replaces || r->expires;

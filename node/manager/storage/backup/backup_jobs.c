@@ -434,6 +434,10 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     /* The report on installing has no time, and must not erase the time of the fetched backup. */
     if (job->step != BACKUP_INSTALLING)
         job->taken_at = r->taken_at;
+    if (job->step == BACKUP_SAVING)
+        copy_set_error(p, &v->backup.remark, str_or_empty(r->remark));
+    if (str_is_empty(error) && (job->step == BACKUP_FETCHING || job->step == BACKUP_COPYING))
+        copy_set_error(p, &v->backup.skipped, str_or_empty(r->remark));
     if (str_is_empty(error) && job->step < BACKUP_FETCHING)
         take_listing(p, &v->backup, r);
 }

@@ -122,8 +122,11 @@ static bool is_same_text(const char *a, const char *b)
  * stays, because only its node knows whether the data has been replaced already. */
 static void forget_repository(struct volume *v)
 {
-    struct volume_backup kept = { .drop_at = v->backup.drop_at, .expiring = v->backup.expiring };
+    struct volume_backup kept = { .drop_at = v->backup.drop_at,
+                                  .expiring = v->backup.expiring,
+                                  .skipped = v->backup.skipped };
 
+    v->backup.skipped = NULL;
     if (volume_is_restored(v)) {
         kept.job = v->backup.job;
         v->backup.job = NULL;
@@ -282,6 +285,7 @@ static int begin(struct plan *p, const struct volume *v, enum backup_step step,
                         &(struct backup_command){ .settings = *settings_of(v, r),
                                                   .snapshot = r->snapshot,
                                                   .as = r->as,
+                                                  .skips_damaged = r->skips_damaged,
                                                   .expires = expires },
                         why);
 }
@@ -465,9 +469,10 @@ static int replace_part(struct plan *p, const struct saved_volume *part, struct 
 }
 
 int parts_replace(struct plan *p, const struct saved_volume_list *volumes, wall_ns taken_at,
-                  const struct backup_settings *settings, struct errmsg *why)
+                  const struct backup_settings *settings, bool skips_damaged, struct errmsg *why)
 {
-    struct backup_command like = { .part = { .of = fresh_id(p), .taken_at = taken_at } };
+    struct backup_command like = { .skips_damaged = skips_damaged,
+                                   .part = { .of = fresh_id(p), .taken_at = taken_at } };
     struct group begun = { .volumes = arena_alloc(&p->arena, volumes->count, sizeof(struct id)) };
 
     if (begun.volumes == NULL)

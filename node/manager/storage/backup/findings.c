@@ -34,9 +34,13 @@ static void check_backup(const struct store *s, const struct volume *v, wall_ns 
         kind = fails ? FINDING_NO_BACKUP_LATE : FINDING_NO_BACKUP;
     else if (strcmp(outline, str_or_empty(b->error)) != 0)
         kind = FINDING_BACKUP_ERROR;
-    finding_add_with(
-        out, kind, &v->id, PARTICULARS(is_lost ? volume_restore_option(s, v) : v->name, v->name),
-        "volume %s has %s%s%.640s", v->name, good, fails ? "; its backups fail: " : "", trouble);
+    finding_add_with(out, kind, &v->id,
+                     PARTICULARS(is_lost ? volume_restore_option(s, v) : v->name, v->name),
+                     "volume %s has %s%s%.640s", v->name, good,
+                     fails                     ? "; its backups fail: "
+                     : str_is_empty(b->remark) ? ""
+                                               : "; ",
+                     str_or(trouble, str_or_empty(b->remark)));
 }
 
 static void check_trial(const struct volume *v, wall_ns now, struct cluster_health *out)

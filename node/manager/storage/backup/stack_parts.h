@@ -62,6 +62,6 @@ bool part_replaces(const struct backup_job *job);
  * only checks. After that, and after an error, the caller must discard the plan `p`. */
 NODISCARD int parts_replace(struct plan *p, const struct saved_volume_list *volumes,
                             wall_ns taken_at, const struct backup_settings *settings,
-                            struct errmsg *why);
+                            bool skips_damaged, struct errmsg *why);
 
 #endif /* NODE_MANAGER_STORAGE_BACKUP_STACK_PARTS_H */

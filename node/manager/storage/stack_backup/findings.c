@@ -20,6 +20,9 @@ static void check_stack(const struct stack *st, wall_ns now, struct cluster_heal
                          "the backups of stack %s fail: %.640s", st->name,
                          str_or(backup_error_outline(b->error, outline),
                                 "the scheduled backup is a day overdue"));
+    else if (!str_is_empty(b->remark))
+        finding_add_with(out, FINDING_STACK_BACKUP_REMARK, &st->id, PARTICULARS(st->name),
+                         "stack %s is backed up, but %.640s", st->name, b->remark);
     if (!str_is_empty(b->trial.error))
         finding_add_with(out, FINDING_STACK_TRIAL_FAILED, &st->id, PARTICULARS(st->name),
                          "the trial restore of stack %s failed: %.640s", st->name,

@@ -83,11 +83,12 @@ static int describe_success(struct operation *op, const struct store *s, const s
     time_format(st->backups.good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
     if (rc == 0)
         rc = operation_say(
-            op, OUTCOME_DONE, "stack %s is backed up, as of %s%s%s%s", st->name, time,
+            op, OUTCOME_DONE, "stack %s is backed up, as of %s%s%s%s%s%s", st->name, time,
             omissions.count == 0
                 ? ""
                 : ", but without some data; `shoal survival` lists what was left out",
-            images[0] == '\0' ? "" : "; left out, because the leader could not pull it: ", images);
+            images[0] == '\0' ? "" : "; left out, because the leader could not pull it: ", images,
+            str_is_empty(st->backups.remark) ? "" : "; ", str_or_empty(st->backups.remark));
     str_list_clear(&omissions);
     return rc;
 }

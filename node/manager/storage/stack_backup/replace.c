@@ -103,7 +103,8 @@ static int plan_jobs(struct admit *a, struct plan *p, struct restore *r,
         return rc;
     if (st != NULL && stack_is_deploying(st))
         return check_stack_is_new(a, st->name); /* refuses, and names the deploy */
-    rc = parts_replace(p, &r->manifest->volumes, r->manifest->taken_at, settings, a->err);
+    rc = parts_replace(p, &r->manifest->volumes, r->manifest->taken_at, settings,
+                       r->request->skips_damaged, a->err);
     return rc < 0 ? rc : name_operations(p, r);
 }
 

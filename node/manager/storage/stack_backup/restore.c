@@ -292,7 +292,9 @@ static int begin_deploy(struct admit *a, struct restore *r)
     struct backup_settings keys = restore_settings(r);
     const struct clone_source source = {
         .stack = r->manifest->stack,
-        .fetch = &(struct stack_fetch){ .settings = &keys, .volumes = r->manifest->volumes },
+        .fetch = &(struct stack_fetch){ .settings = &keys,
+                                        .volumes = r->manifest->volumes,
+                                        .skips_damaged = r->request->skips_damaged },
         .taken_at = r->manifest->taken_at,
         .is_trial = !str_is_empty(r->request->trial_of)
     };

@@ -72,6 +72,22 @@ struct catalog_order catalog_order_of(const struct stack *st, enum catalog_work 
                                    all->settings };
 }
 
+/* Stores the remark of the first volume that has one, or else that of the leader. */
+static int take_remark(struct backup_pass *b, const char *of_leader)
+{
+    const struct saved_volume_list *parts = &b->st.backups.saving.volumes;
+    struct errmsg text = { "" };
+
+    for (size_t i = 0; text.text[0] == '\0' && i < parts->count; i++) {
+        const struct volume *v =
+            object_volume(store_find_name(b->a->store, OBJECT_VOLUME, parts->items[i].name));
+
+        if (v != NULL && !str_is_empty(v->backup.remark))
+            errmsg_set(&text, 0, "%.600s (volume %s)", v->backup.remark, v->name);
+    }
+    return copy_error_set(&b->st.backups.remark, str_or(text.text, str_or_empty(of_leader)));
+}
+
 int admit_catalog_result(struct admit *a, const struct stack *st,
                          const struct catalog_result *result)
 {
@@ -82,6 +98,8 @@ int admit_catalog_result(struct admit *a, const struct stack *st,
     if (!id_equal(&order.id, &result->id))
         return 0;
     rc = pass_begin(&b, a, st);
+    if (rc == 0 && !str_is_empty(result->snapshot))
+        rc = take_remark(&b, result->remark);
     if (rc == 0 && result->work == CATALOG_TEST_KEYS)
         rc = settings_end_test(&b, result->error);
     else if (rc == 0 && result->work == CATALOG_SAVE)

@@ -58,6 +58,7 @@ struct catalog_result {
     /* The images that a successful backup has left to their registries, or NULL. They are stored as
      * `saving.obstacle` until the next backup begins. */
     const char *left_out;
+    const char *remark; /* about the catalog's repository, or NULL */
 };
 /* Records the result of a catalog job in the stack. Does nothing if the stack no longer waits for
  * that job. */

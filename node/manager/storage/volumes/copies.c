@@ -135,7 +135,8 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
         backup = *command->backup;
         if (m->command->backup->hook_services.count == 0) /* nodes before 0.14 drop it */
             backup.hook_services.count = 0;
-        backup.lineage = m->command->backup->lineage; /* nodes before 0.16 drop it */
+        backup.lineage = m->command->backup->lineage;             /* nodes before 0.16 drop it */
+        backup.skips_damaged = m->command->backup->skips_damaged; /* and this */
         as_read.backup = &backup;
     }
     as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */

@@ -9,10 +9,12 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
+#include "base/unconst.h"
 #include "node/shared/object/catalog.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
-#include "node/worker/storage/backup/restic.h"
+#include "node/worker/storage/backup/repair.h"
+#include "node/worker/storage/backup/retention.h"
 #include "node/worker/storage/btrfs.h"
 #include "node/worker/storage/copier_impl.h"
 #include "node/worker/storage/data_dir.h"
@@ -87,7 +89,17 @@ static void set_complaint(struct background_job *bg, void *words)
     background_job_return(bg, rc);
 }
 
+static void set_remark(struct background_job *bg, void *words)
+{
+    background_job_return(bg, copy_error_set(&copy_of(bg)->report.remark, words));
+}
+
 /* --- On the thread */
+
+static int remark(struct copy *c, const char *words)
+{
+    return words[0] == '\0' ? 0 : background_job_call(&c->job, set_remark, unconst(words));
+}
 
 /* Waits until the node has the secret. A daemon that has just started reads its commands from
  * disk, but has to get the secrets from a manager. */
@@ -121,6 +133,8 @@ static int list(struct copy *c, const struct restic *r)
     if (rc == 0 && c->report.command.action == COPY_SAVE &&
         !backup_is_part(c->report.command.backup))
         rc = retention_apply(c, r, &h);
+    if (rc == -EROFS)
+        rc = remark(c, NOTHING_WAS_REMOVED);
     for (size_t i = h.list.count - MIN(h.list.count, BACKUP_SNAPSHOTS_MAX);
          rc == 0 && i < h.list.count; i++) {
         struct backup_snapshot *s = LIST_ADD(&newest.snapshots);
@@ -229,15 +243,19 @@ static bool may_miss_writes(struct copy *c, const struct snapshot_record *parent
                                captured_at, &c->job.is_cancelled);
 }
 
-/* Returns the ID of the snapshot from which restic may take the files that look unchanged, or "".
- * Without a parent a backup is only slower, so errors do not count. */
-static struct path find_parent(struct copy *c, const struct restic *r, const char *lineage)
+/* Checks and repairs the repository. Returns the ID of the snapshot from which restic may take the
+ * files that look unchanged, or "". Without a parent a backup is only slower, so errors do not count. */
+static struct path prepare_repository(struct copy *c, const struct restic *r, const char *lineage,
+                                      struct repair *repair)
 {
     const struct snapshot_record *s = NULL;
     struct backup_history h = { 0 };
     struct path id = { "" };
+    const bool is_listed = restic_list(r, &h) == 0;
 
-    if (lineage[0] != '\0' && restic_list(r, &h) == 0)
+    if (!is_listed || h.list.count > 0 || !str_is_empty(h.unreadable))
+        repair_repository(r, &h, repair);
+    if (is_listed && lineage[0] != '\0' && !repair->has_lost_data)
         s = history_parent(&h, &c->report.command.backup->cluster_id, lineage);
     if (s != NULL && !may_miss_writes(c, s))
         id = path_of("%s", s->id);
@@ -249,7 +267,7 @@ static struct path find_parent(struct copy *c, const struct restic *r, const cha
 /* Saves the copy in the repository. A set is identified by the time of its freeze, and not by
  * its job's ID: a job that is repeated keeps its ID, but copies another moment. */
 static int add_snapshot(struct copy *c, const struct restic *r, const char *lineage,
-                        const char *parent)
+                        const char *parent, const char *damage)
 {
     const struct backup_command *command = c->report.command.backup;
     const struct path from_parent = path_of("--parent=%s", parent);
@@ -269,6 +287,8 @@ static int add_snapshot(struct copy *c, const struct restic *r, const char *line
     if (lineage[0] != '\0')
         buf_putf(&tags, "," TAG_LINEAGE "%s," TAG_SYNCED "%" PRId64 "," TAG_CAPTURED "%" PRId64,
                  lineage, c->synced_at, c->captured_at);
+    if (damage[0] != '\0')
+        buf_putf(&tags, "," TAG_DAMAGED "%s", damage);
     if (copy_is_in_set(c))
         buf_putf(&tags, "," TAG_SET "%" PRId64, c->taken_at);
     for (size_t i = 0; i < all.volumes.count; i++)
@@ -284,17 +304,18 @@ static int add_snapshot(struct copy *c, const struct restic *r, const char *line
     return rc;
 }
 
-static int upload(struct copy *c, const struct restic *r, const char *lineage)
+static int upload(struct copy *c, const struct restic *r, const char *lineage,
+                  struct repair *repair)
 {
     const struct path tag = path_of(TAG_JOB "%s", c->id.text);
-    const struct path parent = find_parent(c, r, lineage);
-    int rc = add_snapshot(c, r, lineage, parent.text);
+    const struct path parent = prepare_repository(c, r, lineage, repair);
+    int rc = add_snapshot(c, r, lineage, parent.text, repair->damage);
     struct errmsg cause;
 
     /* A damaged parent must not fail every later backup. */
     if (rc == -ENODATA && parent.text[0] != '\0' &&
-        RESTIC(r, "forget", "--tag", tag.text, "latest") == 0)
-        rc = add_snapshot(c, r, lineage, "");
+        RESTIC_DELETE(r, "forget", "--tag", tag.text, "latest") == 0)
+        rc = add_snapshot(c, r, lineage, "", repair->damage);
     if (rc == 0 && set_meet(c) < 0)
         rc = -ENODATA; /* its set lacks a volume */
     cause = c->job.errmsg;
@@ -304,7 +325,7 @@ static int upload(struct copy *c, const struct restic *r, const char *lineage)
     /* Remove the incomplete snapshot. It would be restored as the newest backup, and would count
      * for the retention. */
     if (deletion_refusal(&(struct deletion){ .is_worthless = rc == -ENODATA }) == NULL &&
-        RESTIC(r, "forget", "--tag", tag.text, "latest") < 0)
+        RESTIC_DELETE(r, "forget", "--tag", tag.text, "latest") < 0)
         errmsg_prefix(&cause, rc,
                       "remove the incomplete snapshot with the tag %s by `restic forget`",
                       tag.text);
@@ -318,6 +339,7 @@ static int save(struct copy *c, const struct restic *r)
 {
     const struct backup_settings *s = &c->report.command.backup->settings;
     struct point_view view = { 0 };
+    struct repair repair = { .remark = "" };
     int rc = restic_unlock(r);
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
@@ -329,7 +351,7 @@ static int save(struct copy *c, const struct restic *r)
                                  : "run `shoal volume backup --off` and set up backups again");
     if (rc == ERR_NOT_FOUND)
         rc = restic_init(r);
-    if (rc == 0) {
+    if (rc >= 0) {
         c->job.errmsg.text[0] = '\0';
         rc = write_labels(c);
     }
@@ -342,14 +364,19 @@ static int save(struct copy *c, const struct restic *r)
     if (rc == 0)
         rc = make_consistent(c, &view);
     if (rc == 0)
-        rc = upload(c, r, lineage_of(c, &view).text);
+        rc = upload(c, r, lineage_of(c, &view).text, &repair);
     rc = mirror_unmount_after_backup(c, &view, rc);
     if (rc < 0) {
         c->taken_at = 0;
         return rc;
     }
     c->taken_at = MAX(c->taken_at, c->point_at);
+    /* The leader finds the tag on a stack's part, and still records that backup. */
+    if (repair.damage[0] != '\0' && !backup_is_part(c->report.command.backup))
+        return errmsg_set(&c->job.errmsg, -EIO, "%s", repair.error.text);
     rc = list(c, r);
+    if (rc == 0)
+        rc = remark(c, repair.remark);
     return rc < 0 ? errmsg_prefix(&c->job.errmsg, rc,
                                   "the backup is saved, but old backups were not removed")
                   : 0;
@@ -371,7 +398,7 @@ static int relabel_copy(const struct copy_command *command, struct str_map *labe
     return str_map_set(labels, STACK_LABEL, command->backup->part.stack);
 }
 
-static int complete_fetched(struct copy *c)
+static int complete_fetched(struct copy *c, bool is_damaged)
 {
     struct volume_sync meta = { 0 };
     struct buf bytes;
@@ -382,6 +409,10 @@ static int complete_fetched(struct copy *c)
     if (rc == 0)
         rc = fields_decode(&volume_sync_type, buf_slice(&bytes), &meta, NULL);
     buf_deinit(&bytes);
+    if (rc < 0 && is_damaged) { /* the volume does without its labels */
+        meta = (struct volume_sync){ .copy_id = c->id };
+        rc = 0;
+    }
     if (rc < 0)
         return errmsg_system(&c->job.errmsg, rc, "cannot read the volume's labels from the backup");
     meta.taken_at = c->taken_at;
@@ -395,8 +426,13 @@ static int complete_fetched(struct copy *c)
 static int fetch_snapshot(struct copy *c, const struct restic *r, const struct snapshot_record *s)
 {
     const struct backup_command *command = c->report.command.backup;
-    int rc = restic_restore(r, s->id, &c->copier->cfg.min_free);
+    const struct disk_limit *min_free = &c->copier->cfg.min_free;
+    struct errmsg skipped = { "" };
+    int rc = command->skips_damaged ? restic_salvage(r, s->id, min_free, &skipped)
+                                    : restic_restore(r, s->id, min_free);
 
+    if (rc == 0)
+        rc = remark(c, skipped.text);
     c->taken_at = MAX(s->time, 1);
     if (rc == -ENOSPC)
         return errmsg_set(&c->job.errmsg, rc, "no space left on its disk; make room there");
@@ -409,7 +445,7 @@ static int fetch_snapshot(struct copy *c, const struct restic *r, const struct s
      * cannot be given up later. */
     if (rc == 0 && copy_is_in_set(c))
         rc = copy_refuse_standalone(c);
-    return rc < 0 ? rc : complete_fetched(c);
+    return rc < 0 ? rc : complete_fetched(c, skipped.text[0] != '\0');
 }
 
 struct keys {
@@ -468,6 +504,13 @@ static int fetch(struct copy *c, const struct restic *r, const struct keys *keys
         fields_deinit(&backup_history_type, &h);
         rc = copy_error_set(&h.error, str_or(c->job.errmsg.text, err_text(rc)));
     }
+    if (rc == 0 && !command->is_companion && str_is_empty(command->snapshot) &&
+        !str_is_empty(h.unreadable))
+        rc = errmsg_set(
+            &c->job.errmsg, ERR_MALFORMED,
+            "backup %s cannot be read, and may be the newest; name one that `shoal "
+            "volume backups` lists, or move that file out of the repository's folder snapshots",
+            h.unreadable);
     if (rc == 0 && !command->is_companion && str_is_empty(command->snapshot) &&
         history_has_parts(&h))
         rc = ask_catalog(c, keys, &h);

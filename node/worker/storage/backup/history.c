@@ -11,6 +11,9 @@
 #define SHRINK_FACTOR 4
 #define SKEW_NS       (600 * (int64_t)NS_PER_S) /* between the nodes that save and restore */
 
+#define DATA_PARTS 32
+#define SMALL_SIZE (64 * MIB) /* of all snapshots together */
+
 FIELDS_DEFINE(snapshot_record, SNAPSHOT_RECORD_FIELDS);
 FIELDS_DEFINE(backup_history, BACKUP_HISTORY_FIELDS);
 FIELDS_DEFINE(set_history, SET_HISTORY_FIELDS);
@@ -239,4 +242,35 @@ int history_choose(const struct set_history *all, const char *id, const struct i
     }
     *out = rc < 0 || s == NULL ? NULL : partner_in(history_of(all, volume), s);
     return rc;
+}
+
+/* --- Checking */
+
+struct data_part history_part_to_check(const struct backup_history *h)
+{
+    const struct snapshot_record *last =
+        h->list.count == 0 ? NULL : &h->list.items[h->list.count - 1];
+    const char *damaged = last == NULL ? "" : snapshot_tag(last, TAG_DAMAGED);
+    const wall_ns day = 86400 * (wall_ns)NS_PER_S;
+    static const char digits[] = "0123456789abcdef";
+    uint64_t size = 0;
+
+    for (size_t i = 0; i < h->list.count; i++) {
+        const char *tag = snapshot_tag(&h->list.items[i], TAG_SIZE);
+
+        size += tag[0] == '\0' ? SMALL_SIZE : MIN(leading_uint(tag), SMALL_SIZE);
+    }
+    if (last == NULL || size < SMALL_SIZE)
+        return (struct data_part){ 1, 1 };
+    /* restic assigns a file to a part by the first byte of its ID. */
+    if (strspn(damaged, digits) >= 2) {
+        const long byte =
+            16 * (strchr(digits, damaged[0]) - digits) + (strchr(digits, damaged[1]) - digits);
+
+        return (struct data_part){ 1 + (unsigned)byte % DATA_PARTS, DATA_PARTS };
+    }
+    if (last->time / day == h->listed_at / day)
+        return (struct data_part){ 0, DATA_PARTS };
+    return (struct data_part){ 1 + (unsigned)((uint64_t)(h->listed_at / day) % DATA_PARTS),
+                               DATA_PARTS };
 }

@@ -27,6 +27,9 @@
 #define TAG_LINEAGE  "lineage-"
 #define TAG_SYNCED   "synced-"
 #define TAG_CAPTURED "captured-"
+/* On a snapshot that was added to a repository with damage that could not be repaired. Its value is
+ * the beginning of the ID of a changed file, or "index". */
+#define TAG_DAMAGED "damaged-"
 
 #define HISTORY_MAX 200000
 
@@ -43,7 +46,9 @@ FIELDS_STRUCT(snapshot_record, SNAPSHOT_RECORD_FIELDS);
     X(S, 2, STR, ANY, volume, NULL, OPTIONAL)                                                \
     X(S, 3, BOOL, ANY, is_companion, NULL, OPTIONAL) /* in the present job */                \
     X(S, 4, STR, ANY, error, NULL, OPTIONAL)         /* why the list is not known */         \
-    X(S, 5, TIME, ANY, listed_at, NULL, OPTIONAL)
+    X(S, 5, TIME, ANY, listed_at, NULL, OPTIONAL)                                            \
+    /* A snapshot that the list lacks, because it cannot be read. */                         \
+    X(S, 6, STR, ANY, unreadable, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_history, BACKUP_HISTORY_FIELDS);
 
 /* Of all volumes in one backup or restore. */
@@ -65,6 +70,15 @@ bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster);
  * this lineage. NULL: none. */
 const struct snapshot_record *history_parent(const struct backup_history *h,
                                              const struct id *cluster, const char *lineage);
+
+/* One of `count` parts of a repository's data, as restic divides it. Number 0: none. */
+struct data_part {
+    unsigned number, count;
+};
+
+/* Chooses the data that the next backup reads back: all of a small repository, and otherwise a 32nd
+ * on each day. A part with known damage is read until that is gone. */
+struct data_part history_part_to_check(const struct backup_history *h);
 
 enum keep_period { KEEP_LAST, KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY };
 

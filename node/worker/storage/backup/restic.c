@@ -20,7 +20,6 @@
 #include "base/text/parse.h"
 #include "node/shared/object/text/s3_credentials.h"
 #include "node/shared/object/volume_copy.h"
-#include "node/worker/storage/backup/restic_output.h"
 #include "node/worker/storage/data_dir.h"
 #include "node/worker/storage/reserve.h"
 #include "node/worker/storage/transfer/holes.h"
@@ -292,7 +291,8 @@ struct run {
     const char *const *args;
     const struct disk_limit *min_free; /* only of a restore */
     bool is_look;                      /* the first at the repository, which has a time limit */
-    bool was_stopped;                  /* for that limit */
+    bool deletes;                      /* it is stopped if the storage refuses that */
+    bool was_stopped;                  /* by has_said_enough() */
     enum restic_cause cause;           /* of its failure */
     int errors_fd;
     off_t errors_len; /* that `errors` has read */
@@ -323,6 +323,14 @@ static void tell(struct run *run, const char *words)
     (void)background_job_call(r->job, r->on_complaint, run->told);
 }
 
+/* restic 0.14 repeats each request that has failed for 45 s, and 0.18 some for 15 minutes. */
+static bool has_said_enough(const struct run *run, mono_ns elapsed)
+{
+    return (run->is_look && restic_output_is_hopeless(&run->errors, elapsed)) ||
+           (run->deletes && run->errors.cannot_delete) ||
+           (strcmp(run->args[0], "check") == 0 && run->errors.damage.is_index_wrong);
+}
+
 static int await(struct run *run, pid_t pid, int *status)
 {
     const struct restic *r = run->restic;
@@ -339,8 +347,7 @@ static int await(struct run *run, pid_t pid, int *status)
         else if (process_wait_fd(pidfd, (uint64_t)wait_ms) != -ETIMEDOUT)
             break;
         read_errors(run);
-        run->was_stopped =
-            run->is_look && restic_output_is_hopeless(&run->errors, uv_hrtime() - began);
+        run->was_stopped = has_said_enough(run, uv_hrtime() - began);
         if (!run->was_stopped && uv_hrtime() >= run->tell_at)
             tell(run, restic_output_complaint(&run->errors, uv_hrtime()));
     }
@@ -364,8 +371,6 @@ static int explain(struct run *run, int status)
     int code = !run->was_stopped && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     struct errmsg *f = &run->restic->job->errmsg;
 
-    if (!run->was_stopped)
-        read_errors(run);
     run->cause = restic_output_end(&run->errors, code, &words);
     if (code == EXIT_NOT_FOUND)
         return errmsg_set(f, -ENOENT, "restic is not installed; install the package restic");
@@ -428,8 +433,13 @@ static int perform_once(struct run *run, struct buf *output)
         rc = await(run, pid, &status);
     if (rc == 0 && status == 0 && output != NULL)
         rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
+    if (rc == 0 && !run->was_stopped)
+        read_errors(run);
     if (rc < 0)
         errmsg_system(&r->job->errmsg, rc, "cannot run restic through setpriv");
+    else if (run->deletes && run->errors.cannot_delete)
+        rc = errmsg_set(&r->job->errmsg, -EROFS,
+                        "the storage of repository %.400s allows no deleting", r->repository.text);
     else if (status != 0)
         rc = explain(run, status);
     fd_close(run->errors_fd);
@@ -467,6 +477,41 @@ int restic_probe(const struct restic *r, const char *const *args)
         NULL);
 }
 
+int restic_delete(const struct restic *r, const char *const *args)
+{
+    struct run run = { .restic = r, .args = args, .deletes = true };
+    const int rc = perform(&run, NULL);
+
+    /* `forget` of restic 0.17 and 0.18 exits with 0 after this. */
+    return rc == 0 && strstr(run.errors.words, "unable to remove") != NULL
+               ? errmsg_set(&r->job->errmsg, -EIO, "repository %.150s: %s", r->repository.text,
+                            run.errors.words)
+               : rc;
+}
+
+int restic_prune(const struct restic *r)
+{
+    struct run run = { .restic = r,
+                       .args = (const char *const[]){ "prune", NULL },
+                       .deletes = true };
+    const int rc = perform(&run, NULL);
+
+    return rc == -EIO && run.errors.damage.lacks_data ? 0 : rc;
+}
+
+int restic_check(const struct restic *r, struct data_part part, struct restic_damage *out)
+{
+    const struct path subset = path_of("--read-data-subset=%u/%u", part.number, part.count);
+    const char *const args[] = { "check", "--no-lock", part.number == 0 ? NULL : subset.text,
+                                 NULL };
+    struct run run = { .restic = r, .args = args };
+    const int rc = perform(&run, NULL);
+
+    *out = run.errors.damage;
+    out->is_found = out->is_found || out->is_index_wrong;
+    return out->is_found && !r->job->is_cancelled ? 0 : rc;
+}
+
 int restic_reach(const struct restic *r)
 {
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_PROBE(r, "cat", "config", "--no-lock");
@@ -491,11 +536,17 @@ static void add_missing_password(const struct restic *r)
 
 int restic_unlock(const struct restic *r)
 {
-    const int rc = RESTIC_PROBE(r, "unlock");
+    const int rc = perform(&(struct run){ .restic = r,
+                                          .args = (const char *const[]){ "unlock", NULL },
+                                          .is_look = r->kind != REPOSITORY_DIRECTORY,
+                                          .deletes = true },
+                           NULL);
 
-    if (rc == 0)
-        add_missing_password(r);
-    return rc;
+    if (rc < 0 && rc != -EROFS)
+        return rc;
+    add_missing_password(r);
+    r->job->errmsg.text[0] = '\0';
+    return rc == -EROFS;
 }
 
 /* Creates a repository in format version 1. Releases of restic before 0.14 always use that format,
@@ -516,19 +567,25 @@ int restic_capture(const struct restic *r, const char *const *args, struct buf *
     return perform(&(struct run){ .restic = r, .args = args }, out);
 }
 
-int restic_json(const struct restic *r, const char *const *args, json_t **out)
+static int perform_for_json(struct run *run, json_t **out)
 {
     struct buf text;
     int rc;
 
     *out = NULL;
     buf_init(&text, LISTING_LEN_MAX);
-    rc = restic_capture(r, args, &text);
+    rc = perform(run, &text);
     if (rc == 0 && text.len > 0 &&
         (*out = json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL)) == NULL)
-        rc = errmsg_set(&r->job->errmsg, ERR_MALFORMED, "`restic %s` has printed no JSON", args[0]);
+        rc = errmsg_set(&run->restic->job->errmsg, ERR_MALFORMED, "`restic %s` has printed no JSON",
+                        run->args[0]);
     buf_deinit(&text);
     return rc;
+}
+
+int restic_json(const struct restic *r, const char *const *args, json_t **out)
+{
+    return perform_for_json(&(struct run){ .restic = r, .args = args }, out);
 }
 
 static int compare_times(const void *a, const void *b)
@@ -542,8 +599,12 @@ static int compare_times(const void *a, const void *b)
 int restic_list(const struct restic *r, struct backup_history *out)
 {
     json_auto_t *all = NULL;
-    int rc = RESTIC_JSON(r, &all, "snapshots", "--no-lock", "--host", "shoal");
+    const char *const args[] = { "snapshots", "--no-lock", "--host", "shoal", "--json", NULL };
+    struct run run = { .restic = r, .args = args };
+    int rc = perform_for_json(&run, &all);
 
+    if (rc == 0)
+        rc = str_set(&out->unreadable, run.errors.damage.snapshot);
     for (size_t i = 0; i < json_array_size(all); i++) {
         struct snapshot_record *s = LIST_ADD(&out->list);
 
@@ -588,19 +649,42 @@ static bool reports_all_errors(const struct restic *r)
     return does;
 }
 
+/* Turns the failure of a restore that has lacked only data into an error that says so, or with `skipped` into a
+ * success. */
+static int judge_damage(const struct run *run, const char *id, int rc, struct errmsg *skipped)
+{
+    const struct restic_damage *d = &run->errors.damage;
+    const struct path labels = path_of("%s/labels", run->restic->dir);
+    const char *more = d->has_more_files ? ", and more" : "";
+    struct stat entry;
+
+    if (rc != -EIO || !d->lacks_data || !d->has_tried_all)
+        return rc;
+    if (skipped == NULL)
+        return errmsg_set(&run->restic->job->errmsg, rc,
+                          "backup %.8s is damaged; restore another one, or all that is left of it "
+                          "with --skip-damaged. These files cannot be read: %s%s",
+                          id, d->files, more);
+    errmsg_set(skipped, 0, "%s%s", d->files, more);
+    run->restic->job->errmsg.text[0] = '\0';
+    return lstat(labels.text, &entry) == 0 ? 0 : file_write(labels.text, slice_of("", 0), 0600);
+}
+
 /* The restore takes no lock, so that it also works with a full or read-only repository. Only
  * `data` and `labels` are restored. Any other entry of a snapshot could pass for one of the
  * node's own files in that directory, such as the note that names a volume to empty. */
-int restic_restore(const struct restic *r, const char *id, const struct disk_limit *min_free)
+static int restore(const struct restic *r, const char *id, const struct disk_limit *min_free,
+                   struct errmsg *skipped)
 {
     const char *verify = reports_all_errors(r) ? NULL : "--verify";
     const char *const args[] = { "restore",   "--no-lock", "--include", "/data",
                                  "--include", "/labels",   "--target",  r->dir,
                                  id,          verify,      NULL };
+    struct run run = { .restic = r, .args = args, .min_free = min_free };
     int rc;
 
     IGNORE(holes_forbid_preallocation()); /* without that, a sparse file needs its full size */
-    rc = perform(&(struct run){ .restic = r, .args = args, .min_free = min_free }, NULL);
+    rc = judge_damage(&run, id, perform(&run, NULL), skipped);
     if (rc == 0)
         rc = check_entry(r, id, "data", S_IFDIR);
     if (rc == 0)
@@ -608,4 +692,15 @@ int restic_restore(const struct restic *r, const char *id, const struct disk_lim
     if (rc == 0 && (rc = holes_dig(r->dir, &r->job->is_cancelled)) < 0)
         errmsg_system(&r->job->errmsg, rc, "cannot make the restored files sparse");
     return rc;
+}
+
+int restic_restore(const struct restic *r, const char *id, const struct disk_limit *min_free)
+{
+    return restore(r, id, min_free, NULL);
+}
+
+int restic_salvage(const struct restic *r, const char *id, const struct disk_limit *min_free,
+                   struct errmsg *skipped)
+{
+    return restore(r, id, min_free, skipped);
 }

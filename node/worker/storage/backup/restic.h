@@ -10,6 +10,7 @@
 #include "node/shared/object/volume_backup.h"
 #include "node/worker/space/space_rules.h"
 #include "node/worker/storage/backup/history.h"
+#include "node/worker/storage/backup/restic_output.h"
 
 #define RESTIC_ARGS_MAX 1000
 
@@ -48,11 +49,25 @@ NODISCARD int restic_probe(const struct restic *r, const char *const *args);
  * configuration, and changes nothing. */
 NODISCARD int restic_reach(const struct restic *r);
 
-/* The first command of a backup, as restic_probe(). It removes the locks that are stale. */
+/* The first command of a backup, as restic_probe(). It removes the locks that are stale.
+ * Returns 1 if the storage refuses that. */
 NODISCARD int restic_unlock(const struct restic *r);
 
 /* Creates the repository, in the format that every version of restic reads. */
 NODISCARD int restic_init(const struct restic *r);
+
+/* As restic_run(), for a command that deletes.  -EROFS: the storage has refused that, whatever restic's exit status */
+NODISCARD int restic_delete(const struct restic *r, const char *const *args);
+#define RESTIC_DELETE(r, ...) restic_delete(r, (const char *const[]){ __VA_ARGS__, NULL })
+
+/* Frees the space of removed snapshots, and fails as restic_delete(). It succeeds without doing so while
+ * a snapshot lacks data, which restic_check() reports. */
+NODISCARD int restic_prune(const struct restic *r);
+
+/* Checks the repository's structure and `part` of its data, without a lock. It ends early if the index is wrong.
+ * Damage is no error, but is described in *out. */
+NODISCARD int restic_check(const struct restic *r, struct data_part part,
+                           struct restic_damage *out);
 
 /* As restic_run(), and appends restic's output to `out`. */
 NODISCARD int restic_capture(const struct restic *r, const char *const *args, struct buf *out);
@@ -69,5 +84,10 @@ NODISCARD int restic_list(const struct restic *r, struct backup_history *out);
  *   -ENOSPC: it has reached `min_free`; ERR_MALFORMED: the snapshot lacks one of the two */
 NODISCARD int restic_restore(const struct restic *r, const char *id,
                              const struct disk_limit *min_free);
+
+/* The same, but succeeds with what can be read of a damaged snapshot. `skipped` then names the other files, which
+ * may be missing or incomplete; `labels` may be among them. */
+NODISCARD int restic_salvage(const struct restic *r, const char *id,
+                             const struct disk_limit *min_free, struct errmsg *skipped);
 
 #endif /* NODE_WORKER_STORAGE_BACKUP_RESTIC_H */

@@ -31,10 +31,104 @@ static const struct {
     { "unable to open config file", "no such file", RESTIC_NO_REPOSITORY },
 };
 
+static bool has(const char *line, const char *mark)
+{
+    return strstr(line, mark) != NULL;
+}
+
+static bool has_any(const char *line, const char *const *all)
+{
+    while (*all != NULL && !has(line, *all))
+        all++;
+    return *all != NULL;
+}
+#define HAS_ANY(line, ...) has_any(line, (const char *const[]){ __VA_ARGS__, NULL })
+
+/* Returns what follows `start` at the beginning of the line, or NULL. */
+static const char *after(const char *line, const char *start)
+{
+    return strncmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
+}
+
+static size_t id_len(const char *text)
+{
+    return strspn(text, "0123456789abcdef");
+}
+
+/* --- Damage */
+
+static void note_pack(struct restic_damage *d, const char *id)
+{
+    if (id_len(id) != RESTIC_ID_LEN) { /* before 0.14 */
+        d->is_index_wrong = true;
+        return;
+    }
+    for (size_t i = 0; i < d->pack_count; i++)
+        if (strncmp(d->packs[i], id, RESTIC_ID_LEN) == 0)
+            return;
+    if (d->pack_count < RESTIC_PACKS_MAX)
+        memcpy(d->packs[d->pack_count++], id, RESTIC_ID_LEN);
+}
+
+/* `rest` is "PATH: WHY", and most paths come twice. */
+static void note_file(struct restic_damage *d, const char *rest)
+{
+    const char *end = strstr(rest, ": "), *path = str_or(after(rest, "/data/"), rest);
+    const size_t used = strlen(d->files);
+    char name[RESTIC_FILES_LEN / 2], all[RESTIC_FILES_LEN + 5];
+
+    d->lacks_data =
+        d->lacks_data || HAS_ANY(rest, "StreamPack", "ReadFull(", "verification failed",
+                                 "not found in ", "invalid data", "nknown blob", "<data/");
+    if (end == NULL || end <= path)
+        return;
+    (void)snprintf(name, sizeof(name), ", %.*s, ", (int)MIN(end - path, 300), path);
+    for (char *c = name; *c != '\0'; c++)
+        *c = *c >= ' ' && *c <= '~' ? *c : '?';
+    (void)snprintf(all, sizeof(all), ", %s, ", d->files);
+    if (has(all, name))
+        return;
+    name[strlen(name) - 2] = '\0';
+    if (used + strlen(name) > RESTIC_FILES_LEN)
+        d->has_more_files = true;
+    else
+        (void)snprintf(d->files + used, sizeof(d->files) - used, "%s", name + (used == 0 ? 2 : 0));
+}
+
+static void note_damage(struct restic_damage *d, const char *line)
+{
+    const char *pack = after(line, "pack "), *rest;
+
+    if ((rest = after(line, "ignoring error for ")) != NULL)
+        note_file(d, rest);
+    else if ((rest = after(line, "Pack ID does not match, want ")) != NULL)
+        note_pack(d, rest);
+    else if (pack != NULL && after(pack + id_len(pack), " contains ") != NULL)
+        note_pack(d, pack);
+    else if ((pack != NULL && HAS_ANY(pack, ": does not exist", ": unexpected file size")) ||
+             HAS_ANY(line, "error loading index", "LoadIndex returned errors", "index is damaged"))
+        d->is_index_wrong = true;
+    else if (((rest = after(line, "could not load snapshot ")) != NULL ||
+              (rest = after(line, "Ignoring \"")) != NULL) &&
+             id_len(rest) >= sizeof(d->snapshot) - 1)
+        memcpy(d->snapshot, rest, sizeof(d->snapshot) - 1);
+    d->is_found = d->is_found || after(line, "Fatal: repository contains errors") != NULL;
+    d->lacks_data = d->lacks_data || after(line, "Integrity check failed: Data seems") != NULL;
+    d->has_tried_all = d->has_tried_all || after(line, "Fatal: There were ") != NULL;
+}
+
+static bool is_refused_deletion(const char *line)
+{
+    return after(line, "Remove(") != NULL &&
+           HAS_ANY(line, "Access Denied", "ermission denied", "not permitted", "WORM protected");
+}
+
+/* --- Causes */
+
 static enum restic_cause cause_of(const char *line)
 {
     for (size_t i = 0; i < ARRAY_LEN(marks); i++)
-        if (strstr(line, marks[i].mark) != NULL && strstr(line, marks[i].second_mark) != NULL)
+        if (has(line, marks[i].mark) && has(line, marks[i].second_mark))
             return marks[i].cause;
     return RESTIC_OTHER;
 }
@@ -61,7 +155,10 @@ static void end_line(struct restic_output *o)
     if (line[0] == '{' && (object = json_loads(line, 0, NULL)) != NULL)
         line = str_or(json_string_value(json_object_get(object, "message")), line);
     retry = strstr(line, " returned error, retrying after ");
-    if (retry != NULL && (retry = strstr(retry, ": ")) != NULL) {
+    note_damage(&o->damage, line);
+    if (is_refused_deletion(line)) {
+        o->cannot_delete = true;
+    } else if (retry != NULL && (retry = strstr(retry, ": ")) != NULL) {
         o->retry[0] = '\0';
         append(o->retry, retry + 2);
         o->retry_cause = cause_of(retry);
@@ -69,8 +166,7 @@ static void end_line(struct restic_output *o)
     } else if (strstr(line, " operation successful after ") != NULL) {
         o->retry[0] = '\0';
         o->retry_cause = RESTIC_OTHER;
-    } else if (strstr(line, "signal interrupt received") == NULL &&
-               strstr(line, "context canceled") == NULL) {
+    } else if (!HAS_ANY(line, "signal interrupt received", "context canceled")) {
         append(o->words, line);
         o->cause = o->cause == RESTIC_OTHER ? cause_of(line) : o->cause;
     }

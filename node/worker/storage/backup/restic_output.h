@@ -32,6 +32,26 @@ enum restic_cause {
     RESTIC_TOO_OLD, /* restic is too old for the repository's format */
 };
 
+#define RESTIC_ID_LEN    64
+#define RESTIC_PACKS_MAX 16
+#define RESTIC_FILES_LEN 700
+
+/* What restic has said about the state of a repository, whatever its exit status. */
+struct restic_damage {
+    bool is_found; /* `check` has come to its end, and found something */
+    bool
+        is_index_wrong; /* it lists data that the storage lacks, which backups would not store again */
+    /* The first files of the repository whose contents have changed. */
+    char packs[RESTIC_PACKS_MAX][RESTIC_ID_LEN + 1];
+    size_t pack_count;
+    char snapshot[8 + 1]; /* the beginning of the ID of one that cannot be read, or "" */
+    bool lacks_data;      /* of a snapshot, says `restore` or `prune` */
+    /* Of `restore`: */
+    bool has_tried_all;
+    char files[RESTIC_FILES_LEN + 1]; /* that it could not restore: "A, B" */
+    bool has_more_files;
+};
+
 /* Starts zeroed. The texts are printable ASCII. */
 struct restic_output {
     char words[RESTIC_WORDS_LEN + 1]; /* the first of its lines that are about no retry */
@@ -39,6 +59,8 @@ struct restic_output {
     bool is_retry_new;                /* since restic_output_complaint() */
     mono_ns retried_at;
     enum restic_cause cause, retry_cause;
+    bool cannot_delete; /* the storage has refused that */
+    struct restic_damage damage;
     char line[2048]; /* that has not ended yet */
     size_t line_len;
 };

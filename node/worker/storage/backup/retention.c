@@ -81,28 +81,46 @@ static int measure_last_untagged(const struct copy *c, const struct restic *r,
     return str_list_append(&s->tags, path_of(TAG_SIZE "%" PRId64, size).text);
 }
 
-int retention_forget(const struct restic *r, struct backup_history *h)
+/* `forget --prune` of restic 0.18 would remove the data of a snapshot that it could not delete. */
+static int forget_and_prune(const struct restic *r, const struct backup_history *h)
 {
-    const char *args[RESTIC_ARGS_MAX + 1] = { "forget", "--prune" };
-    size_t count = 2, kept = 0;
+    const char *args[RESTIC_ARGS_MAX + 1] = { "forget" };
+    bool has_forgotten = false;
+    size_t count = 1;
     int rc = 0;
 
     for (size_t i = 0; i < h->list.count && rc == 0; i++) {
         if (h->list.items[i].is_expired)
             args[count++] = h->list.items[i].id;
-        if (count == RESTIC_ARGS_MAX || (count > 2 && i + 1 == h->list.count)) {
+        if (count == RESTIC_ARGS_MAX || (count > 1 && i + 1 == h->list.count)) {
             args[count] = NULL;
-            rc = restic_run(r, args);
-            count = 2;
+            rc = restic_delete(r, args);
+            has_forgotten = true;
+            count = 1;
         }
     }
+    return rc == 0 && has_forgotten ? restic_prune(r) : rc;
+}
+
+int retention_forget(const struct restic *r, struct backup_history *h)
+{
+    const int rc = forget_and_prune(r, h);
+    const struct errmsg cause = r->job->errmsg;
+    size_t kept = 0;
+
+    /* If not even locks can be deleted, the backup's own one is in the way. */
+    if (rc == -EBUSY && restic_unlock(r) == 1)
+        return -EROFS;
+    r->job->errmsg = cause;
+    if (rc < 0)
+        return rc;
     for (size_t i = 0; i < h->list.count; i++)
         if (h->list.items[i].is_expired)
             fields_deinit(&snapshot_record_type, &h->list.items[i]);
         else
             h->list.items[kept++] = h->list.items[i];
     h->list.count = kept;
-    return rc;
+    return 0;
 }
 
 static bool has_expired(const struct backup_history *h)

@@ -11,7 +11,10 @@
 NODISCARD int retention_mark(const struct restic *r, const struct backup_settings *s,
                              const struct id *cluster, const char *tags, struct backup_history *h);
 
-/* Removes the expired snapshots from the repository and from `h`. */
+#define NOTHING_WAS_REMOVED "no old backup was removed, because the storage allows no deleting"
+
+/* Removes the expired snapshots from the repository and from `h`.
+ *   -EROFS: the storage allows no deleting; `h` stays as it is after any error */
 NODISCARD int retention_forget(const struct restic *r, struct backup_history *h);
 
 #endif /* NODE_WORKER_STORAGE_BACKUP_RETENTION_H */

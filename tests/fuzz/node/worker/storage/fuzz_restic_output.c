@@ -16,5 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     CHECK(strlen(words) <= RESTIC_WORDS_LEN);
     for (; *words != '\0'; words++)
         CHECK(*words >= ' ' && *words <= '~');
+    CHECK(strlen(o.damage.files) <= RESTIC_FILES_LEN);
+    for (size_t i = 0; i < o.damage.pack_count; i++) /* they become paths and arguments */
+        CHECK(strspn(o.damage.packs[i], "0123456789abcdef") == RESTIC_ID_LEN);
     return 0;
 }

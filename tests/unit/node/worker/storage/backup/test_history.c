@@ -53,6 +53,27 @@ TEST(test_only_the_clusters_newest_snapshot_of_the_same_lineage_is_a_parent)
     assert_null(history_parent(a, &cluster, "x"));
 }
 
+static void assert_checks(wall_ns day, unsigned number, unsigned count)
+{
+    a->listed_at = day * 86400 * (wall_ns)NS_PER_S;
+    assert_int_equal(history_part_to_check(a).number, number);
+    assert_int_equal(history_part_to_check(a).count, count);
+}
+
+TEST(test_a_large_repository_is_read_in_daily_parts_and_damage_until_it_is_gone)
+{
+    ADD(a, "1", "size-60000000");
+    assert_checks(0, 1, 1);
+    ADD(a, "2", "size-60000000");
+    assert_checks(0, 0, 32);
+    assert_checks(1, 2, 32);
+    assert_checks(32, 1, 32);
+    ADD(a, "3", "damaged-2f00");
+    assert_checks(0, 16, 32);
+    ADD(a, "4", "damaged-index");
+    assert_checks(1, 2, 32);
+}
+
 TEST(test_the_snapshots_around_a_shrink_stay)
 {
     ADD(a, "1", "cluster-c", "size-400");
@@ -177,6 +198,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_future_dates_take_no_places_and_are_restored_last,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_the_snapshots_around_a_shrink_stay, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_large_repository_is_read_in_daily_parts_and_damage_until_it_is_gone, set_up,
+            tear_down),
         cmocka_unit_test_setup_teardown(test_a_set_stays_while_any_of_its_volumes_may_want_it,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_restore_takes_the_newest_whole_set, set_up,

@@ -1,4 +1,6 @@
 /* What restic 0.14 and 0.18 print, and what is made of it. */
+#include <stdio.h>
+
 #include "node/worker/storage/backup/restic_output.h"
 #include "tests/support/unit.h"
 
@@ -113,9 +115,66 @@ TEST(test_a_complaint_ends_when_restic_no_longer_repeats_it)
     assert_string_equal(restic_output_complaint(&o, again + RESTIC_COMPLAINT_NS), "");
 }
 
+#define PACK "4e3e092f95c3a8215de4b983ed94043457476aa645564d072dce5a9da812db63"
+
+static struct restic_output output_of(const char *text)
+{
+    struct restic_output o = { 0 };
+
+    add_bytewise(&o, text);
+    return o;
+}
+
+TEST(test_lost_and_changed_files_of_a_repository_are_told_apart)
+{
+    struct restic_output o = output_of("Pack ID does not match, want " PACK ", got f4\n"
+                                       "pack " PACK " contains 2 errors: [blob 8a]\n"
+                                       "Fatal: repository contains errors\n");
+
+    assert_true(o.damage.is_found && !o.damage.is_index_wrong && o.damage.pack_count == 1);
+    assert_string_equal(o.damage.packs[0], PACK);
+    assert_true(output_of("pack " PACK ": does not exist\n").damage.is_index_wrong);
+    assert_false(output_of("pack " PACK ": not referenced in any index\n").damage.is_index_wrong);
+    o = output_of("could not load snapshot 8b93dad3: invalid data returned\n");
+    assert_string_equal(o.damage.snapshot, "8b93dad3");
+    o = output_of("Ignoring \"" PACK "\": failed to load snapshot\n");
+    assert_string_equal(o.damage.snapshot, "4e3e092f");
+}
+
+TEST(test_each_file_that_a_restore_lacks_is_named_once)
+{
+    struct restic_output o = output_of("ignoring error for /data/ab: UtimesNano: no such file\n");
+
+    assert_false(o.damage.lacks_data);
+    add_bytewise(&o, "ignoring error for /data/a: ciphertext verification failed\n"
+                     "ignoring error for /data/ab: lchown: no such file\n");
+    assert_true(o.damage.lacks_data && !o.damage.has_tried_all && !o.damage.has_more_files);
+    assert_string_equal(o.damage.files, "ab, a");
+    for (int i = 0; i < 100; i++) {
+        char line[100];
+
+        (void)snprintf(line, sizeof(line), "ignoring error for /data/photo-%d: StreamPack\n", i);
+        add_bytewise(&o, line);
+    }
+    add_bytewise(&o, "Fatal: There were 103 errors\n");
+    assert_true(o.damage.has_more_files && o.damage.has_tried_all);
+}
+
+TEST(test_a_lock_that_cannot_be_deleted_is_no_refusal_of_the_keys)
+{
+    const struct restic_output o = output_of("Remove(<lock/4e>) returned error, retrying after 1s: "
+                                             "client.RemoveObject: Access Denied.\n");
+
+    assert_true(o.cannot_delete);
+    assert_false(restic_output_is_hopeless(&o, RESTIC_PROBE_FAILING_NS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_lost_and_changed_files_of_a_repository_are_told_apart),
+        cmocka_unit_test(test_each_file_that_a_restore_lacks_is_named_once),
+        cmocka_unit_test(test_a_lock_that_cannot_be_deleted_is_no_refusal_of_the_keys),
         cmocka_unit_test(test_a_failure_has_the_same_cause_in_each_version),
         cmocka_unit_test(test_many_retries_do_not_hide_the_last_error),
         cmocka_unit_test(test_a_first_look_ends_at_a_refusal_and_outlasts_a_short_fault),

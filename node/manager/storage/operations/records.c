@@ -126,7 +126,7 @@ int operation_of_stack_work(const struct operation_view *w, const struct stack *
 {
     const enum error_detail detail = w->may_quote ? ERROR_WHOLE : ERROR_OUTLINE;
 
-    return op->kind == OPERATION_STACK_TRIAL ? operation_of_stack_trial(op, st, detail)
+    return op->kind == OPERATION_STACK_TRIAL ? operation_of_stack_trial(op, w->store, st, detail)
                                              : operation_of_stack_backup(op, w->store, st, detail);
 }
 

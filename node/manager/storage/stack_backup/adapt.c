@@ -10,6 +10,7 @@
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/scheduler/fit.h"
 #include "node/manager/storage/stack_backup/impl.h"
+#include "node/shared/object/sidecar.h"
 #include "node/shared/object/stack_clone.h"
 
 /* --- A copy under another name */
@@ -34,6 +35,33 @@ static int check_by_trial_command(struct service_spec *spec, int64_t timeout)
                                                 .start_period = timeout,
                                                 .start_interval = NS_PER_S },
                        c->health);
+}
+
+static void drop_mounts_of_host(struct task_container *c)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->mounts.count; i++)
+        if (omissions_is_of_host(&c->mounts.items[i]))
+            fields_deinit(&mount_type, &c->mounts.items[i]);
+        else
+            c->mounts.items[kept++] = c->mounts.items[i];
+    c->mounts.count = kept;
+}
+
+/* A trial must not pass on files that a disaster takes away. */
+static int adapt_to_trial(struct service_spec *spec, int64_t timeout, struct errmsg *why)
+{
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, why);
+
+    drop_mounts_of_host(spec->task.container);
+    for (size_t i = 0; i < sidecars.count; i++)
+        drop_mounts_of_host(&sidecars.items[i].container);
+    if (rc == 0 && sidecars.count > 0)
+        rc = sidecars_write(&sidecars, &spec->task);
+    sidecars_clear(&sidecars);
+    return rc < 0 ? rc : check_by_trial_command(spec, timeout);
 }
 
 static int give_name(const struct stack_clone *names, char **name)
@@ -117,7 +145,7 @@ int adapt_to_copy(struct restore *r, struct errmsg *why)
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && !str_is_empty(r->request->trial_of) && i < m->services.count; i++)
-        rc = check_by_trial_command(m->services.items[i].spec, r->request->timeout);
+        rc = adapt_to_trial(m->services.items[i].spec, r->request->timeout, why);
     if (rc == 0)
         rc = stack_clone_content(&names, &(struct stack_content){ .services = m->services }, &clone,
                                  &r->answer->warnings, why);

@@ -68,6 +68,8 @@ NODISCARD int manifest_add_references(const struct store *s, const struct servic
 
 /* --- omissions.c */
 
+/* Whether the mount leads to a folder or share of the host, which no backup has. */
+bool omissions_is_of_host(const struct mount *m);
 /* Names in the manifest what the service mounts and the manifest's volumes lack. */
 NODISCARD int omissions_record(const struct store *s, const struct service_spec *spec,
                                struct stack_manifest *m);

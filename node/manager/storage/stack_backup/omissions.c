@@ -59,18 +59,28 @@ static bool is_saved(struct survey *s, const char *name)
 
 /* --- Mounts that can have no claim */
 
-static const char *why_mount_is_omitted(struct survey *s, const struct mount *m)
+static bool has_options(const struct mount *m)
 {
     const struct driver *driver =
         m->volume_options == NULL ? NULL : m->volume_options->driver_config;
 
+    return m->type == MOUNT_VOLUME && driver != NULL && driver->options.count > 0;
+}
+
+bool omissions_is_of_host(const struct mount *m)
+{
+    return m->type == MOUNT_BIND ? !is_path_of_system(m->source) : has_options(m);
+}
+
+static const char *why_mount_is_omitted(struct survey *s, const struct mount *m)
+{
     if (m->type == MOUNT_BIND)
         return is_path_of_system(m->source) ? NULL : "it is a bind mount from the host";
     if (m->type != MOUNT_VOLUME)
         return NULL;
     if (str_is_empty(m->source))
         return "it is an anonymous volume";
-    if (driver != NULL && driver->options.count > 0)
+    if (has_options(m))
         return HAS_OPTIONS;
     if (m->read_only && is_saved(s, m->source))
         return NULL;

@@ -68,29 +68,37 @@ static int describe_saving(struct operation *op, const struct store *s,
                          str_is_empty(obstacle) ? "" : ": ", shown(obstacle, detail, outline));
 }
 
-static int describe_success(struct operation *op, const struct store *s, const struct stack *st)
+/* Whether the stack's backups leave anything out. Returns 1, 0 or -ENOMEM. */
+static int has_omissions(const struct store *s, const struct stack *st)
 {
-    const struct stack_saving *saving = &st->backups.saving;
-    const char *images = saving->phase == SAVING_NONE ? str_or_empty(saving->obstacle) : "";
     struct str_list omissions = { 0 };
-    char time[TIME_TEXT_MAX];
     struct store_iter it;
     int rc = 0;
 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (rc == 0 && omissions.count == 0 && strcmp(stack_of(&service->spec), st->name) == 0)
             rc = stack_backup_omissions(s, &service->spec, &omissions);
-    time_format(st->backups.good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
-    if (rc == 0)
-        rc = operation_say(
-            op, OUTCOME_DONE, "stack %s is backed up, as of %s%s%s%s%s%s", st->name, time,
-            omissions.count == 0
-                ? ""
-                : ", but without some data; `shoal survival` lists what was left out",
-            images[0] == '\0' ? "" : "; left out, because the leader could not pull it: ", images,
-            str_is_empty(st->backups.remark) ? "" : "; ", str_or_empty(st->backups.remark));
+    rc = rc < 0 ? rc : omissions.count > 0;
     str_list_clear(&omissions);
     return rc;
+}
+
+static int describe_success(struct operation *op, const struct store *s, const struct stack *st)
+{
+    const struct stack_saving *saving = &st->backups.saving;
+    const char *images = saving->phase == SAVING_NONE ? str_or_empty(saving->obstacle) : "";
+    const char *remark = str_or_empty(st->backups.remark);
+    const int omits = has_omissions(s, st);
+    char time[TIME_TEXT_MAX];
+
+    if (omits < 0)
+        return omits;
+    time_format(st->backups.good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
+    return operation_say(
+        op, OUTCOME_DONE, "stack %s is backed up, as of %s%s%s%s%s%s", st->name, time,
+        omits ? ", but without some data; `shoal survival` lists what was left out" : "",
+        images[0] == '\0' ? "" : "; left out, because the leader could not pull it: ", images,
+        remark[0] == '\0' ? "" : "; ", remark);
 }
 
 int operation_of_stack_backup(struct operation *op, const struct store *s, const struct stack *st,
@@ -115,12 +123,32 @@ int operation_of_stack_backup(struct operation *op, const struct store *s, const
     return describe_success(op, s, st);
 }
 
-int operation_of_stack_trial(struct operation *op, const struct stack *st, enum error_detail detail)
+static int describe_trial(struct operation *op, const struct store *s, const struct stack *st,
+                          enum error_detail detail)
+{
+    const int omits = has_omissions(s, st);
+    const char *limit =
+        omits == 1
+            ? "; it ran without the data that the backups leave out, which `shoal survival` lists"
+            : "";
+    char outline[BACKUP_ERROR_MAX + 1];
+
+    if (omits < 0)
+        return omits;
+    return str_is_empty(st->backups.trial.error)
+               ? operation_say(op, OUTCOME_DONE,
+                               "a backup of stack %s was restored, and its services were healthy%s",
+                               st->name, limit)
+               : operation_say(op, OUTCOME_FAILED, "the trial restore of stack %s failed: %s%s",
+                               st->name, shown(st->backups.trial.error, detail, outline), limit);
+}
+
+int operation_of_stack_trial(struct operation *op, const struct store *s, const struct stack *st,
+                             enum error_detail detail)
 {
     const struct stack_trial *t = &st->backups.trial;
     const int turn = find_turn(
         op, (struct series){ t->number, !str_is_empty(t->stack), t->is_asked, t->ended_at });
-    char outline[BACKUP_ERROR_MAX + 1];
 
     if (turn == TURN_NEXT)
         return operation_say(op, OUTCOME_IN_PROGRESS,
@@ -128,12 +156,5 @@ int operation_of_stack_trial(struct operation *op, const struct stack *st, enum 
     if (turn == TURN_RUNNING)
         return operation_say(op, OUTCOME_IN_PROGRESS, "restoring the last backup as stack %s",
                              t->stack);
-    if (turn != TURN_ENDED)
-        return MIN(turn, 0);
-    return str_is_empty(t->error)
-               ? operation_say(op, OUTCOME_DONE,
-                               "a backup of stack %s was restored, and its services were healthy",
-                               st->name)
-               : operation_say(op, OUTCOME_FAILED, "the trial restore of stack %s failed: %s",
-                               st->name, shown(t->error, detail, outline));
+    return turn == TURN_ENDED ? describe_trial(op, s, st, detail) : MIN(turn, 0);
 }

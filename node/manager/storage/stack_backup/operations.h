@@ -16,7 +16,7 @@ enum error_detail {
  * have been initialized by operation_init(). -ENOMEM */
 NODISCARD int operation_of_stack_backup(struct operation *op, const struct store *s,
                                         const struct stack *st, enum error_detail detail);
-NODISCARD int operation_of_stack_trial(struct operation *op, const struct stack *st,
-                                       enum error_detail detail);
+NODISCARD int operation_of_stack_trial(struct operation *op, const struct store *s,
+                                       const struct stack *st, enum error_detail detail);
 
 #endif /* NODE_MANAGER_STORAGE_STACK_BACKUP_OPERATIONS_H */

@@ -308,6 +308,50 @@ TEST(test_without_the_stack_a_replacement_is_a_restore)
     assert_int_equal(site.answer.operations.count, 2);
 }
 
+static void edit_manifest(void (*edit)(struct stack_manifest *m))
+{
+    struct stack_manifest m;
+
+    assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);
+    edit(&m);
+    buf_clear(&site.manifest);
+    assert_int_equal(fields_encode(&stack_manifest_type, &m, &site.manifest, NULL), 0);
+    fields_deinit(&stack_manifest_type, &m);
+}
+
+static void add_binds(struct stack_manifest *m)
+{
+    static const char *const paths[] = { "/srv/data", "/etc/localtime" };
+
+    for (size_t i = 0; i < ARRAY_LEN(paths); i++) {
+        struct mount *added = LIST_ADD(&m->services.items[0].spec->task.container->mounts);
+
+        assert_non_null(added);
+        added->type = MOUNT_BIND;
+        assert_int_equal(str_set(&added->source, paths[i]), 0);
+        assert_int_equal(str_set(&added->target, paths[i]), 0);
+    }
+}
+
+TEST(test_a_trial_gets_no_folder_of_the_host_but_a_copy_does)
+{
+    const struct mount_list *mounts;
+
+    edit_manifest(add_binds);
+    assert_int_equal(restore("copy"), 0);
+    assert_ends("copy", OUTCOME_DONE);
+    assert_int_equal(spec_of("copy_a")->task.container->mounts.count, 3);
+    assert_int_equal(site_restore((struct catalog_request){ .as = unconst("t"),
+                                                            .trial_of = unconst(A_SNAPSHOT) }),
+                     0);
+    mounts =
+        &store_stack_content(site.w.store, &stack_last(stack_named(site.w.store, "t"))->content)
+             ->services.items[0]
+             .spec->task.container->mounts;
+    assert_int_equal(mounts->count, 2);
+    assert_string_equal(mounts->items[1].source, "/etc/localtime");
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -329,6 +373,7 @@ int main(void)
         CASE(test_other_keys_become_secrets_of_the_replacement),
         CASE(test_a_replacement_ends_a_backup_that_is_being_recorded),
         CASE(test_without_the_stack_a_replacement_is_a_restore),
+        CASE(test_a_trial_gets_no_folder_of_the_host_but_a_copy_does),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,6 +13,7 @@
 #include "base/utf8.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/storage/backup/stack_parts.h"
+#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/stack_backup/impl.h"
 
@@ -47,6 +48,72 @@ static const struct stack_revision *find_begun(const struct admit *a, const stru
                     stack_has_services(a->store, st->name))
                ? last
                : NULL;
+}
+
+/* Returns another stack that keeps real data in the volume, or NULL. The volume of a stack that was
+ * merely deployed on a new cluster is empty, and has neither been restored nor backed up. */
+static const char *find_sharer(struct plan *p, const char *stack, const char *volume)
+{
+    const struct volume *v = volume_named(p, volume);
+    struct store_iter it;
+
+    if (v == NULL || v->state != VOLUME_BOUND || v->protection.awaits_restore ||
+        (v->backup.restored_from == 0 && v->backup.good_at == 0 && v->protection.own_epoch == 0))
+        return NULL;
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+        if (!str_is_empty(stack_of(&s->spec)) && strcmp(stack_of(&s->spec), stack) != 0 &&
+            protection_has_data_in(p, s, v))
+            return stack_of(&s->spec);
+    return NULL;
+}
+
+static bool is_restored_from_before(const struct stack *st, wall_ns time)
+{
+    for (size_t i = st == NULL ? 0 : st->revisions.count; i-- > 0;)
+        if (!str_is_empty(st->revisions.items[i].backup_of))
+            return st->revisions.items[i].data_at < time;
+    return false;
+}
+
+static int warn_of_shared(const struct store *s, struct restore *r, const char *volume,
+                          const char *sharer)
+{
+    const bool is_older = is_restored_from_before(stack_named(s, sharer), r->manifest->taken_at);
+    struct errmsg text;
+
+    errmsg_set(&text, 0,
+               "volume %s stays as it is, because stack %s uses it%s; `shoal stack restore "
+               "--replace` of stack %s would put this backup's data into it",
+               volume, sharer,
+               is_older ? ". It was restored from an older backup than this one" : "",
+               r->answer->stack);
+    return warn(r, &text);
+}
+
+/* Takes the volumes out of the manifest that the stack shares with one that is here already. */
+static int leave_shared_volumes(struct admit *a, struct restore *r)
+{
+    struct saved_volume_list *all = &r->manifest->volumes;
+    size_t kept = 0;
+    struct plan p;
+    int rc = 0;
+
+    admit_plan_begin(a, &p);
+    for (size_t i = 0; i < all->count; i++) {
+        const char *name = all->items[i].name, *sharer = find_sharer(&p, r->answer->stack, name);
+
+        if (sharer == NULL) {
+            all->items[kept++] = all->items[i];
+            continue;
+        }
+        if (rc == 0)
+            rc = warn_of_shared(a->store, r, name, sharer);
+        fields_deinit(&saved_volume_type, &all->items[i]);
+    }
+    all->count = kept;
+    rc = p.err < 0 ? p.err : rc;
+    plan_deinit(&p);
+    return rc;
 }
 
 static int check_volumes(struct admit *a, const struct restore *r)
@@ -224,8 +291,9 @@ static int adapt(struct admit *a, struct restore *r)
         m->volumes.items[i].job = m->volumes.items[i].node_id = (struct id){ "" };
         rc = str_set(&m->volumes.items[i].source, m->volumes.items[i].name);
     }
-    if (rc == 0 && strcmp(r->answer->stack, m->stack) != 0)
-        rc = adapt_to_copy(r, a->err);
+    if (rc == 0)
+        rc = strcmp(r->answer->stack, m->stack) != 0 ? adapt_to_copy(r, a->err)
+                                                     : leave_shared_volumes(a, r);
     if (rc == 0)
         rc = warn_of_other_repository(r);
     if (rc == 0)

@@ -352,6 +352,36 @@ TEST(test_a_trial_gets_no_folder_of_the_host_but_a_copy_does)
     assert_string_equal(mounts->items[1].source, "/etc/localtime");
 }
 
+/* The stack t mounts s_a, and has its own volume t_b. */
+static void make_second_stack(struct stack_manifest *m)
+{
+    m->stack[0] = 't';
+    for (size_t i = 0; i < 2; i++) {
+        struct service_spec *spec = m->services.items[i].spec;
+
+        spec->name[0] = m->services.items[i].name[0] = 't';
+        if (strcmp(spec->name, "t_b") == 0)
+            spec->task.container->mounts.items[0].source[0] = 't';
+        if (strcmp(m->volumes.items[i].name, "s_b") == 0)
+            m->volumes.items[i].name[0] = m->volumes.items[i].services.items[0][0] = 't';
+        if (spec->endpoint != NULL)
+            fields_deinit(&endpoint_spec_type, spec->endpoint);
+        assert_int_equal(str_map_set(&spec->labels, STACK_LABEL, "t"), 0);
+    }
+}
+
+TEST(test_a_volume_that_another_stack_has_brought_back_is_shared)
+{
+    site_replace_cluster(2);
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_DONE);
+    edit_manifest(make_second_stack);
+    assert_int_equal(restore(NULL), 0);
+    assert_non_null(strstr(site.answer.warnings.items[0], "volume s_a stays as it is"));
+    assert_ends("t", OUTCOME_DONE);
+    assert_int_equal(site.fetched, 3);
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -374,6 +404,7 @@ int main(void)
         CASE(test_a_replacement_ends_a_backup_that_is_being_recorded),
         CASE(test_without_the_stack_a_replacement_is_a_restore),
         CASE(test_a_trial_gets_no_folder_of_the_host_but_a_copy_does),
+        CASE(test_a_volume_that_another_stack_has_brought_back_is_shared),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -69,6 +69,16 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
+static bool had_completed_in_backup(const struct stack *st, const char *service)
+{
+    const struct str_list *all = &st->deploy.data.fetch.completed;
+
+    for (size_t i = 0; stack_is_being_restored(st) && i < all->count; i++)
+        if (strcmp(all->items[i], service) == 0)
+            return true;
+    return false;
+}
+
 /* Returns whether to store `spec` without starting a task. This keeps a rollback or restore from
  * repeating one-time work: a job, or a service that has run to completion.
  *
@@ -82,7 +92,7 @@ static bool skips_run(struct run *r, const struct service *live, const struct se
         manager_lacking(r->a->store, CAPABILITY_SKIPPED_RUNS) != NULL ||
         strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_JOB_ON_ROLLBACK)), "run") == 0)
         return false;
-    return service_is_job(spec) ||
+    return service_is_job(spec) || had_completed_in_backup(&r->st, spec->name) ||
            (live != NULL && spec->task.restart != NULL &&
             spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live, spec));
 }

@@ -155,6 +155,7 @@ int adapt_to_copy(struct restore *r, struct errmsg *why)
                                                    .taken_at = m->taken_at,
                                                    .services = clone.services,
                                                    .volumes = m->volumes,
+                                                   .completed = m->completed,
                                                    .images = m->images,
                                                    .images_snapshot = m->images_snapshot },
                          &copy);
@@ -164,6 +165,8 @@ int adapt_to_copy(struct restore *r, struct errmsg *why)
         rc = add_networks(&names, &clone.parts, &copy);
     if (rc == 0)
         rc = rename_volumes(&names, &copy.volumes);
+    for (size_t i = 0; rc == 0 && i < copy.completed.count; i++)
+        rc = give_name(&names, &copy.completed.items[i]);
     fields_deinit(&stack_content_type, &clone);
     fields_deinit(&stack_manifest_type, m);
     *m = copy;

@@ -192,6 +192,27 @@ static int name_working_keys(const struct backup_settings *s, struct str_map *la
     return 0;
 }
 
+/* Whether the service had done one-time work, such as filling a database, when the volumes were
+ * captured. */
+static bool had_run_to_end(const struct store *store, const char *name, wall_ns taken_at)
+{
+    const struct service *s = service_named(store, name);
+    const struct task *last = NULL;
+    struct store_iter it;
+
+    if (s == NULL || service_is_job(&s->spec) || s->spec.task.restart == NULL ||
+        s->spec.task.restart->condition == RESTART_ANY)
+        return false;
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        if (!task_state_is_terminal(t->status.state))
+            return false;
+        if (last == NULL || t->status.timestamp > last->status.timestamp)
+            last = t;
+    }
+    return s->skips_run || (last != NULL && last->status.state == TASK_COMPLETE &&
+                            last->status.timestamp <= taken_at);
+}
+
 int manifest_capture(const struct store *s, const struct stack *st, struct stack_manifest *out,
                      struct errmsg *why)
 {
@@ -223,6 +244,8 @@ int manifest_capture(const struct store *s, const struct stack *st, struct stack
             rc = manifest_add_references(s, spec, out, why);
         if (rc == 0)
             rc = omissions_record(s, spec, out);
+        if (rc == 0 && had_run_to_end(s, spec->name, saving->taken_at))
+            rc = str_list_append(&out->completed, spec->name);
     }
     if (rc == 0)
         rc = proxy_capture(s, out, why);

@@ -362,6 +362,7 @@ static int begin_deploy(struct admit *a, struct restore *r)
         .stack = r->manifest->stack,
         .fetch = &(struct stack_fetch){ .settings = &keys,
                                         .volumes = r->manifest->volumes,
+                                        .completed = r->manifest->completed,
                                         .skips_damaged = r->request->skips_damaged },
         .taken_at = r->manifest->taken_at,
         .is_trial = !str_is_empty(r->request->trial_of)

@@ -341,14 +341,27 @@ static void resolve_tag(struct background_job *bg, void *tag)
         member_resolve_image(job_of(bg)->catalog->cfg.member, tag, "", NULL, on_resolved, bg);
 }
 
+/* Returns "" for the ID of an image, which names no tag. */
+static struct path tag_of(const char *reference)
+{
+    const struct path name = path_of("%.*s", (int)strcspn(reference, "@"), reference);
+
+    if (reference_untagged(name.text).len != strlen(name.text))
+        return name;
+    return strspn(name.text, "0123456789abcdef") == strlen(name.text) &&
+                   strchr(reference, '@') == NULL
+               ? (struct path){ "" }
+               : path_of("%s:latest", name.text);
+}
+
 /* Registers an image that was loaded from the backup, and restores its tag, so that the next deploy
  * of the Compose file finds the image. The tag is not set if it already exists on any node. */
 static int restore_image(struct catalog_job *j, struct catalog_image *image)
 {
-    struct path tag = path_of("%.*s", (int)strcspn(image->reference, "@"), image->reference);
+    struct path tag = tag_of(image->reference);
     struct image_call c = { .bg = &j->bg, .image = image, .name = tag.text };
-    const bool gets_tag = reference_untagged(tag.text).len != strlen(tag.text) &&
-                          background_job_call(&j->bg, resolve_tag, tag.text) == ERR_NOT_FOUND;
+    const bool gets_tag =
+        tag.text[0] != '\0' && background_job_call(&j->bg, resolve_tag, tag.text) == ERR_NOT_FOUND;
     int rc = image->index.len == 0 ? 0 : background_job_call(&j->bg, write_index, &c);
 
     if (rc == 0)

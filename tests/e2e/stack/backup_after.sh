@@ -30,3 +30,4 @@ expect_within 120 has_backup 1 shop
 say "-- a rehearsal beside production"
 expect_exit 0 restore
 expect_prints seeded shoal 2 exec shop_db.1 cat /data/rows
+expect_exit 0 shoal 2 image inspect base:latest

@@ -31,9 +31,14 @@ const struct snapshot_record *entries_find(const struct backup_history *h, const
 
 /* --- Choosing */
 
+static wall_ns time_in(const struct snapshot_record *s, const char *prefix)
+{
+    return (wall_ns)MIN(leading_uint(snapshot_tag(s, prefix)), (uint64_t)INT64_MAX);
+}
+
 static wall_ns time_of(const struct snapshot_record *s)
 {
-    return (wall_ns)MIN(leading_uint(snapshot_tag(s, TAG_TAKEN)), (uint64_t)INT64_MAX);
+    return time_in(s, TAG_TAKEN);
 }
 
 static int compare_rows(const void *a, const void *b)
@@ -123,23 +128,86 @@ int entries_choose(const struct catalog_row_list *all, const struct catalog_requ
                             first->stack, time);
 }
 
-wall_ns entries_other_cluster(const struct backup_history *catalog,
-                              const struct catalog_row *chosen)
+/* --- Several clusters */
+
+static const char *cluster_of(const struct backup_history *catalog, const struct catalog_row *row)
 {
-    const char *cluster = "";
+    for (size_t i = 0; i < catalog->list.count; i++)
+        if (strcmp(catalog->list.items[i].id, row->id) == 0)
+            return snapshot_tag(&catalog->list.items[i], TAG_CLUSTER);
+    return "";
+}
+
+/* Returns the time of the last backup that another cluster has made before `end`, or 0. */
+static wall_ns last_of_others(const struct backup_history *catalog, const char *stack,
+                              const char *cluster, wall_ns end)
+{
     wall_ns last = 0;
 
-    for (size_t i = 0; i < catalog->list.count; i++)
-        if (strcmp(catalog->list.items[i].id, chosen->id) == 0)
-            cluster = snapshot_tag(&catalog->list.items[i], TAG_CLUSTER);
     for (size_t i = 0; i < catalog->list.count; i++) {
         const struct snapshot_record *s = &catalog->list.items[i];
 
-        if (has_tag(s, TAG_STACK, chosen->stack) && !has_tag(s, TAG_CLUSTER, cluster) &&
-            time_of(s) < chosen->time)
+        if (has_tag(s, TAG_STACK, stack) && !has_tag(s, TAG_CLUSTER, cluster) && time_of(s) < end)
             last = MAX(last, time_of(s));
     }
+    return last;
+}
+
+wall_ns entries_other_cluster(const struct backup_history *catalog,
+                              const struct catalog_row *chosen)
+{
+    const wall_ns last =
+        last_of_others(catalog, chosen->stack, cluster_of(catalog, chosen), chosen->time);
+
     return chosen->time - last < WEEK_NS ? last : 0;
+}
+
+wall_ns entries_since(const struct backup_history *catalog, const char *stack, const char *cluster)
+{
+    wall_ns since = 0;
+
+    for (size_t i = 0; i < catalog->list.count; i++) {
+        const struct snapshot_record *s = &catalog->list.items[i];
+
+        if (has_tag(s, TAG_STACK, stack) && has_tag(s, TAG_CLUSTER, cluster) &&
+            (since == 0 || time_in(s, TAG_SINCE) != 0))
+            since = time_in(s, TAG_SINCE) != 0 ? time_in(s, TAG_SINCE) : time_of(s);
+    }
+    return since;
+}
+
+wall_ns entries_rival(const struct backup_history *catalog, const char *stack, const char *cluster,
+                      wall_ns since)
+{
+    const wall_ns last = last_of_others(catalog, stack, cluster, catalog->listed_at + SKEW_NS);
+
+    return last > since ? last : 0;
+}
+
+int entries_check_newest(const struct backup_history *catalog, const struct catalog_row *chosen,
+                         struct errmsg *why)
+{
+    const wall_ns other = entries_other_cluster(catalog, chosen),
+                  since = entries_since(catalog, chosen->stack, cluster_of(catalog, chosen));
+    char times[3][TIME_TEXT_MAX];
+
+    if (!str_is_empty(catalog->unreadable))
+        return errmsg_set(why, ERR_INVALID,
+                          "backup %s cannot be read, and may be the newest; choose one of `shoal "
+                          "stack backups` with --at",
+                          catalog->unreadable);
+    if (other <= since)
+        return 0;
+    time_format(since, times[0]);
+    time_format(chosen->time, times[1]);
+    time_format(other, times[2]);
+    return errmsg_set(
+        why, ERR_INVALID,
+        "two clusters have backed up stack %s side by side, so one may be a "
+        "rehearsal or out of use. Choose `--at %.19sZ` for the last backup of the "
+        "cluster that has had the stack since %.10s %.8s UTC, or `--at %.19sZ` for that "
+        "of the other",
+        chosen->stack, times[1], times[0], times[0] + 11, times[2]);
 }
 
 /* --- Expiring */

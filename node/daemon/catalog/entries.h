@@ -10,6 +10,8 @@
 #include "node/worker/storage/backup/history.h"
 
 #define TAG_TAKEN "taken-" /* when the data was captured, in nanoseconds */
+/* Since when the cluster has had the stack, in nanoseconds: its restore, or else its first backup. */
+#define TAG_SINCE "since-"
 /* The tag of a restic snapshot that stores container images. The tag's value is a hash of the
  * backup's list of images, including their names and digests. */
 #define TAG_IMAGES "images-"
@@ -35,6 +37,20 @@ NODISCARD int entries_choose(const struct catalog_row_list *all, const struct ca
  * the time of the latest one, or 0 if there is none. */
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
+
+/* Returns the value of TAG_SINCE that the backups of `stack` by `cluster` have so far, or 0 if there
+ * are none. For backups before 0.16 it is the time of the oldest. */
+wall_ns entries_since(const struct backup_history *catalog, const char *stack, const char *cluster);
+
+/* Returns the time of the newest backup of `stack` that any cluster but `cluster` has made after
+ * `since`, or 0. */
+wall_ns entries_rival(const struct backup_history *catalog, const char *stack, const char *cluster,
+                      wall_ns since);
+
+/* Checks that the newest backup, `chosen`, is the one that a user means. That is open if an entry
+ * cannot be read, or if two clusters have had the stack side by side in the week before.  ERR_INVALID */
+NODISCARD int entries_check_newest(const struct backup_history *catalog,
+                                   const struct catalog_row *chosen, struct errmsg *why);
 
 /* These two functions mark a snapshot as expired if `cluster` made it and no remaining backup
  * needs it. */

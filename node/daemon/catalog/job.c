@@ -114,6 +114,7 @@ static int take_order(struct admit *a, void *job)
 
     if (st == NULL || !id_equal(&order.id, &j->id))
         return -ECANCELED;
+    j->restored_at = stack_restored_at(st);
     rc = fields_copy(&stack_backups_type, &st->backups, &j->record);
     if (rc == 0)
         rc = catalog_request_take_keys(a->store, order.settings, &j->request, a->err);
@@ -150,7 +151,7 @@ static int store_outcome(struct admit *a, void *outcome)
                : admit_catalog_result(a, st,
                                       &(struct catalog_result){ o->j->work, o->j->id, error.text,
                                                                 o->j->snapshot, o->j->left_out.text,
-                                                                o->j->remark });
+                                                                o->j->remark, o->j->rival_at });
 }
 
 int job_run(struct background_job *bg)

@@ -43,6 +43,8 @@ struct catalog_job {
     struct errmsg shortfall;     /* what is missing from the saved backup, or "" */
     struct errmsg left_out;      /* the images that it may lack, and does */
     const char *remark;          /* about the repository, or NULL */
+    wall_ns restored_at;         /* of the stack's last restore that its history has, or 0 */
+    wall_ns rival_at;            /* as in `record` */
     bool is_catalog_damaged;     /* so an earlier archive of images may be incomplete */
 };
 

@@ -79,11 +79,8 @@ static int choose_manifest(struct catalog_job *j)
 
     if (rc == 0)
         rc = entries_choose(&j->answer.backups, &j->request, clock_wall(), &row, &j->bg.errmsg);
-    if (rc == 0 && j->request.time == 0 && !str_is_empty(h.unreadable))
-        rc = errmsg_set(&j->bg.errmsg, ERR_INVALID,
-                        "backup %s cannot be read, and may be the newest; choose one of `shoal "
-                        "stack backups` with --at",
-                        h.unreadable);
+    if (rc == 0 && j->request.time == 0)
+        rc = entries_check_newest(&h, row, &j->bg.errmsg);
     if (rc == 0 && j->request.time == 0)
         rc = warn_of_other_cluster(j, entries_other_cluster(&h, row));
     fields_deinit(&backup_history_type, &h);

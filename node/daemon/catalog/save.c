@@ -126,7 +126,7 @@ static int write_manifest(struct catalog_job *j)
                   : 0;
 }
 
-static int add_manifest(struct catalog_job *j, const char *damage)
+static int add_manifest(struct catalog_job *j, wall_ns since, const char *damage)
 {
     const struct stack_manifest *m = &j->manifest;
     struct restic r = j->restic; /* borrows */
@@ -136,22 +136,34 @@ static int add_manifest(struct catalog_job *j, const char *damage)
 
     for (size_t i = 0; i < m->volumes.count; i++)
         size += m->volumes.items[i].files;
-    tags = path_of(TAG_CLUSTER "%s," TAG_STACK "%s," TAG_BACKUP "%s," TAG_TAKEN "%" PRId64
-                               "," TAG_SIZE "%" PRIu64 "," TAG_USES "%s%s%s",
-                   j->cluster.text, m->stack, j->id.text, m->taken_at, size,
-                   str_or(m->images_snapshot, "none"), damage[0] == '\0' ? "" : "," TAG_DAMAGED,
-                   damage);
+    tags =
+        path_of(TAG_CLUSTER "%s," TAG_STACK "%s," TAG_BACKUP "%s," TAG_TAKEN "%" PRId64 "," TAG_SIZE
+                            "%" PRIu64 "," TAG_USES "%s," TAG_SINCE "%" PRId64 "%s%s",
+                j->cluster.text, m->stack, j->id.text, m->taken_at, size,
+                str_or(m->images_snapshot, "none"), since, damage[0] == '\0' ? "" : "," TAG_DAMAGED,
+                damage);
     r.dir = j->memory_dir.text;
     return rc < 0 ? rc
                   : RESTIC(&r, "backup", "--host", "shoal", "--tag", tags.text, "manifest",
                            "stack.json");
 }
 
+static wall_ns find_since(const struct catalog_job *j, const struct backup_history *catalog)
+{
+    const wall_ns since =
+        MAX(j->restored_at, entries_since(catalog, j->manifest.stack, j->cluster.text));
+
+    return since != 0 ? since : j->manifest.taken_at;
+}
+
 static int record(struct catalog_job *j, struct backup_history *catalog)
 {
     struct repair repair = { .remark = "" };
     int rc = job_list(j, catalog);
+    const wall_ns since = find_since(j, catalog);
 
+    j->rival_at =
+        entries_rival(catalog, j->manifest.stack, j->cluster.text, MAX(since, j->record.good_at));
     if (rc == 0 && (catalog->list.count > 0 || !str_is_empty(catalog->unreadable)))
         repair_repository(&j->restic, catalog, &repair);
     j->is_catalog_damaged = repair.was_damaged;
@@ -165,7 +177,7 @@ static int record(struct catalog_job *j, struct backup_history *catalog)
     /* The previous leader may have added this backup already. */
     if (rc < 0 || entries_find(catalog, TAG_BACKUP, j->id.text) != NULL)
         return rc;
-    rc = add_manifest(j, repair.damage);
+    rc = add_manifest(j, since, repair.damage);
     return rc < 0 ? rc : job_list(j, catalog);
 }
 

@@ -31,3 +31,15 @@ say "-- a rehearsal beside production"
 expect_exit 0 restore
 expect_prints seeded shoal 2 exec shop_db.1 cat /data/rows
 expect_exit 0 shoal 2 image inspect base:latest
+expect_exit 0 shoal 1 exec shop_db.1 sh -c 'echo friday >>/data/rows'
+expect_exit 0 shoal 1 stack backup shop
+expect_prints null jq .Backups.OtherClusterAt <(api 1 GET /stacks/shop)
+friday=$(api 1 GET /stacks/shop | jq -r '.Backups.GoodAt[:19]')Z
+expect_exit 0 shoal 2 stack backup shop
+expect_match_within 30 'another cluster also backs up stack shop' shoal 2 doctor
+
+say "-- a restore does not guess which of them is meant"
+expect_error "or .--at $friday. for that of the other" restore --as copy
+expect_exit 0 restore --as copy --at "$friday"
+expect_prints $'seeded\nfriday' shoal 2 exec copy_db.1 cat /data/rows
+say "a restore leaves one line of backups"

@@ -23,6 +23,11 @@ static void check_stack(const struct stack *st, wall_ns now, struct cluster_heal
     else if (!str_is_empty(b->remark))
         finding_add_with(out, FINDING_STACK_BACKUP_REMARK, &st->id, PARTICULARS(st->name),
                          "stack %s is backed up, but %.640s", st->name, b->remark);
+    if (b->rival_at != 0)
+        finding_add(out, FINDING_STACK_BACKUP_RIVAL, &st->id,
+                    "another cluster also backs up stack %s to its repository, so a restore cannot "
+                    "tell which backup is meant",
+                    st->name);
     if (!str_is_empty(b->trial.error))
         finding_add_with(out, FINDING_STACK_TRIAL_FAILED, &st->id, PARTICULARS(st->name),
                          "the trial restore of stack %s failed: %.640s", st->name,

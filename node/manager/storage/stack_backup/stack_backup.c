@@ -59,6 +59,14 @@ int backups_advance(struct admit *a, const struct stack *st, wall_ns *out_due)
 
 /* --- The leader's jobs */
 
+wall_ns stack_restored_at(const struct stack *st)
+{
+    for (size_t i = st->revisions.count; i-- > 0;)
+        if (!str_is_empty(st->revisions.items[i].backup_of))
+            return st->revisions.items[i].made_at;
+    return 0;
+}
+
 struct catalog_order catalog_order_of(const struct stack *st, enum catalog_work work)
 {
     const struct stack_backups *all = &st->backups;
@@ -98,8 +106,10 @@ int admit_catalog_result(struct admit *a, const struct stack *st,
     if (!id_equal(&order.id, &result->id))
         return 0;
     rc = pass_begin(&b, a, st);
-    if (rc == 0 && !str_is_empty(result->snapshot))
+    if (rc == 0 && !str_is_empty(result->snapshot)) {
+        b.st.backups.rival_at = result->rival_at;
         rc = take_remark(&b, result->remark);
+    }
     if (rc == 0 && result->work == CATALOG_TEST_KEYS)
         rc = settings_end_test(&b, result->error);
     else if (rc == 0 && result->work == CATALOG_SAVE)

@@ -31,6 +31,9 @@ NODISCARD int admit_stack_work_cancel(struct admit *a, const char *stack, enum s
  * no failure is recorded. The text is safe to show to users of every role. */
 struct errmsg stack_keys_problem(const struct stack *st);
 
+/* Returns when the stack's last restore began, or 0 if its history has none. */
+wall_ns stack_restored_at(const struct stack *st);
+
 /* Appends a sentence for each mount of the service that the stack's backups leave out. -ENOMEM */
 NODISCARD int stack_backup_omissions(const struct store *s, const struct service_spec *spec,
                                      struct str_list *out);
@@ -59,6 +62,7 @@ struct catalog_result {
      * `saving.obstacle` until the next backup begins. */
     const char *left_out;
     const char *remark; /* about the catalog's repository, or NULL */
+    wall_ns rival_at;   /* as in the stack's record */
 };
 /* Records the result of a catalog job in the stack. Does nothing if the stack no longer waits for
  * that job. */

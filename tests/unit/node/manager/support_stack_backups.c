@@ -140,12 +140,10 @@ static void record(void)
 
 static void do_leader_job(enum catalog_work work)
 {
-    struct catalog_result result = { work,
-                                     catalog_order_of(site_stack(), work).id,
-                                     str_or_empty(site.leader_error[work]),
-                                     "",
-                                     NULL,
-                                     NULL };
+    struct catalog_result result = { .work = work,
+                                     .id = catalog_order_of(site_stack(), work).id,
+                                     .error = str_or_empty(site.leader_error[work]),
+                                     .snapshot = "" };
 
     if (id_is_none(&result.id))
         return;

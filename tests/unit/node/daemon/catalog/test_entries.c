@@ -73,6 +73,39 @@ TEST(test_a_recent_backup_of_another_cluster_is_found)
     fields_deinit(&backup_history_type, &h);
 }
 
+static void add_backup(struct backup_history *h, const char *id, const char *cluster,
+                       const char *taken, const char *since)
+{
+    add(h, id, "stack-shop", taken);
+    assert_int_equal(str_list_append(&h->list.items[h->list.count - 1].tags, cluster), 0);
+    assert_int_equal(str_list_append(&h->list.items[h->list.count - 1].tags, since), 0);
+}
+
+static int check_newest(const struct backup_history *h, const char *id, wall_ns time)
+{
+    return entries_check_newest(
+        h, &(struct catalog_row){ .id = unconst(id), .stack = unconst("shop"), .time = time },
+        &(struct errmsg){ "" });
+}
+
+TEST(test_the_newest_backup_is_in_doubt_only_while_two_clusters_have_the_stack)
+{
+    struct backup_history h = { 0 };
+
+    add_backup(&h, "a", "cluster-old", "taken-10", "of-0.15");
+    add_backup(&h, "b", "cluster-new", "taken-30", "since-20");
+    assert_int_equal(check_newest(&h, "b", 30), 0);
+    assert_int_equal(entries_rival(&h, "shop", "new", 20), 0);
+    add_backup(&h, "c", "cluster-old", "taken-40", "since-10");
+    assert_int_equal(check_newest(&h, "c", 40), ERR_INVALID);
+    assert_int_equal(entries_rival(&h, "shop", "new", 30), 40);
+    add_backup(&h, "d", "cluster-new", "taken-50", "since-20");
+    assert_int_equal(check_newest(&h, "d", 50), ERR_INVALID);
+    add_backup(&h, "e", "cluster-new", "taken-700000" SECONDS, "since-20");
+    assert_int_equal(check_newest(&h, "e", 700000 * NS_PER_S), 0);
+    fields_deinit(&backup_history_type, &h);
+}
+
 /* Frees `h`. The snapshots that are to expire have IDs that begin with x. */
 static void assert_expired(struct backup_history *h)
 {
@@ -109,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_restore_takes_the_last_backup_up_to_its_time),
         cmocka_unit_test(test_a_recent_backup_of_another_cluster_is_found),
+        cmocka_unit_test(test_the_newest_backup_is_in_doubt_only_while_two_clusters_have_the_stack),
         cmocka_unit_test(test_only_our_parts_that_no_backup_needs_expire),
     };
 

@@ -59,7 +59,7 @@ int catalog_test_keys(struct catalog_job *j)
 {
     const bool has_backups = j->record.good_at != 0 &&
                              strcmp(j->record.settings->repository, j->request.repository) == 0;
-    int rc = RESTIC_PROBE(&j->restic, "cat", "config");
+    int rc = restic_try_writing(&j->restic);
 
     /* -EBUSY means that the repository is locked, perhaps by a previous leader's job. A lock does
      * not show that the password or credentials are wrong. */
@@ -67,7 +67,7 @@ int catalog_test_keys(struct catalog_job *j)
         rc = 0;
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
         /* Read the new repository, because the credentials may allow writing but not listing. */
-        return RESTIC_PROBE(&j->restic, "cat", "config");
+        return restic_try_writing(&j->restic);
     if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
         strstr(j->bg.errmsg.text, "wrong password") != NULL)
         return errmsg_prefix(&j->bg.errmsg, rc,

@@ -534,13 +534,26 @@ static void add_missing_password(const struct restic *r)
     }
 }
 
+/* As restic_probe(), and fails as restic_delete(). */
+static int probe_locks(const struct restic *r, const char *const *args)
+{
+    return perform(&(struct run){ .restic = r,
+                                  .args = args,
+                                  .is_look = r->kind != REPOSITORY_DIRECTORY,
+                                  .deletes = true },
+                   NULL);
+}
+
+int restic_try_writing(const struct restic *r)
+{
+    const int rc = probe_locks(r, (const char *const[]){ "cat", "config", NULL });
+
+    return rc == -EROFS ? 0 : rc;
+}
+
 int restic_unlock(const struct restic *r)
 {
-    const int rc = perform(&(struct run){ .restic = r,
-                                          .args = (const char *const[]){ "unlock", NULL },
-                                          .is_look = r->kind != REPOSITORY_DIRECTORY,
-                                          .deletes = true },
-                           NULL);
+    const int rc = probe_locks(r, (const char *const[]){ "unlock", NULL });
 
     if (rc < 0 && rc != -EROFS)
         return rc;

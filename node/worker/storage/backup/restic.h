@@ -49,6 +49,9 @@ NODISCARD int restic_probe(const struct restic *r, const char *const *args);
  * configuration, and changes nothing. */
 NODISCARD int restic_reach(const struct restic *r);
 
+/* As restic_reach(), but also writes a lock. It succeeds even if that cannot be deleted again. */
+NODISCARD int restic_try_writing(const struct restic *r);
+
 /* The first command of a backup, as restic_probe(). It removes the locks that are stale.
  * Returns 1 if the storage refuses that. */
 NODISCARD int restic_unlock(const struct restic *r);

@@ -117,9 +117,10 @@ static void note_damage(struct restic_damage *d, const char *line)
     d->has_tried_all = d->has_tried_all || after(line, "Fatal: There were ") != NULL;
 }
 
+/* restic 0.14 may print this after a message that has no line end. */
 static bool is_refused_deletion(const char *line)
 {
-    return after(line, "Remove(") != NULL &&
+    return has(line, "Remove(") &&
            HAS_ANY(line, "Access Denied", "ermission denied", "not permitted", "WORM protected");
 }
 

@@ -162,7 +162,8 @@ TEST(test_each_file_that_a_restore_lacks_is_named_once)
 
 TEST(test_a_lock_that_cannot_be_deleted_is_no_refusal_of_the_keys)
 {
-    const struct restic_output o = output_of("Remove(<lock/4e>) returned error, retrying after 1s: "
+    const struct restic_output o = output_of("error while unlocking: Access Denied."
+                                             "Remove(<lock/4e>) returned error, retrying after 1s: "
                                              "client.RemoveObject: Access Denied.\n");
 
     assert_true(o.cannot_delete);

@@ -13,9 +13,16 @@ void *__wrap_realloc(void *ptr, size_t len);
 
 static _Thread_local unsigned countdown; /* 0 = off */
 static _Thread_local bool failed;
+static _Thread_local unsigned long allocations;
+
+unsigned long oom_allocations(void)
+{
+    return allocations;
+}
 
 static bool must_fail(void)
 {
+    allocations++;
     if (countdown == 0 || --countdown > 0)
         return false;
     failed = true;

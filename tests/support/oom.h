@@ -19,4 +19,7 @@
 void oom_fail_at(unsigned n); /* the n-th next allocation of this thread fails, once; 0 = none */
 bool oom_has_failed(void);    /* whether it has failed; also cancels oom_fail_at() */
 
+/* The allocations of this thread so far: a measure of work that no busy machine changes. */
+unsigned long oom_allocations(void);
+
 #endif /* TESTS_SUPPORT_OOM_H */

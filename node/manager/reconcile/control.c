@@ -543,6 +543,46 @@ static bool is_full_of_reports(const struct plan *p)
     return p->changed[OBJECT_TASK].count + p->changed[OBJECT_NODE].count >= PASS_REPORTED_MAX;
 }
 
+/* Returns the key of one node's copy; `out` holds it. */
+static struct slice key_of_copy(const struct id *node, const struct copy_report *r,
+                                char out[2 * ID_LEN])
+{
+    memcpy(out, node->text, ID_LEN);
+    memcpy(out + ID_LEN, r->command.copy_id.text, ID_LEN);
+    return slice_of(out, 2 * ID_LEN);
+}
+
+/* A report tells the whole state of a copy, so of each copy only the newest counts, and failures. */
+static void merge_copies(struct control *c, struct plan *p)
+{
+    char key[2 * ID_LEN];
+    struct omap newest;
+
+    omap_init(&newest);
+    LIST_EACH (link, &c->planned_reports) {
+        struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
+
+        for (size_t i = 0; i < q->report.copies.count; i++) {
+            struct copy_report *r = &q->report.copies.items[i];
+
+            if (omap_set(&newest, key_of_copy(&q->node, r, key), r) < 0)
+                p->err = -ENOMEM;
+        }
+    }
+    LIST_EACH (link, &c->planned_reports) {
+        const struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
+
+        for (size_t i = 0; i < q->report.copies.count; i++) {
+            const struct copy_report *r = &q->report.copies.items[i];
+
+            if (omap_get(&newest, key_of_copy(&q->node, r, key)) == r ||
+                copies_report_has_failure(r))
+                copies_reported(p, &q->node, r);
+        }
+    }
+    omap_deinit(&newest);
+}
+
 static void merge_reports(struct control *c, struct plan *p)
 {
     struct list *link;
@@ -559,12 +599,11 @@ static void merge_reports(struct control *c, struct plan *p)
             if (t != NULL)
                 mark_dirty(c, &t->service_id);
         }
-        for (size_t i = 0; i < q->report.copies.count; i++)
-            copies_reported(p, &q->node, &q->report.copies.items[i]);
         if (q->report.description != NULL)
             merge_description(p, &q->node, q->report.description);
         set_address(p, &q->node);
     }
+    merge_copies(c, p);
 }
 
 /* --- Services */

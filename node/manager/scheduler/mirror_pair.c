@@ -60,7 +60,7 @@ static struct site *site_of(const struct pairs *all, const struct id *node)
 
 const char *volume_stack(struct plan *p, const struct volume *v)
 {
-    struct store_iter it;
+    struct services_view users;
 
     for (size_t i = 0; i < v->services.count; i++) {
         const struct service *s =
@@ -71,10 +71,12 @@ const char *volume_stack(struct plan *p, const struct volume *v)
     }
     if (v->services.count > 0)
         return "";
-    /* No service is listed in `v->services`, so search the specs of all services for the volume.
+    /* No service is listed in `v->services`, so search the specs of the services for the volume.
      * This happens when a new volume's mirror is placed. A service enters the list only later, when
      * its first task gets a node. */
-    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+    users = services_that_may_mount(p, v->name);
+    for (size_t i = 0; i < users.count; i++) {
+        const struct service *s = users.items[i];
         const struct wanted_volumes wanted =
             stack_of(&s->spec)[0] == '\0' ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, 1);
 

@@ -24,6 +24,9 @@ bool volumes_only_resized(const struct node *before, const struct node *after);
 bool volume_changed(const struct volume *before, const struct volume *after);
 
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r);
+/* Whether the report counts even if a newer one has come. Its node may be trying again by now, and then no
+ * longer tells of the failure. */
+bool copies_report_has_failure(const struct copy_report *r);
 
 /* Call it before the services are reconciled. True: tasks have to stop, or may get a node. */
 bool copies_reconcile(struct plan *p);

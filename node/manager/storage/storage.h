@@ -1,11 +1,12 @@
 /* node/manager/storage/storage.h - What the rest of the managers' code may ask about volumes. Pure.
  *
  * Only storage/ reads or changes a volume's mirror, points and backups: tests/lint/storage.sh. The answers
- * come from claims/, which lies below the scheduler. wanted.h says what a task mounts, and task_group.h
- * which volumes belong together. */
+ * come from claims/, which lies below the scheduler. wanted.h says what a task mounts, mounters.h who may
+ * mount a volume, and task_group.h which volumes belong together. */
 #ifndef NODE_MANAGER_STORAGE_STORAGE_H
 #define NODE_MANAGER_STORAGE_STORAGE_H
 
+#include "node/manager/storage/claims/mounters.h"
 #include "node/manager/storage/claims/task_group.h"
 #include "node/manager/storage/claims/wanted.h"
 

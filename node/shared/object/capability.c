@@ -157,8 +157,10 @@ bool node_has(const struct node_description *d, enum capability c)
     for (size_t i = 0; i < d->engine.plugins.count; i++) {
         const struct engine_plugin *p = &d->engine.plugins.items[i];
 
-        if (strcmp(str_or_empty(p->type), PLUGIN_TYPE) == 0 &&
-            strcmp(str_or_empty(p->name), capabilities[c].name) == 0)
+        /* Planning asks this for each volume, so most names are ruled out without a call. */
+        if (p->name != NULL && p->name[0] == capabilities[c].name[0] &&
+            strcmp(p->name, capabilities[c].name) == 0 &&
+            strcmp(str_or_empty(p->type), PLUGIN_TYPE) == 0)
             return true;
     }
     return false;

@@ -28,6 +28,7 @@
 #include "node/manager/plan/leave.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/activity.h"
+#include "node/manager/storage/claims/mounters.h"
 #include "node/shared/object/volume_mirror.h"
 #include "node/shared/store/acts_as.h"
 
@@ -416,13 +417,15 @@ const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
 
 bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_volume *w)
 {
-    struct store_iter it;
+    struct services_view users;
 
     /* Treating a volume as a cache may abandon its data. So a mirror, or any other service that
      * mounts the volume as ordinary data, overrules the request. */
     if (!w->is_cache || volume_is_mirrored(volume_named(p, w->name)))
         return false;
-    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+    users = services_that_may_mount(p, w->name);
+    for (size_t k = 0; k < users.count; k++) {
+        const struct service *s = users.items[k];
         struct wanted_volumes all = { 0 };
         const struct wanted_volume *other;
 
@@ -470,9 +473,10 @@ static bool is_better_user(struct plan *p, const struct task *a, const struct ta
 const struct task *volume_other_user(struct plan *p, const struct task *t, const char *name)
 {
     const struct task *best = NULL;
-    struct store_iter it;
+    const struct services_view users = services_that_may_mount(p, name);
 
-    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+    for (size_t k = 0; k < users.count; k++) {
+        const struct service *s = users.items[k];
         struct tasks_view tasks = { 0 };
 
         if (!id_equal(&s->id, &t->service_id) &&

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/mounters.h"
 
 struct group group_new(struct plan *p)
 {
@@ -59,17 +60,15 @@ static struct group follow_tasks(struct plan *p, const struct volume *first, boo
         g.volumes[g.count++] = first->id;
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *v = plan_get_volume(p, &g.volumes[i]);
+        const struct services_view users = services_that_may_mount(p, v->name);
 
         /* The first slot counts even if the service is scaled to 0. */
-        STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
-            add_slot(p, &g, v, s, 1, is_anywhere);
-        STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
-            const struct service *s = t->slot > 1 && task_volume_find(&t->volumes, v->name) != NULL
-                                          ? store_service(p->store, &t->service_id)
-                                          : NULL;
-
-            if (s != NULL)
-                add_slot(p, &g, v, s, t->slot, is_anywhere);
+        for (size_t k = 0; k < users.count; k++)
+            add_slot(p, &g, v, users.items[k], 1, is_anywhere);
+        for (size_t k = 0; k < users.count; k++) {
+            STORE_EACH_OF_SERVICE (&it, p->store, &users.items[k]->id, t)
+                if (t->slot > 1 && task_volume_find(&t->volumes, v->name) != NULL)
+                    add_slot(p, &g, v, users.items[k], t->slot, is_anywhere);
         }
     }
     return g;

@@ -24,11 +24,16 @@ static struct name expand(struct plan *p, const char *source, const struct task 
 {
     char text[] = { mark, '\0' };
     const struct node_description node = { .hostname = text, .platform = { text, text } };
-    struct task other = *t; /* borrows */
     struct name name = { "" };
+    struct task other; /* borrows */
     struct buf out;
     int rc;
 
+    if (strstr(source, "{{") == NULL && strlen(source) < sizeof(name.text)) {
+        memcpy(name.text, source, strlen(source));
+        return name;
+    }
+    other = *t;
     other.id = (struct id){ { mark } };
     other.slot = slot;
     buf_init(&out, sizeof(name.text));

@@ -22,6 +22,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/storage/claims/mirror_size.h"
+#include "node/manager/storage/claims/mounters.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/mirror_writes.h"
 #include "node/shared/object/points_wish.h"
@@ -104,9 +105,10 @@ bool protection_has_data_in(struct plan *p, const struct service *s, const struc
 enum write_mode protection_write_mode(struct plan *p, const struct volume *v)
 {
     enum write_mode mode = WRITES_UNCHANGED;
-    struct store_iter it;
+    const struct services_view users = services_that_may_mount(p, v->name);
 
-    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+    for (size_t k = 0; k < users.count; k++) {
+        const struct service *s = users.items[k];
         const struct task_container *c = s->spec.task.container;
 
         for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
@@ -206,9 +208,10 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
 static struct wish wish_for(struct plan *p, const struct volume *v)
 {
     struct wish w = { 0 };
-    struct store_iter it;
+    const struct services_view users = services_that_may_mount(p, v->name);
 
-    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+    for (size_t k = 0; k < users.count; k++) {
+        const struct service *s = users.items[k];
         const struct wanted_volume *mount = mount_of(p, s, v);
 
         w.is_mounted = w.is_mounted || mount != NULL;
@@ -483,40 +486,44 @@ static void follow_write_delay(const struct plan *p, struct volume *v, struct wi
                    node_name(old));
 }
 
+static bool asks_for_protection(const struct service *s)
+{
+    return protection_is_asked(&s->spec) || service_is_to_survive(&s->spec);
+}
+
 /* Returns whether labels affect the volume now, or have left a state that may need clearing. A
  * temporary claim (`drop_at`) gets no protection. */
-static bool is_concerned(struct plan *p, const struct volume *v, const struct group *asking)
+static bool is_concerned(struct plan *p, const struct volume *v, bool is_any_asking)
 {
     const struct volume_protection *own = &v->protection;
     bool is = own->backups != ORIGIN_NONE || own->standby != ORIGIN_NONE ||
               own->mirror != ORIGIN_NONE || !str_is_empty(own->problem) || is_filled(v) ||
               (volume_is_mirrored(v) &&
                (points_are_kept(&v->mirror->points) || v->mirror->write_delay_s != 0));
+    const struct services_view users =
+        is_any_asking && !is ? services_that_may_mount(p, v->name) : (struct services_view){ 0 };
 
-    for (size_t i = 0; i < asking->service_count && !is; i++)
-        is = mount_of(p, store_service(p->store, &asking->services[i]), v) != NULL;
+    for (size_t i = 0; i < users.count && !is; i++)
+        is = asks_for_protection(users.items[i]) && mount_of(p, users.items[i], v) != NULL;
     return is && v->backup.drop_at == 0;
 }
 
 void protection_reconcile(struct plan *p)
 {
-    struct group asking;
+    bool is_any_asking = false;
     struct store_iter it;
 
     if (store_count(p->store, OBJECT_VOLUME) == 0)
         return;
-    asking = group_new(p);
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
-        if (asking.services != NULL &&
-            (protection_is_asked(&s->spec) || service_is_to_survive(&s->spec)))
-            asking.services[asking.service_count++] = s->id;
+        is_any_asking = is_any_asking || asks_for_protection(s);
     /* An older manager does not know the origins. As the leader, it could not tell whether labels
      * or a command have made a setting. */
-    if (asking.service_count > 0 && manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
+    if (is_any_asking && manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
         return;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         struct volume *v =
-            is_concerned(p, stored, &asking) ? plan_edit_volume(p, &stored->id) : NULL;
+            is_concerned(p, stored, is_any_asking) ? plan_edit_volume(p, &stored->id) : NULL;
         struct wish w;
 
         if (v == NULL)

@@ -254,6 +254,12 @@ static void note_complaint(struct plan *p, const struct volume *seen, const stru
         copy_set_error(p, &v->backup.job->complaint, text.text);
 }
 
+bool copies_report_has_failure(const struct copy_report *r)
+{
+    return !str_is_empty(r->error) ||
+           (r->mirror != NULL && r->mirror->points.outcome == REWIND_UNREADABLE);
+}
+
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r)
 {
     const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->command.volume));

@@ -8,6 +8,7 @@
  * Invariants:
  *   - At most one background job works on a copy. A new command cancels it, and begins when it has returned.
  *   - Only the result of the present command is reported.
+ *   - A change reports only its own copy. Each tick repeats all reports, since they may be lost.
  *   - A command that puts data away never reports a failure: it is repeated until it succeeds.
  *   - Sweeping turns a complete copy into a volume, unless it came from a backup or a point. Nothing is swept while
  *     the list of commands may have been cut. */
@@ -42,7 +43,9 @@
 
 #define COPIES_DIR VOLUMES_DIR "/.copies"
 #define TICK_MS    1000
-#define RETRY_NS   timer_scaled(30 * NS_PER_S)
+/* Each report costs the leader a pass, so urgent copies share their repetitions. */
+#define URGENT_GAP_NS (150 * NS_PER_MS)
+#define RETRY_NS      timer_scaled(30 * NS_PER_S)
 /* The delay before this node cleans up a replica of a mirrored volume that the managers' commands
  * no longer mention. The replica may still be needed: managers that were restored from an older
  * backup do not know of it. The delay gives them time to learn that it exists. */
@@ -121,28 +124,54 @@ static bool is_current(const struct copy *c)
     return c->is_wanted && fields_equal(&copy_command_type, &c->wanted, &c->report.command);
 }
 
-void copier_report(struct copier *c)
+/* Returns false if there is nothing to tell. `out` borrows. */
+static bool report_of(const struct copy *c, struct copy_report *out)
+{
+    if (is_current(c) && (c->wanted.action != COPY_KEEP || c->report.lacks_copy)) {
+        *out = c->report;
+        return true;
+    }
+    *out = (struct copy_report){ .command = c->wanted,
+                                 .obstacle = c->obstacle,
+                                 .needed_size = c->needed_size };
+    return c->is_wanted && !str_is_empty(c->obstacle);
+}
+
+static void send_report(const struct copier *c, struct report *r)
+{
+    if (r->copies.count > 0 && c->on_closed == NULL)
+        c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = r });
+}
+
+void copy_report_change(const struct copy *c)
+{
+    struct copy_report r;
+
+    if (report_of(c, &r))
+        send_report(c->copier, &(struct report){ .copies = { &r, 1 } });
+}
+
+static void repeat_reports(struct copier *c, bool only_urgent)
 {
     struct report all = { 0 };
 
     EACH_COPY(c, copy)
     {
-        struct copy_report *r =
-            is_current(copy) && (copy->wanted.action != COPY_KEEP || copy->report.lacks_copy)
-                ? LIST_ADD(&all.copies)
-                : NULL;
+        struct copy_report r, *added;
 
-        if (r != NULL)
-            *r = copy->report; /* borrows */
-        else if (copy->is_wanted && !str_is_empty(copy->obstacle) &&
-                 (r = LIST_ADD(&all.copies)) != NULL)
-            *r = (struct copy_report){ .command = copy->wanted,
-                                       .obstacle = copy->obstacle,
-                                       .needed_size = copy->needed_size };
+        if ((copy->is_urgent || !only_urgent) && report_of(copy, &r) &&
+            (added = LIST_ADD(&all.copies)) != NULL)
+            *added = r;
     }
-    if (all.copies.count > 0 && c->on_closed == NULL)
-        c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &all });
+    c->repeated_at = uv_hrtime();
+    send_report(c, &all);
     free(all.copies.items);
+}
+
+void copier_repeat_urgent(struct copier *c)
+{
+    if (uv_hrtime() - c->repeated_at >= URGENT_GAP_NS)
+        repeat_reports(c, /*only_urgent=*/true);
 }
 
 bool copier_holds_mirrored(struct copier *c)
@@ -200,7 +229,7 @@ static void on_command_done(struct background_job *bg, int err)
         c->report.taken_at = c->taken_at;
         c->report.needed_size = c->needed_size;
         c->report.lacks_copy = c->lacks_copy;
-        copier_report(c->copier);
+        copy_report_change(c);
     }
     copy_ended(c);
 }
@@ -281,7 +310,7 @@ static void begin_command(struct copy *c)
     c->sweep_at = 0;
     c->may_serve = c->wanted.action == COPY_MIRROR;
     c->meetings = 0;
-    c->lacks_copy = false;
+    c->lacks_copy = c->is_urgent = false;
     rc = fields_copy(&copy_command_type, &c->wanted, &c->report.command);
     if (rc == 0 && (c->wanted.action != COPY_KEEP || c->wanted.epoch != 0))
         rc = copy_start(c, runs[c->wanted.action], on_command_done);
@@ -501,7 +530,7 @@ static void on_tick(uv_timer_t *timer)
     struct copier *c = timer->data;
 
     advance_all(c);
-    copier_report(c);
+    repeat_reports(c, /*only_urgent=*/false);
     if (c->expired_at == 0 ||
         uv_hrtime() - c->expired_at >= (is_disk_full(c) ? IDLE_TICK_NS : EXPIRE_TICK_NS)) {
         c->expired_at = uv_hrtime();

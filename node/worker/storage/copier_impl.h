@@ -27,7 +27,8 @@ struct copier {
     struct list copies;
     struct list readings; /* struct point_reading */
     uv_timer_t timer;
-    mono_ns expired_at; /* when the last search for expired volumes began */
+    mono_ns repeated_at; /* when reports were last repeated */
+    mono_ns expired_at;  /* when the last search for expired volumes began */
     /* The oldest of the removed volumes whose data is still kept. It is deleted early if the disk
      * is full. */
     struct oldest_removed gives_way;
@@ -104,6 +105,7 @@ struct copy {
      * `shoal-mirror` process. */
     uint64_t points_used;
     bool has_reported;
+    bool is_urgent; /* its next report may start a failover */
     /* If the volume is waiting for free disk space so that it can grow, this is how many bytes it
      * needs. Otherwise 0. The node frees the space by lowering the space limits for rewind
      * points. */
@@ -151,7 +153,9 @@ struct copy *copier_find(struct copier *c, const struct id *id);
 NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* a job's `done` callback must call this last */
-void copier_report(struct copier *c);
+void copy_report_change(const struct copy *c);
+/* Repeats the reports of all urgent copies, unless that has just been done. */
+void copier_repeat_urgent(struct copier *c);
 /* Returns whether a job is replacing the files of a mirrored volume. `image` is the volume's
  * replica (disk image) on its holder. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);

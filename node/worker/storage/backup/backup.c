@@ -85,7 +85,7 @@ static void set_complaint(struct background_job *bg, void *words)
     struct copy *c = copy_of(bg);
     int rc = copy_error_set(&c->report.complaint, words);
 
-    copier_report(c->copier);
+    copy_report_change(c);
     background_job_return(bg, rc);
 }
 

@@ -30,7 +30,7 @@ static void arrive(struct background_job *bg, void *barrier)
 
     c->report.reached = *(const enum barrier *)barrier;
     has_passed(bg, NULL);
-    copier_report(c->copier);
+    copy_report_change(c);
 }
 
 int barrier_await(struct copy *c, enum barrier barrier)

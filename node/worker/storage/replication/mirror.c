@@ -103,11 +103,27 @@ static const char *present_error(const struct watch *w, struct errmsg *text)
     return str_or(w->room_error.text, w->error.text);
 }
 
+/* Figures that change with each round can wait for the copier's tick, since each report costs the leader
+ * a pass. */
+static bool is_news(const struct mirror_status *told, struct mirror_status now)
+{
+    if (told == NULL)
+        return true;
+    if (now.remaining != 0)
+        now.remaining = told->remaining;
+    if (now.spare.remaining != 0)
+        now.spare.remaining = told->spare.remaining;
+    now.points.used = told->points.used;
+    now.points.reach = told->points.reach;
+    now.points.needed = told->points.needed;
+    return !fields_equal(&mirror_status_type, told, &now);
+}
+
 static void publish(struct background_job *bg, void *watch)
 {
     struct watch *w = watch;
     struct copy_report *r = &w->copy->report;
-    bool is_news = r->mirror == NULL || !fields_equal(&mirror_status_type, r->mirror, &w->status);
+    const bool has_news = is_news(r->mirror, w->status);
 
     w->copy->protocol = w->status.protocol;
     w->copy->has_reported = true;
@@ -120,8 +136,11 @@ static void publish(struct background_job *bg, void *watch)
     r->needed_size = w->copy->needed_size;
     IGNORE(
         copy_error_set(&r->error, present_error(w, &(struct errmsg){ "" }))); /* the log has it */
-    if (is_news || misses_holder(w))
-        copier_report(w->copy->copier);
+    w->copy->is_urgent = misses_holder(w);
+    if (has_news)
+        copy_report_change(w->copy);
+    else if (w->copy->is_urgent)
+        copier_repeat_urgent(w->copy->copier);
     background_job_return(bg, 0);
 }
 

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "node/worker/storage/copier.h"
+#include "node/worker/storage/copier_impl.h"
 #include "node/worker/storage/transfer/rsync.h"
 #include "runtime/host/tree.h"
 #include "tests/support/unit.h"
@@ -100,6 +101,44 @@ static void test_no_copy_is_removed_while_commands_may_be_missing(UNUSED void **
     assert_true(is_kept_beside(COPY_COMMANDS_MAX));
 }
 
+static void count_reports(void *count, const struct dispatch *frame)
+{
+    assert_int_equal(frame->report->copies.count, 1);
+    ++*(size_t *)count;
+}
+
+static void test_a_result_reports_only_its_own_copy(UNUSED void **state)
+{
+    char dir[] = "/tmp/shoal-copier.XXXXXX", name[] = "data";
+    struct copy_command commands[8];
+    bool is_closed = false;
+    size_t reports = 0;
+    struct copier *c;
+    uv_loop_t loop;
+
+    assert_non_null(mkdtemp(dir));
+    for (size_t i = 0; i < ARRAY_LEN(commands); i++) { /* each finds that its copy is missing */
+        commands[i] = (struct copy_command){ .action = COPY_KEEP, .volume = name, .epoch = 1 };
+        (void)snprintf(commands[i].copy_id.text, sizeof(commands[i].copy_id.text), "%025zu", i);
+    }
+    assert_int_equal(uv_loop_init(&loop), 0);
+    assert_int_equal(copier_open(&(struct copier_config){ .loop = &loop,
+                                                          .state_dir = dir,
+                                                          .send = count_reports,
+                                                          .ctx = &reports },
+                                 &c),
+                     0);
+    copier_command(c, &(struct copy_command_list){ commands, ARRAY_LEN(commands) });
+    assert_int_equal(uv_timer_stop(&c->timer), 0); /* a tick repeats all */
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(reports, ARRAY_LEN(commands));
+
+    copier_close(c, note_closed, &is_closed);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+    assert_int_equal(tree_remove(dir), 0);
+}
+
 static void test_a_missing_rsync_is_named(UNUSED void **state)
 {
     struct errmsg f = { "" };
@@ -114,6 +153,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_holder_is_admitted_and_only_with_a_command),
         cmocka_unit_test(test_no_copy_is_removed_while_commands_may_be_missing),
+        cmocka_unit_test(test_a_result_reports_only_its_own_copy),
         cmocka_unit_test(test_a_missing_rsync_is_named),
     };
 

@@ -7,6 +7,7 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 #include <uv.h>
 
@@ -19,6 +20,8 @@ struct background_job {
     void (*done)(struct background_job *bg, int err);
     struct errmsg errmsg;
     atomic_bool is_cancelled; /* set by the loop; `run` looks at it now and then */
+    /* Set by a job that copies, for the loop to read. A total of 0 is not known. */
+    _Atomic uint64_t bytes_done, bytes_total;
 
     uv_thread_t thread;
     uv_async_t wake;

@@ -24,6 +24,7 @@
 #include "node/manager/policy/floating.h"
 #include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/hooks.h"
+#include "node/manager/storage/storage.h"
 
 struct walk {
     struct operation_view view;
@@ -131,22 +132,30 @@ static wall_ns deadline_of(const struct walk *w, const struct stack_deploy *d)
     return first == INT64_MAX ? 0 : first;
 }
 
-static int describe_protecting(const struct stack *st, const struct stack_volumes *all,
+static int describe_protecting(const struct stack *st, const struct stack_volumes *all, wall_ns now,
                                struct operation *op)
 {
     const struct stack_volume *pending = stack_volumes_find(all, VOLUME_PENDING);
+    const struct copy_pace *pace = NULL;
     uint64_t done = 0;
 
-    for (size_t i = 0; i < all->count; i++)
-        done += all->items[i].standing == VOLUME_PROTECTED;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct stack_volume *each = &all->items[i];
+
+        done += each->standing == VOLUME_PROTECTED;
+        if (pace == NULL && each->standing == VOLUME_PENDING &&
+            (pace = copying_pace(each->volume, now)) != NULL)
+            pending = each;
+    }
     if (st->deploy.settings.timeout > 0)
         op->deadline =
             update_later(st->deploy.protection_progressed_at, st->deploy.settings.timeout);
     if (operation_count(op, "protecting", done, all->count, "volumes") < 0)
         return -ENOMEM;
     return pending == NULL ? operation_say(op, op->state, "%s", "")
-                           : operation_say(op, op->state, "waiting for volume %s (%s)",
-                                           pending->volume->name, pending->text.text);
+                           : operation_say(op, op->state, "waiting for volume %s (%s)%s%s",
+                                           pending->volume->name, pending->text.text,
+                                           pace == NULL ? "" : ": ", pace_text(pace).text);
 }
 
 /* The finding about a standby copy has the standby node as its subject. */
@@ -213,7 +222,8 @@ static int add_volumes(const struct walk *w, const struct stack *st, struct oper
         return 0;
     rc = stack_volumes_read(w->view.store, st, &all);
     if (rc == 0 && all.count > 0)
-        rc = is_protecting ? describe_protecting(st, &all, op) : add_findings(w, &all, op);
+        rc = is_protecting ? describe_protecting(st, &all, w->view.now, op)
+                           : add_findings(w, &all, op);
     free(all.items);
     return rc;
 }

@@ -2,10 +2,11 @@
  *
  * Only storage/ reads or changes a volume's mirror, points and backups: tests/lint/storage.sh. The answers
  * come from claims/, which lies below the scheduler. wanted.h says what a task mounts, mounters.h who may
- * mount a volume, and task_group.h which volumes belong together. */
+ * mount a volume, task_group.h which volumes belong together, and copying.h how far a copy is. */
 #ifndef NODE_MANAGER_STORAGE_STORAGE_H
 #define NODE_MANAGER_STORAGE_STORAGE_H
 
+#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/claims/mounters.h"
 #include "node/manager/storage/claims/task_group.h"
 #include "node/manager/storage/claims/wanted.h"

@@ -86,6 +86,7 @@ FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
     X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                         \
     X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)                                        \
     X(S, 60, STRUCT, volume_clone, clone, "Clone", OPTIONAL)                                           \
+    X(S, 70, STRUCT, volume_copying, copying, NULL, OPTIONAL)                                          \
     X(S, 50, STRUCT, volume_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 

@@ -69,6 +69,22 @@ FIELDS_STRUCT(volume_copy, VOLUME_COPY_FIELDS);
     X(S, 4, DURATION, RANGE(0, INT64_MAX), pause, "ExpectedPause", OPTIONAL)
 FIELDS_STRUCT(copy_progress, COPY_PROGRESS_FIELDS);
 
+/* How far a long copy is. A node reports it only while the copy advances, and changes it every few
+ * seconds at most. */
+#define COPY_PACE_FIELDS(X, S)                                  \
+    X(S, 1, U64, ANY, done, NULL, OPTIONAL)  /* bytes */        \
+    X(S, 2, U64, ANY, total, NULL, OPTIONAL) /* 0: not known */ \
+    X(S, 3, U64, ANY, rate, NULL, OPTIONAL)  /* bytes per second; 0: nothing advances */
+FIELDS_STRUCT(copy_pace, COPY_PACE_FIELDS);
+
+/* The last long copy of a volume that was seen to advance. */
+#define VOLUME_COPYING_FIELDS(X, S)                    \
+    X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL)          \
+    X(S, 2, ENUM, copy_action, action, NULL, OPTIONAL) \
+    X(S, 3, TIME, ANY, advanced_at, NULL, OPTIONAL)    \
+    X(S, 4, STRUCT, copy_pace, pace, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_copying, VOLUME_COPYING_FIELDS);
+
 #define VOLUME_MOVE_FIELDS(X, S)                                                           \
     X(S, 1, ID, ANY, id, "ID", REQUIRED) /* of all volumes that move together */           \
     X(S, 2, STRUCT, volume_copy, copy, "Copy", ALWAYS)                                     \
@@ -200,6 +216,7 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL)                                            \
     /* After a success: the `remark` of a backup, or what a fetch has `skipped`. */            \
     X(S, 51, STR, LEN(COPY_ERROR_MAX), remark, NULL, OPTIONAL)                                 \
+    X(S, 70, STRUCT, copy_pace, pace, NULL, OPTIONAL)                                          \
     X(S, 41, ENUM, barrier, reached, NULL, OPTIONAL)                                           \
     X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)

@@ -174,6 +174,32 @@ void copier_repeat_urgent(struct copier *c)
         repeat_reports(c, /*only_urgent=*/true);
 }
 
+/* Returns what a holder has yet to compare with its mirror or spare. The weekly comparison is left out,
+ * since nobody waits for it. */
+static uint64_t left_to_catch_up(const struct copy *c)
+{
+    const struct mirror_status *s = c->report.mirror;
+
+    if (s == NULL || !s->is_serving)
+        return 0;
+    return MIN((s->set.is_in_sync ? 0 : s->remaining) + s->spare.remaining, s->set.size);
+}
+
+static void measure_pace(struct copy *c)
+{
+    const uint64_t left = left_to_catch_up(c), written = c->image_written;
+    uint64_t done = 0, total = 0;
+
+    if (c->is_busy && left > 0) {
+        total = c->report.mirror->set.size;
+        done = total - left;
+    } else if (c->is_busy && c->report.command.action != COPY_RECEIVE) { /* its sender measures */
+        total = c->job.bytes_total;
+        done = written != 0 ? written : c->job.bytes_done;
+    }
+    pace_measure(&c->meter, done, total, uv_hrtime(), &c->report.pace);
+}
+
 bool copier_holds_mirrored(struct copier *c)
 {
     EACH_COPY(c, copy)
@@ -196,6 +222,8 @@ int copy_start(struct copy *c, int (*run)(struct background_job *bg),
 
     c->job.run = run;
     c->job.done = done;
+    c->job.bytes_done = c->job.bytes_total = 0;
+    c->meter = (struct pace_meter){ 0 };
     rc = background_job_start(&c->job, c->copier->cfg.loop);
     c->is_busy = rc == 0;
     return rc;
@@ -226,6 +254,7 @@ static void on_command_done(struct background_job *bg, int err)
         c->retry_at = bg->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
     } else {
         c->report.has_ended = true;
+        c->report.pace = (struct copy_pace){ 0 };
         c->report.taken_at = c->taken_at;
         c->report.needed_size = c->needed_size;
         c->report.lacks_copy = c->lacks_copy;
@@ -530,6 +559,10 @@ static void on_tick(uv_timer_t *timer)
     struct copier *c = timer->data;
 
     advance_all(c);
+    EACH_COPY(c, copy)
+    {
+        measure_pace(copy);
+    }
     repeat_reports(c, /*only_urgent=*/false);
     if (c->expired_at == 0 ||
         uv_hrtime() - c->expired_at >= (is_disk_full(c) ? IDLE_TICK_NS : EXPIRE_TICK_NS)) {

@@ -11,6 +11,7 @@
 #include "node/shared/object/labels.h"
 #include "node/worker/storage/backup/restic.h"
 #include "node/worker/storage/copier.h"
+#include "node/worker/storage/pace.h"
 #include "node/worker/storage/transfer/changes.h"
 #include "node/worker/storage/transfer/relay.h"
 
@@ -71,6 +72,10 @@ struct copy {
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
     struct background_job job;
+    struct pace_meter meter;
+    /* While files are copied into an image: the bytes that have reached its disk. The job's own count
+     * runs ahead by what the page cache holds, and stands still during the flush. */
+    _Atomic uint64_t image_written;
 
     struct relay *relay;
     int socket;

@@ -147,7 +147,8 @@ static int move_by_copying(struct background_job *bg, const char *data_dir, cons
     rc = tree_remove(passing.text);
     if (rc == 0)
         rc = dir_make(passing.text, 0700);
-    if (rc == 0 && !fills && !reserve_has_room(to, size_of(bg, from).bytes, min_free))
+    bg->bytes_total = size_of(bg, from).bytes;
+    if (rc == 0 && !fills && !reserve_has_room(to, bg->bytes_total, min_free))
         rc = -ENOSPC;
     if (rc == 0)
         rc = state_file_write(c->dir.text, note_of(c, data_dir), slice_of_str(other));

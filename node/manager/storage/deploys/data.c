@@ -37,6 +37,7 @@
 #include "node/manager/stacks/impl.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/rewind/pins.h"
 #include "node/manager/storage/volumes/copies.h"
 #include "node/shared/object/stack_clone.h"
@@ -53,9 +54,12 @@ static int await_clone(struct plan *p, const struct stack *st, const struct rewi
     const struct stack_clone c = { .from = stack_last(st)->clone_of, .to = st->name };
     const struct clone_name name = stack_clone_name(&c, point->volume);
     const struct clone_target to = { st->name, name.text, &st->deploy.data.id };
+    const int rc = st->deploy.data.phase == DATA_COPYING ? clone_await_copy(p, point, &to, why)
+                                                         : clone_await_install(p, &to, why);
 
-    return st->deploy.data.phase == DATA_COPYING ? clone_await_copy(p, point, &to, why)
-                                                 : clone_await_install(p, &to, why);
+    if (rc == 0 && why->text[0] == '\0')
+        *why = pace_text(copying_pace(volume_named(p, name.text), p->now.wall));
+    return rc;
 }
 
 static int begin_rewind(struct plan *p, const struct stack_data *d,

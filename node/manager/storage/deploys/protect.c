@@ -24,6 +24,7 @@
 #include "node/manager/plan/reach.h"
 #include "node/manager/stacks/impl.h"
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/stack_backup/impl.h"
 #include "node/shared/object/operation.h"
 #include "node/shared/object/point_marks.h"
@@ -556,8 +557,12 @@ static int conclude(struct stack *st, const struct stack_volumes *all, wall_ns l
         return await_keys(st, listens_since, now);
     if (pending == NULL && lacking == NULL)
         return protect_end(st, NULL, now);
-    for (size_t i = 0; i < all->count; i++)
+    for (size_t i = 0; i < all->count; i++) {
         left += all->items[i].left;
+        if (all->items[i].standing == VOLUME_PENDING)
+            d->protection_progressed_at = MAX(d->protection_progressed_at,
+                                              MIN(all->items[i].volume->copying.advanced_at, now));
+    }
     if (left < d->least_to_protect) {
         d->least_to_protect = left;
         d->protection_progressed_at = now;

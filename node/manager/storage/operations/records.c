@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "base/utf8.h"
+#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/claims/obstacle.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/operations/cancel.h"
@@ -113,11 +114,43 @@ static int derive(const struct operation_view *w, const struct volume *v, struct
     return op->kind == OPERATION_RESTORE ? derive_restore(w, v, op) : derive_backup(w, v, op);
 }
 
+/* Whether a copy with that action may be a part of the operation. */
+static bool is_part_of(enum copy_action action, enum operation_kind kind)
+{
+    const bool replaces_files = action == COPY_INSTALL || action == COPY_UNINSTALL;
+
+    if (kind == OPERATION_MOVE || kind == OPERATION_FAILOVER)
+        return action != COPY_SEND_FROZEN;
+    if (kind == OPERATION_MIRROR)
+        return action == COPY_MIRROR || replaces_files;
+    if (kind == OPERATION_STANDBY)
+        return action == COPY_SEND_FROZEN;
+    return kind == OPERATION_RESTORE && replaces_files;
+}
+
+static int add_pace(const struct operation_view *w, const struct volume *v, struct operation *op)
+{
+    const struct copy_pace *pace = copying_pace(v, w->now);
+    const bool has_bytes = op->total > 0;
+
+    if (pace == NULL || op->state != OUTCOME_IN_PROGRESS ||
+        !is_part_of(v->copying.action, op->kind))
+        return 0;
+    if (!has_bytes &&
+        operation_count(op, op->phase, MIN(pace->done, pace->total), pace->total, "bytes") < 0)
+        return -ENOMEM;
+    return operation_say(op, op->state, "%s%s %s",
+                         str_or(op->message, str_or(op->phase, "copying")), has_bytes ? "," : ":",
+                         (has_bytes ? pace_rate_text : pace_text)(pace).text);
+}
+
 int operation_of_volume(const struct operation_view *w, const struct volume *v,
                         struct operation *op)
 {
-    const int rc = derive(w, v, op);
+    int rc = derive(w, v, op);
 
+    if (rc == 0)
+        rc = add_pace(w, v, op);
     return rc == 0 ? add_node_error(w, v, op) : rc;
 }
 

@@ -316,6 +316,19 @@ static int64_t time_to_install(struct plan *p, const struct volume_move *m)
     return (int64_t)(MIN(seconds, UINT64_C(1000000)) * NS_PER_S);
 }
 
+/* Returns when the phase began, or a copy of the move last advanced. An attempt that a node repeats
+ * after an error is no progress, or the tasks might stay stopped for ever. */
+static wall_ns progressed_at(struct plan *p, const struct volume_move *m)
+{
+    const bool copies = m->copy.phase >= PHASE_FINAL_SYNC && str_is_empty(m->obstacle);
+    const struct group g = copies ? group_by_move(p, &m->id) : (struct group){ 0 };
+    wall_ns last = m->copy.since;
+
+    for (size_t i = 0; i < g.count; i++)
+        last = MAX(last, MIN(plan_get_volume(p, &g.volumes[i])->copying.advanced_at, p->now.wall));
+    return last;
+}
+
 /* Returns whether the phase has reached its time limit, and otherwise schedules a reconcile pass
  * for that moment. Copying has no limit, since it depends on the size and keeps no task waiting. */
 static bool is_overdue(struct plan *p, const struct volume_move *m)
@@ -325,7 +338,8 @@ static bool is_overdue(struct plan *p, const struct volume_move *m)
     if (m->copy.phase == PHASE_INSTALLING)
         limit += time_to_install(p, m);
     return m->copy.phase != PHASE_COPYING &&
-           plan_is_due(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
+           plan_is_due(p, progressed_at(p, m) +
+                              (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
 }
 
 /* Returns whether the expected pause exceeds the move's limit. The limit does not apply to a volume

@@ -20,6 +20,7 @@
 
 #include "base/err.h"
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/claims/obstacle.h"
 #include "node/manager/storage/claims/recovery.h"
 #include "node/manager/storage/protection/protection.h"
@@ -274,6 +275,8 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         volume_each_command(seen, match_command, &m);
     if (!m.is_found || (is_job && n == NULL))
         return;
+    copying_reported(p, &seen->id, r);
+    seen = plan_get_volume(p, &seen->id);
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);

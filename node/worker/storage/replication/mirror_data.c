@@ -8,8 +8,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,6 +22,7 @@
 #include "base/sys/clock.h"
 #include "mirror/control.h"
 #include "mirror/ext4.h"
+#include "mirror/gauges.h"
 #include "mirror/image.h"
 #include "mirror/point_files.h"
 #include "node/shared/object/takeover.h"
@@ -33,9 +36,10 @@
 #include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 
-#define NAME_WAIT_MS 10000
-#define BUSY_WAIT_MS 10000
-#define BUSY_POLL_MS 20
+#define NAME_WAIT_MS   10000
+#define BUSY_WAIT_MS   10000
+#define BUSY_POLL_MS   20
+#define COUNT_EVERY_MS 100
 
 /* Unlike mirror_image_open(), it also works while a process has the copy. */
 static int peek(const char *dir, struct mirror_image *out)
@@ -79,7 +83,9 @@ struct transfer {
     int (*run)(struct copy *c, const char *inner);
     bool is_read_only;
     int result;
-    uint64_t files_len; /* of the files in the image, if `run` has lacked space */
+    uint64_t files_len;  /* of the files in the image, if `run` has lacked space */
+    atomic_int counters; /* those of the image's device while it is written, or -1; see gauges.h */
+    int ended;           /* an eventfd */
 };
 
 static struct path plain_dir(const struct copy *c)
@@ -102,6 +108,7 @@ static int check_fits(struct copy *c, const char *inner)
     const struct tree_size size = changes_size(plain_dir(c).text, &c->job.is_cancelled);
     int rc = dir_make(inner, 0755);
 
+    c->job.bytes_total = size.block_bytes;
     if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
         return refuse_as_too_small(
             c, inner, " (a mirrored volume can hold only one file per 8 KiB of its size)");
@@ -141,8 +148,8 @@ static int copy_all_out(struct copy *c, const char *inner)
     const struct path to = path_of("%s/data", c->dir.text);
     int rc = dir_make(to.text, 0755);
 
-    if (rc == 0 &&
-        !reserve_has_room(to.text, changes_size(inner, &c->job.is_cancelled).bytes, min_free))
+    c->job.bytes_total = changes_size(inner, &c->job.is_cancelled).bytes;
+    if (rc == 0 && !reserve_has_room(to.text, c->job.bytes_total, min_free))
         return errmsg_set(
             &c->job.errmsg, -ENOSPC,
             "its disk has no room to copy the files out of the mirror's image; free some space");
@@ -178,9 +185,14 @@ static void run_transfer(void *arg)
                            : (t->is_read_only ? ext4_mount_read_only : ext4_mount)(name.text,
                                                                                    dir.text, why);
     if (t->result == 0) {
+        struct gauges gauges = GAUGES_NONE;
+
+        if (!t->is_read_only)
+            gauges_follow(&gauges, dir.text);
+        t->counters = gauges.counters;
         t->result = t->run(t->copy, inner.text);
         if (t->result == -ENOSPC && t->is_read_only)
-            t->files_len = changes_size(inner.text, &t->copy->job.is_cancelled).bytes;
+            t->files_len = t->copy->job.bytes_total;
         if (t->result == 0)
             t->result = file_system_sync(dir.text);
         /* `inner` may have been bind-mounted, to confine rsync to that directory. If it was not,
@@ -192,17 +204,44 @@ static void run_transfer(void *arg)
     }
     fd_close(device);
     fd_close(file);
+    (void)eventfd_write(t->ended, 1);
+}
+
+/* Returns when the transfer has ended. The device may have served another image before. */
+static void count_written(const struct transfer *t)
+{
+    uint64_t first = UINT64_MAX;
+
+    while (poll(&(struct pollfd){ t->ended, POLLIN, 0 }, 1, COUNT_EVERY_MS) <= 0) {
+        const uint64_t written =
+            gauges_of_device(&(struct gauges){ .counters = t->counters }).written;
+
+        if (written == 0)
+            continue;
+        first = MIN(first, written);
+        t->copy->image_written = written - first + 1;
+    }
 }
 
 static int await_transfer(struct transfer *t)
 {
+    struct copy *c = t->copy;
     uv_thread_t thread;
-    int rc = uv_thread_create(&thread, run_transfer, t);
+    int rc;
 
-    if (rc < 0)
-        return rc;
-    CHECK(uv_thread_join(&thread) == 0);
-    return t->result;
+    t->counters = -1;
+    if ((t->ended = eventfd(0, EFD_CLOEXEC)) < 0)
+        return -errno;
+    rc = uv_thread_create(&thread, run_transfer, t);
+    if (rc == 0) {
+        count_written(t);
+        CHECK(uv_thread_join(&thread) == 0);
+        rc = t->result;
+    }
+    c->job.bytes_done = c->job.bytes_total = c->image_written = 0;
+    fd_close(t->counters);
+    close(t->ended);
+    return rc;
 }
 
 static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner))

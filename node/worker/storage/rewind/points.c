@@ -266,9 +266,10 @@ static int copy_files(struct background_job *bg, const struct copier *copier, co
     const struct disk_limit *reserve = &copier->cfg.min_free;
     const struct disk_limit min_free =
         reserve_raised(disk, reserve, point_view_margin(reserve_room(disk, reserve)));
-    const int rc = staging_prepare(staging, changes_size(files, &bg->is_cancelled).bytes, &min_free,
-                                   &bg->errmsg);
+    const uint64_t bytes = changes_size(files, &bg->is_cancelled).bytes;
+    const int rc = staging_prepare(staging, bytes, &min_free, &bg->errmsg);
 
+    bg->bytes_total = bytes;
     return rc < 0 ? rc : rsync_clone(bg, files, path_of("%s/data", staging).text, &min_free);
 }
 

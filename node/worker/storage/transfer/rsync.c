@@ -13,8 +13,10 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/text/parse.h"
 #include "node/worker/storage/reserve.h"
 #include "runtime/volume/incomplete.h"
 
@@ -22,6 +24,7 @@
 #define EXIT_PARTIAL      23
 #define EXIT_VANISHED     24
 #define CANCEL_CHECK_MS   50
+#define COUNT_EVERY_NS    (250 * NS_PER_MS)
 #define EXIT_WAIT_MS      (60 * UINT64_C(1000))
 
 /* XFS shows an ACL also as an xattr, and rsync would delete the ACL along with that. Any rule for xattrs
@@ -102,14 +105,28 @@ static int confine(const char *dir, const char *other, struct errmsg *f)
     return rc;
 }
 
-/* Collects the beginning of rsync's output, until rsync exits or the job is cancelled. Returns
- * false if the target's disk has reached its reserve of free space. */
-static bool watch(const struct background_job *bg, struct target to, int pidfd, int output_fd,
+/* The first of rsync's processes is the one that reads the files. Returns 0 if the kernel does not count. */
+static uint64_t bytes_read_by(pid_t pid)
+{
+    static const char key[] = "rchar: ";
+    char text[512];
+
+    return file_read_text(path_of("/proc/%d/io", (int)pid).text, text, sizeof(text)) >= 0 &&
+                   strncmp(text, key, strlen(key)) == 0
+               ? leading_uint(text + strlen(key))
+               : 0;
+}
+
+/* Counts rsync's bytes and collects the beginning of its output, until it exits or the job is cancelled.
+ * Returns false if the target's disk has reached its reserve of free space. */
+static bool watch(struct background_job *bg, struct target to, pid_t pid, int pidfd, int output_fd,
                   char *text, size_t cap)
 {
     struct pollfd fds[] = { { output_fd, POLLIN, 0 }, { pidfd, POLLIN, 0 } };
+    mono_ns count_at = clock_mono() + COUNT_EVERY_NS;
     size_t len = 0;
 
+    bg->bytes_done = 0;
     while (!bg->is_cancelled) {
         int wait_ms = to.dir == NULL ? CANCEL_CHECK_MS : reserve_wait_ms(to.dir, to.min_free);
         char chunk[4096];
@@ -117,6 +134,10 @@ static bool watch(const struct background_job *bg, struct target to, int pidfd, 
 
         if (wait_ms == 0)
             return false;
+        if (clock_mono() >= count_at) {
+            bg->bytes_done = bytes_read_by(pid);
+            count_at = clock_mono() + COUNT_EVERY_NS;
+        }
         if (poll(fds, ARRAY_LEN(fds), wait_ms) <= 0)
             continue;
         if (fds[0].revents == 0)
@@ -162,7 +183,7 @@ static int run(struct background_job *bg, const char *const argv[], const char *
     if (rc == 0) {
         pidfd = process_open_child(pid);
         if (pidfd >= 0) {
-            has_room = watch(bg, to, pidfd, output[0], text, sizeof(text));
+            has_room = watch(bg, to, pid, pidfd, output[0], text, sizeof(text));
             close(pidfd);
         }
         /* It is not yet reaped. At both signals it ends its children, but at SIGTERM only after a while. */

@@ -231,6 +231,7 @@ static int send_round(struct sender *s, enum changes_use use)
     s->has_caught_up = !found.is_everything && found.count == 0;
     s->progress.round++;
     s->progress.total = found.bytes;
+    bg->bytes_total = found.bytes;
     (void)background_job_call(bg, set_progress, &s->progress);
     if (rc == 0)
         rc = send_changes(s, &found, list, &is_whole);

@@ -44,7 +44,9 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
 {
     const struct mirror_command *c = command->mirror;
     struct mirror_status s = t.says[number_of(lab, node)];
-    struct copy_report r = { .command = *command, .mirror = &s };
+    struct copy_report r = { .command = *command,
+                             .mirror = &s,
+                             .pace = t.paces[number_of(lab, node)] };
     struct mirror_command as_read;
 
     if (c == NULL && !(t.never_installs && command->action == COPY_INSTALL))

@@ -20,6 +20,7 @@ extern struct mirror_lab {
     bool never_installs, never_unmounts;
     enum fsck_outcome finds; /* a check that is asked for; FSCK_NONE: it does not end */
     const char *errors[NODES];
+    struct copy_pace paces[NODES];
     struct mirror_status
         says[NODES]; /* a wish, room or a newer set here takes the place of the usual one */
 } t;

@@ -182,6 +182,21 @@ TEST(test_a_mirror_that_catches_up_may_take_longer_than_the_timeout)
     assert_int_equal(outcome_within(10), OUTCOME_DONE);
 }
 
+TEST(test_a_copy_that_advances_shows_its_pace_and_outlasts_the_timeout)
+{
+    t.says[t.holder].wish = WISH_DROP;
+    submit_file((struct file){ .mirror = "64M" }, NULL);
+    for (uint64_t megabytes = 2; megabytes <= 6 * TIMEOUT; megabytes += 2) {
+        t.paces[t.holder] = (struct copy_pace){ megabytes * 1000000, 400000000, 2000000 };
+        assert_int_equal(outcome_within(1), OUTCOME_IN_PROGRESS);
+    }
+    assert_non_null(strstr(op.message, ": 360 of 400 MB, 2.0 MB/s, 20s left"));
+    t.paces[t.holder] = (struct copy_pace){ 0 };
+    assert_int_equal(outcome_within(TIMEOUT - 5), OUTCOME_IN_PROGRESS);
+    assert_null(strstr(op.message, "MB/s"));
+    assert_int_equal(outcome_within(10), OUTCOME_FAILED);
+}
+
 TEST(test_without_a_node_for_the_mirror_the_deploy_fails_and_its_services_stay)
 {
     remove_node(t.holder == 1 ? 2 : 1);
@@ -299,6 +314,7 @@ int main(void)
         CASE(test_a_stack_that_is_to_survive_needs_a_mirror_that_could_take_over),
         CASE(test_a_mirror_without_progress_ends_the_deploy_after_the_timeout),
         CASE(test_a_mirror_that_catches_up_may_take_longer_than_the_timeout),
+        CASE(test_a_copy_that_advances_shows_its_pace_and_outlasts_the_timeout),
         CASE(test_without_a_node_for_the_mirror_the_deploy_fails_and_its_services_stay),
         CASE(test_the_next_deploy_repeats_a_conversion_that_has_failed),
         CASE(test_a_smaller_size_is_tried_after_a_larger_one_has_failed),

@@ -1,0 +1,70 @@
+/* Records how far a volume's long copy is, and puts that into words. */
+#include "node/manager/storage/claims/copying.h"
+
+#include "base/time/time_text.h"
+
+/* A node measures every few seconds. After this long without news, it or its command is gone. */
+#define OUTDATED_NS (10 * (int64_t)NS_PER_S)
+#define LEFT_MAX_S  (UINT64_C(10000) * 3600)
+
+const struct copy_pace *copying_pace(const struct volume *v, wall_ns now)
+{
+    return v != NULL && v->copying.pace.rate != 0 && now - OUTDATED_NS < v->copying.advanced_at
+               ? &v->copying.pace
+               : NULL;
+}
+
+void copying_reported(struct plan *p, const struct id *volume, const struct copy_report *r)
+{
+    const struct volume *seen = plan_get_volume(p, volume);
+    const bool is_recorded = id_equal(&seen->copying.copy_id, &r->command.copy_id) &&
+                             seen->copying.action == r->command.action;
+    const bool is_news = is_recorded ? !fields_equal(&copy_pace_type, &seen->copying.pace, &r->pace)
+                                     : r->pace.rate != 0 && copying_pace(seen, p->now.wall) == NULL;
+    struct volume *v = is_news ? plan_edit_volume(p, volume) : NULL;
+
+    if (v == NULL)
+        return;
+    v->copying.copy_id = r->command.copy_id;
+    v->copying.action = r->command.action;
+    v->copying.pace = r->pace;
+    if (r->pace.rate != 0)
+        v->copying.advanced_at = p->now.wall;
+}
+
+/* Rounds up, to seconds, or to minutes if it is long. */
+static int64_t time_left(const struct copy_pace *pace)
+{
+    const uint64_t seconds = MIN((pace->total - pace->done - 1) / pace->rate + 1, LEFT_MAX_S);
+
+    return (int64_t)((seconds < 120 ? seconds : (seconds + 59) / 60 * 60) * NS_PER_S);
+}
+
+struct errmsg pace_rate_text(const struct copy_pace *pace)
+{
+    char left[DURATION_TEXT_MAX];
+    struct errmsg text = { "" };
+
+    if (pace == NULL)
+        return text;
+    if (pace->done >= pace->total) {
+        errmsg_set(&text, 0, "%.1f MB/s", (double)pace->rate / 1e6);
+        return text;
+    }
+    duration_format(time_left(pace), left);
+    errmsg_set(&text, 0, "%.1f MB/s, %s left", (double)pace->rate / 1e6, left);
+    return text;
+}
+
+struct errmsg pace_text(const struct copy_pace *pace)
+{
+    struct errmsg text = { "" };
+
+    if (pace != NULL && pace->done <= pace->total)
+        errmsg_set(&text, 0, "%.0f of %.0f MB, %.100s", (double)pace->done / 1e6,
+                   (double)pace->total / 1e6, pace_rate_text(pace).text);
+    else if (pace != NULL)
+        errmsg_set(&text, 0, "%.0f MB, %.100s", (double)pace->done / 1e6,
+                   pace_rate_text(pace).text);
+    return text;
+}

@@ -1,0 +1,22 @@
+/* node/manager/storage/claims/copying.h - Records how far a volume's long copy is, and puts that into
+ * words. Pure.
+ *
+ * A time limit on work that includes a copy counts from `copying.advanced_at`, so none ends a copy that
+ * advances. */
+#ifndef NODE_MANAGER_STORAGE_CLAIMS_COPYING_H
+#define NODE_MANAGER_STORAGE_CLAIMS_COPYING_H
+
+#include "node/manager/plan/plan.h"
+
+/* For a report that repeats a present command. Of two copies that run side by side, the first is
+ * recorded. */
+void copying_reported(struct plan *p, const struct id *volume, const struct copy_report *r);
+
+/* Returns the pace of the copy that advances now, or NULL. `v` may be NULL. */
+const struct copy_pace *copying_pace(const struct volume *v, wall_ns now);
+
+/* Both return "" for NULL. */
+struct errmsg pace_text(const struct copy_pace *pace); /* "120 of 500 MB, 20.0 MB/s, 19s left" */
+struct errmsg pace_rate_text(const struct copy_pace *pace); /* the same without the bytes */
+
+#endif /* NODE_MANAGER_STORAGE_CLAIMS_COPYING_H */

@@ -148,6 +148,9 @@ static int run_log_level(struct invocation *in)
 }
 
 static const struct option_def survival_options[] = {
+    { .name = "all",
+      .kind = OPTION_FLAG,
+      .help = "list each stack and volume, also if there are many" },
     { .name = "format",
       .kind = OPTION_TEXT,
       .placeholder = "FORMAT",
@@ -155,6 +158,7 @@ static const struct option_def survival_options[] = {
     OPTIONS_END,
 };
 static const struct option_def doctor_options[] = {
+    { .name = "all", .kind = OPTION_FLAG, .help = "list each finding, also if many are alike" },
     { .name = "format",
       .kind = OPTION_TEXT,
       .placeholder = "FORMAT",

@@ -6,28 +6,50 @@
 
 #include "base/units.h"
 #include "node/client/cli/networks/certificates.h"
+#include "node/client/cli/output/alike.h"
 #include "node/client/cli/output/printable.h"
 
-static void print_severity(const json_t *findings, const char *severity)
-{
-    for (size_t i = 0; i < json_array_size(findings); i++) {
-        const json_t *f = json_array_get(findings, i);
+/* More would not fit a screen, so those that are alike are then told once. */
+#define FINDINGS_IN_FULL 10
 
-        if (strcmp(text_at(f, "Severity"), severity) != 0)
-            continue;
-        (void)printf("%s: ", severity);
-        printable_put(text_at(f, "Message"), stdout);
-        (void)fputs("\n    ", stdout);
-        printable_put(text_at(f, "Remedy"), stdout);
-        (void)putchar('\n');
-    }
+static void print_finding(const json_t *f, FILE *out)
+{
+    (void)fprintf(out, "%s: ", text_at(f, "Severity"));
+    printable_put(text_at(f, "Message"), out);
+    (void)fputs("\n    ", out);
+    printable_put(text_at(f, "Remedy"), out);
+    (void)fputc('\n', out);
 }
 
-static void print_findings(const json_t *findings)
+void doctor_print_findings(const json_t *findings, bool lists_all, FILE *out)
 {
-    print_severity(findings, "error");
-    print_severity(findings, "warning");
-    print_severity(findings, "note");
+    static const char *const severities[] = { "error", "warning", "note" };
+    const size_t count = json_array_size(findings);
+    bool has_folded = false;
+    struct alike alike;
+
+    alike_init(&alike);
+    for (size_t i = 0; !lists_all && count > FINDINGS_IN_FULL && i < count; i++) {
+        const json_t *f = json_array_get(findings, i);
+
+        alike_add(&alike, NULL,
+                  (const char *const[]){ text_at(f, "Severity"), text_at(f, "Code"),
+                                         text_at(f, "Message"), text_at(f, "Remedy"), NULL });
+        has_folded = has_folded || alike_is_repetition(&alike, i);
+    }
+    for (size_t k = 0; k < ARRAY_LEN(severities); k++) {
+        for (size_t i = 0; i < count; i++) {
+            const json_t *f = json_array_get(findings, i);
+
+            if (!text_is(f, "Severity", severities[k]) || alike_is_repetition(&alike, i))
+                continue;
+            print_finding(f, out);
+            alike_print_others(&alike, i, out);
+        }
+    }
+    alike_deinit(&alike);
+    if (has_folded)
+        (void)fprintf(out, "`shoal doctor --all` lists these %zu findings one by one\n", count);
 }
 
 static void print_nodes(const json_t *probes)
@@ -55,7 +77,7 @@ static void print_nodes(const json_t *probes)
     certificates_print(probes);
 }
 
-static void print_report(const json_t *health)
+static void print_report(const json_t *health, bool lists_all)
 {
     long long left_out = (long long)number_at(health, "FindingsLeftOut");
 
@@ -68,7 +90,7 @@ static void print_report(const json_t *health)
                      (long long)number_at(health, "Managers"),
                      (long long)number_at(health, "ServicesConverged"),
                      (long long)number_at(health, "Services"));
-    print_findings(at(health, "Findings"));
+    doctor_print_findings(at(health, "Findings"), lists_all, stdout);
     if (left_out > 0)
         (void)printf("and %lld more findings\n", left_out);
     if (json_array_size(at(health, "Findings")) == 0)
@@ -92,6 +114,6 @@ int doctor_run(struct invocation *in)
     if (strcmp(format, "json") == 0)
         (void)print_inspected(health);
     else
-        print_report(health);
+        print_report(health, args_flag(&in->args, "all"));
     return json_is_true(at(health, "Healthy")) ? EXIT_OK : EXIT_ERROR;
 }

@@ -3,15 +3,19 @@
 #include "node/client/cli/system/survival.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/time/time_text.h"
+#include "node/client/cli/output/alike.h"
 #include "node/client/cli/output/printable.h"
 #include "node/shared/object/points_wish.h"
 
 /* A node whose loss would not affect the stack normally gets its own table row. If there are more
  * such nodes than this, they share one row, labelled "any node" or "any other". */
 #define NAMED_NODES_MAX 5
+/* More stacks would not fit a screen, so what is alike is then told once. */
+#define STACKS_IN_FULL 5
 
 static bool survives(const json_t *stack)
 {
@@ -105,59 +109,79 @@ static void add_points(struct listing *t, const json_t *volume)
                      text);
 }
 
-static void add_backups(struct listing *t, const json_t *stack)
+static void add_backup(struct listing *t, const json_t *volume)
 {
     char when[64];
 
-    EACH_ITEM (b, at(stack, "Backups")) {
-        listing_add(t, text_at(b.value, "Volume"));
-        listing_add(t, at(b.value, "BackedUpAt") == NULL
-                           ? "none"
-                           : ago(text_at(b.value, "BackedUpAt"), when, sizeof(when)));
-        if (at(b.value, "TriedAt") == NULL)
-            listing_add(t, "none");
-        else
-            listing_addf(t, "%s %s", json_is_true(at(b.value, "TrialFailed")) ? "failed" : "passed",
-                         ago(text_at(b.value, "TriedAt"), when, sizeof(when)));
-        add_points(t, b.value);
-    }
+    listing_add(t, text_at(volume, "Volume"));
+    listing_add(t, at(volume, "BackedUpAt") == NULL
+                       ? "none"
+                       : ago(text_at(volume, "BackedUpAt"), when, sizeof(when)));
+    if (at(volume, "TriedAt") == NULL)
+        listing_add(t, "none");
+    else
+        listing_addf(t, "%s %s", json_is_true(at(volume, "TrialFailed")) ? "failed" : "passed",
+                     ago(text_at(volume, "TriedAt"), when, sizeof(when)));
+    add_points(t, volume);
 }
 
-static void add_entrances(struct listing *t, const json_t *stack)
+static void add_entrance(struct listing *t, const json_t *entrance)
 {
-    EACH_ITEM (e, at(stack, "Entrances")) {
-        listing_add(t, text_at(e.value, "Service"));
-        listing_add(t, text_at(e.value, "Name"));
-        listing_add(t, text_at(e.value, "Way"));
+    listing_add(t, text_at(entrance, "Service"));
+    listing_add(t, text_at(entrance, "Name"));
+    listing_add(t, text_at(entrance, "Way"));
+}
+
+/* Sorts by the time at `path`, oldest first, so that a folded row shows the oldest backup among those
+ * that it stands for. */
+static void sort_by_time(json_t *items, const char *path)
+{
+    for (size_t i = 1; i < json_array_size(items); i++) {
+        json_t *item = json_array_get(items, i);
+        size_t to = i;
+
+        while (to > 0 &&
+               strcmp(text_at(json_array_get(items, to - 1), path), text_at(item, path)) > 0)
+            to--;
+        if (to < i && json_array_insert(items, to, item) == 0)
+            (void)json_array_remove(items, i + 1);
     }
 }
 
-/* Prints one table that covers all stacks. The callback add() appends the rows of one stack, based
- * on the stack's JSON array named `list`. Prints nothing if that array is empty in every stack. */
-static void print_table(const json_t *stacks, const char *list, const char *const *titles,
-                        void (*add)(struct listing *t, const json_t *stack))
+/* Returns, owned, the items of every stack's array named `list`. */
+static json_t *gather(json_t *stacks, const char *list)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < json_array_size(stacks); i++)
+        (void)json_array_extend(all, json_object_get(json_array_get(stacks, i), list));
+    return all;
+}
+
+/* Prints a row for each item, or nothing if there is none. Rows that are alike from the column `fold_from`
+ * on are folded, unless that is 0. */
+static void print_table(const json_t *items, const char *const *titles,
+                        void (*add)(struct listing *t, const json_t *item), size_t fold_from)
 {
     struct listing table;
-    size_t rows = 0;
 
+    if (json_array_size(items) == 0)
+        return;
     listing_init(&table, titles);
-    EACH_ITEM (stack, stacks) {
-        add(&table, stack.value);
-        rows += json_array_size(at(stack.value, list));
-    }
-    if (rows > 0) {
-        (void)putchar('\n');
-        listing_print(&table, LISTING_ALIGNED);
-    }
+    EACH_ITEM (item, items)
+        add(&table, item.value);
+    if (fold_from > 0)
+        alike_fold_rows(&table, fold_from);
+    (void)putchar('\n');
+    listing_print(&table, LISTING_ALIGNED);
     listing_deinit(&table);
 }
 
-/* Prints whether the stack would survive the loss of a machine, followed by remedies and caveats.
- * Each remedy is printed once, even if it applies to several machines. */
-static void print_verdict(const json_t *stack)
+/* Returns, owned, an object whose keys are the stack's remedies and caveats. Each is there once, even if it
+ * applies to several machines. */
+static json_t *advice_for(const json_t *stack)
 {
-    const char *name = text_at(stack, "Name");
-    json_auto_t *texts = json_object();
+    json_t *texts = json_object();
 
     EACH_ITEM (reason, at(stack, "Unknown"))
         (void)json_object_set_new(texts, text_at(reason.value, ""), json_true());
@@ -167,37 +191,95 @@ static void print_verdict(const json_t *stack)
     EACH_ITEM (omission, at(stack, "AllMachines.Omissions"))
         (void)json_object_set_new(texts, text_at(omission.value, ""), json_true());
     (void)json_object_del(texts, "");
-    if (!survives(stack))
-        printable_printf(stdout, "\n%s depends on a single machine\n", name);
-    else if (json_array_size(at(stack, "Unknown")) > 0)
-        printable_printf(
-            stdout, "\nit is not known whether %s would survive the loss of a machine\n", name);
-    else
-        printable_printf(stdout, "\n%s survives the loss of any one machine\n", name);
-    EACH_FIELD (text, texts)
-        printable_printf(stdout, "    %s\n", text.key);
+    return texts;
 }
 
-static void print_report(const json_t *answer)
+static struct errmsg verdict_on(const json_t *stack)
+{
+    const char *name = text_at(stack, "Name");
+    struct errmsg text;
+
+    if (!survives(stack))
+        errmsg_set(&text, 0, "%s depends on a single machine", name);
+    else if (json_array_size(at(stack, "Unknown")) > 0)
+        errmsg_set(&text, 0, "it is not known whether %s would survive the loss of a machine",
+                   name);
+    else
+        errmsg_set(&text, 0, "%s survives the loss of any one machine", name);
+    return text;
+}
+
+static void join_alike(struct alike *alike, const json_t *stack)
+{
+    json_auto_t *advice = advice_for(stack);
+    const char **texts = calloc(json_object_size(advice) + 2, sizeof(*texts));
+    const struct errmsg verdict = verdict_on(stack);
+    size_t count = 0;
+
+    if (texts != NULL) {
+        texts[count++] = verdict.text;
+        EACH_FIELD (text, advice)
+            texts[count++] = text.key;
+    }
+    alike_add(alike, text_at(stack, "Name"), texts);
+    free(texts);
+}
+
+static void print_verdicts(const json_t *stacks, bool folds)
+{
+    struct alike alike;
+
+    alike_init(&alike);
+    for (size_t i = 0; folds && i < json_array_size(stacks); i++)
+        join_alike(&alike, json_array_get(stacks, i));
+    for (size_t i = 0; i < json_array_size(stacks); i++) {
+        const json_t *stack = json_array_get(stacks, i);
+        json_auto_t *advice = advice_for(stack);
+
+        if (alike_is_repetition(&alike, i))
+            continue;
+        printable_printf(stdout, "\n%s\n", verdict_on(stack).text);
+        EACH_FIELD (text, advice)
+            printable_printf(stdout, "    %s\n", text.key);
+        alike_print_others(&alike, i, stdout);
+    }
+    alike_deinit(&alike);
+}
+
+void survival_print(json_t *answer, bool lists_all)
 {
     static const char *const loss_titles[] = { "STACK", "LOSS OF", "COSTS", "WHY", NULL };
     static const char *const backup_titles[] = { "VOLUME", "LAST BACKUP", "LAST TRIAL",
                                                  "OLDEST POINT", NULL };
     static const char *const entrance_titles[] = { "SERVICE", "REACHED AT", "AFTER A LOSS, THROUGH",
                                                    NULL };
+    json_t *stacks = json_object_get(answer, "Stacks");
+    json_auto_t *entrances = gather(stacks, "Entrances"), *volumes = gather(stacks, "Backups");
+    const bool folds = !lists_all && json_array_size(stacks) > STACKS_IN_FULL;
     struct listing losses;
 
     listing_init(&losses, loss_titles);
-    EACH_ITEM (stack, at(answer, "Stacks")) {
-        add_losses(&losses, stack.value, at(answer, "Nodes"));
-        add_total_loss(&losses, stack.value);
+    if (folds) {
+        sort_by_time(stacks, "AllMachines.BackedUpAt");
+        sort_by_time(volumes, "BackedUpAt");
     }
+    EACH_ITEM (stack, stacks) {
+        add_losses(&losses, stack.value, at(answer, "Nodes"));
+        if (!folds)
+            add_total_loss(&losses, stack.value);
+    }
+    for (size_t i = 0; folds && i < json_array_size(stacks); i++)
+        add_total_loss(&losses, json_array_get(stacks, i));
+    if (folds)
+        alike_fold_rows(&losses, 1);
     listing_print(&losses, LISTING_ALIGNED);
     listing_deinit(&losses);
-    print_table(at(answer, "Stacks"), "Entrances", entrance_titles, add_entrances);
-    print_table(at(answer, "Stacks"), "Backups", backup_titles, add_backups);
-    EACH_ITEM (stack, at(answer, "Stacks"))
-        print_verdict(stack.value);
+    print_table(entrances, entrance_titles, add_entrance, folds ? 2 : 0);
+    print_table(volumes, backup_titles, add_backup, folds ? 1 : 0);
+    print_verdicts(stacks, folds);
+    if (folds)
+        (void)puts(
+            "\n`shoal survival STACK` shows one stack in full, and `shoal survival --all` each");
 }
 
 /* Removes every stack from `stacks` except the one called `name`. Returns whether that stack was
@@ -239,6 +321,6 @@ int survival_run(struct invocation *in)
     if (strcmp(format, "json") == 0)
         (void)print_inspected(answer);
     else
-        print_report(answer);
+        survival_print(answer, args_flag(&in->args, "all"));
     return is_promise_kept(at(answer, "Stacks")) ? EXIT_OK : EXIT_ERROR;
 }

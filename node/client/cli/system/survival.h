@@ -8,4 +8,8 @@
  * machine, but currently could not survive it. */
 int survival_run(struct invocation *in);
 
+/* Prints the answer of GET /survival. Unless it `lists_all`, a report on many stacks tells what is alike
+ * once, and reorders the stacks of `answer` for that. */
+void survival_print(json_t *answer, bool lists_all);
+
 #endif /* NODE_CLIENT_CLI_SYSTEM_SURVIVAL_H */

@@ -336,13 +336,54 @@ static void drill_shutdown(struct mirror_world *w)
     await_health(w, "the volume does not return after a shutdown of both nodes");
 }
 
+/* The copies part as equal, and the holder writes on. After the failover only it knows of that write. */
+static void drill_write_after_parting(struct mirror_world *w)
+{
+    struct host *holder = holder_of(w), *mirror = mirror_of(w);
+
+    w->keeps_stalls = true;
+    holder->is_stalled[STALL_NETWORK] = holder->is_stalled[STALL_REPORTS] = true;
+    replica_disconnect(holder->replica, LINK_PEER);
+    replica_disconnect(mirror->replica, LINK_PEER);
+    world_write(holder, any_sector(w), 1, /*flushes=*/false);
+    world_run_steps(w, 50);
+    w->promotions += mirror_set_promote(&w->command.set);
+    world_run_steps(w, 100);
+    holder->is_stalled[STALL_NETWORK] = holder->is_stalled[STALL_REPORTS] = false;
+    await_health(w, "a former holder keeps a write that its successor lacks");
+}
+
+/* Managers of an older release drop the spare from the set, and ignore every wish about it. */
+static void drill_forgotten_spare(struct mirror_world *w)
+{
+    struct mirror_set *s = &w->command.set;
+    struct host *holder = holder_of(w), *spare = w->hosts;
+
+    while (spare == holder || spare == mirror_of(w))
+        spare++;
+    world_replace_spare(spare);
+    for (int i = 0; i < DRILL_STEPS && !s->is_spare_in_sync; i += 10)
+        world_run_steps(w, 10);
+    world_demand(w, s->is_spare_in_sync, "a spare does not catch up");
+    world_run_steps(w, 300);
+    w->ignores_spares = true;
+    s->spare = (struct mirror_copy){ 0 };
+    s->is_spare_in_sync = false;
+    world_write(holder, any_sector(w), 1, /*flushes=*/true);
+    world_run_steps(w, 500);
+    world_write(holder, any_sector(w), 1, /*flushes=*/true);
+    world_run_steps(w, 500);
+    world_demand(w, holder->flush_count + holder->write_count == 0,
+                 "a flush waits for a spare that the managers have forgotten");
+}
+
 void run_drills(struct mirror_world *w)
 {
     compare_in_full(w);
     await_health(w, "a comparison leaves a damaged sector");
     if (w->violation != NULL)
         return;
-    switch (prng_below(&w->random, 11)) {
+    switch (prng_below(&w->random, 13)) {
     case 0:
         drill_read(w);
         drill_damage_and_reboot(w);
@@ -378,6 +419,12 @@ void run_drills(struct mirror_world *w)
         break;
     case 9:
         drill_late_greeting(w);
+        break;
+    case 10:
+        drill_write_after_parting(w);
+        break;
+    case 11:
+        drill_forgotten_spare(w);
         break;
     default:
         drill_shutdown(w);

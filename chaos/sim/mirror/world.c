@@ -286,6 +286,8 @@ static void report(struct host *h)
         *s = replica_status(h->replica);
     if (h->is_stalled[STALL_REPORTS])
         return;
+    if (w->ignores_spares)
+        s->spare = (struct spare_status){ 0 };
     went_back = is_fresh && follow_generation(h);
     if (is_fresh && h == host_with(w, &w->command.set.mirror) && (went_back || s->is_behind))
         (void)mirror_set_drop(&w->command.set);
@@ -325,6 +327,12 @@ static bool can_fill_mirror(struct mirror_world *w, const struct host *target)
     return true;
 }
 
+void world_replace_spare(struct host *h)
+{
+    make_copy(h);
+    mirror_set_replace_spare(&h->world->command.set, &h->copy);
+}
+
 /* A former mirror may stay as the spare, and return. */
 static void change_spare(struct mirror_world *w, struct host *h)
 {
@@ -332,10 +340,8 @@ static void change_spare(struct mirror_world *w, struct host *h)
 
     if (h != host_with(w, &s->spare)) {
         if (!host_is_in_pair(h) && can_fill_mirror(w, h) &&
-            world_happens(h, w->options.spare, "is the spare")) {
-            make_copy(h);
-            mirror_set_replace_spare(s, &h->copy);
-        }
+            world_happens(h, w->options.spare, "is the spare"))
+            world_replace_spare(h);
     } else if (s->is_spare_in_sync && can_fill_mirror(w, host_with(w, &s->mirror)) &&
                retention_allows_exchange(h) &&
                world_happens(h, 10 * w->options.spare, "takes the mirror's place")) {

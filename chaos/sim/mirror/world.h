@@ -181,7 +181,8 @@ struct mirror_world {
 
     struct flush last_flush;
     bool keeps_stalls;
-    bool is_drilling; /* sectors may be lost on purpose */
+    bool ignores_spares; /* the managers do, as those of an older release */
+    bool is_drilling;    /* sectors may be lost on purpose */
     uint32_t next_write;
     bool is_forked[2 * STEPS_MAX]; /* by write */
     struct past_state states[2 * STEPS_MAX];
@@ -204,6 +205,7 @@ void world_demand(struct mirror_world *w, bool holds, const char *violation);
 void world_note(struct host *h, const char *what);
 bool world_happens(struct host *h, uint64_t chance, const char *what); /* `what` may be NULL */
 void world_replace_mirror(struct host *h);                             /* by an empty copy on `h` */
+void world_replace_spare(struct host *h);                              /* the same */
 void world_run_steps(struct mirror_world *w, uint64_t count);
 bool world_is_current(const struct mirror_world *w, const struct image *image);
 void world_step_replica(struct host *h);

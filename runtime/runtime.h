@@ -86,7 +86,8 @@ struct container_info {
     const char *volumes_dir;              /* the files of a volume are in NAME/_data below it */
     const char *dir; /* has its hosts, hostname and resolv.conf once it starts */
     const struct str_list *command, *args; /* the spec's, or else the image's */
-    const char *apparmor_profile;          /* NULL = none */
+    const char *exposed;          /* the first ports that its image exposes: "80/tcp,53/udp" */
+    const char *apparmor_profile; /* NULL = none */
     enum container_state state;
     enum container_health health;
     uint32_t failing_streak; /* health checks failed in a row */

@@ -466,11 +466,20 @@ static void describe_cluster(void *ctx, struct task_api_cluster *out)
     backend_describe_cluster(((const struct daemon *)ctx)->member, out);
 }
 
-static int answer_task(void *ctx, int fd, const char *user, const char *from)
+static int answer_task(void *ctx, int fd, const struct task_client *client)
 {
-    const struct daemon *d = ctx;
+    return api_serve_task(((const struct daemon *)ctx)->api, fd, client);
+}
 
-    return api_serve(d->api, fd, ACCESS_DISCOVER, user, from);
+static void on_view_event(void *ctx, const struct id *viewer, const char *action,
+                          const struct view_container *c)
+{
+    api_on_view(((const struct daemon *)ctx)->api, viewer, action, c);
+}
+
+static const struct compose_view *find_view(void *ctx, const struct id *viewer)
+{
+    return task_api_view(((const struct daemon *)ctx)->task_api, viewer);
 }
 
 static int open_task_api(struct daemon *d)
@@ -480,7 +489,8 @@ static int open_task_api(struct daemon *d)
                                          .run_dir = d->options.run_dir,
                                          .ctx = d,
                                          .cluster = describe_cluster,
-                                         .answer = answer_task };
+                                         .answer = answer_task,
+                                         .on_view_event = on_view_event };
     struct errmsg why = { "" };
     int rc = task_api_open(&cfg, &d->task_api, &why);
 
@@ -545,7 +555,8 @@ static int open_api(struct daemon *d)
                               .commit = d->commit,
                               .local = d->local,
                               .ask_catalog = ask_catalog,
-                              .catalog_ctx = d,
+                              .view = find_view,
+                              .ctx = d,
                               .runtime = d->runtime };
     struct errmsg why = { "" };
     int rc;

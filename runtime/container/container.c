@@ -193,6 +193,19 @@ static void refresh_command(struct container *c)
         c->info.args = &image->cmd;
 }
 
+static void refresh_exposed(struct container *c)
+{
+    const struct image_set_mark_map *ports = &c->image.config.exposed_ports;
+    size_t len = 0;
+
+    c->exposed[0] = '\0';
+    for (size_t i = 0;
+         i < ports->count && len + 1 + strlen(ports->items[i].key) < sizeof(c->exposed); i++)
+        len += (size_t)snprintf(c->exposed + len, sizeof(c->exposed) - len, "%s%s",
+                                i > 0 ? "," : "", ports->items[i].key);
+    c->info.exposed = c->exposed;
+}
+
 void container_refresh(struct container *c)
 {
     const struct container_state_record *s = &c->state;
@@ -206,6 +219,7 @@ void container_refresh(struct container *c)
     i->dir = c->state_dir.text;
     i->apparmor_profile = confinement_profile(c);
     refresh_command(c);
+    refresh_exposed(c);
     switch (s->phase) {
     case PHASE_CREATED:
     case PHASE_STARTING:

@@ -162,6 +162,7 @@ struct container {
     struct path state_dir; /* STATE/containers/ID */
     struct path run_dir;   /* RUN/containers/ID, the bundle while it runs */
     char long_id[CONTAINER_LONG_ID_LEN + 1];
+    char exposed[256];
     char cgroup_path[384];
 
     /* constant once created, but for what change.c changes; threads may read them during an

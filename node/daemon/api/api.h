@@ -39,6 +39,7 @@
 struct admit;
 struct api;
 struct backlog;
+struct compose_view;
 struct files_call;
 struct local;
 struct node_report;
@@ -50,7 +51,9 @@ struct store;
 struct store_changes;
 struct survey;
 struct takeover;
+struct task_client;
 struct transaction;
+struct view_container;
 struct backup;
 struct backup_draft;
 
@@ -193,7 +196,8 @@ struct api_config {
      * node/daemon/catalog/catalog.h. The pointer is NULL if the program lacks this feature. */
     void (*ask_catalog)(void *ctx, enum catalog_use use, const struct catalog_request *request,
                         const char *author, catalog_done done, void *owner);
-    void *catalog_ctx;
+    const struct compose_view *(*view)(void *ctx, const struct id *viewer); /* as task_api_view() */
+    void *ctx;                                                              /* of these two */
 };
 
 /* Listens with mode 0660. The group is docker if it exists. As with dockerd, access to the socket
@@ -209,6 +213,8 @@ void api_start(struct api *api);
  * in the audit log. The caller bounds the number of such connections.  ERR_CLOSED, -ENOMEM */
 NODISCARD int api_serve(struct api *api, int fd, enum access_role role, const char *user,
                         const char *from);
+/* The same for a task: node/shared/object/api_access.h. */
+NODISCARD int api_serve_task(struct api *api, int fd, const struct task_client *client);
 
 /* Call with it, once containers can be started: completes restarts that an earlier daemon began. */
 void api_resume_restarts(struct api *api);
@@ -220,5 +226,8 @@ void api_close(struct api *api, void (*on_closed)(void *ctx), void *ctx);
 void api_on_changed(struct api *api, const struct store_changes *changes);
 void api_on_container(struct api *api, enum container_event_kind kind,
                       const struct container_info *info);
+/* Of a container on another node, and only for that viewer. */
+void api_on_view(struct api *api, const struct id *viewer, const char *action,
+                 const struct view_container *c);
 
 #endif /* NODE_DAEMON_API_API_H */

@@ -285,14 +285,6 @@ static void release_task(struct allocator *a, const struct task *t)
         ipam_release(a->ipam, id_slice(&t->attachments.items[i].network_id), id_slice(&t->id));
 }
 
-bool network_targets_have(const struct network_target_list *targets, const char *target)
-{
-    for (size_t i = 0; i < targets->count; i++)
-        if (strcmp(str_or_empty(targets->items[i].target), str_or_empty(target)) == 0)
-            return true;
-    return false;
-}
-
 const struct virtual_ip *service_find_vip(const struct service *s, const struct id *network)
 {
     for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++)

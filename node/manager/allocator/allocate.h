@@ -33,9 +33,6 @@ bool allocate_service(struct allocator *a, struct plan *p, const struct id *serv
 /* Gives a NEW task its addresses and makes it PENDING, or sets status.err. */
 void allocate_task(struct allocator *a, struct plan *p, const struct id *task_id);
 
-/* Whether `target`, a network's id or "host", is among them. */
-bool network_targets_have(const struct network_target_list *targets, const char *target);
-
 /* The service's address in that network, or NULL. Borrowed. */
 const struct virtual_ip *service_find_vip(const struct service *s, const struct id *network);
 

@@ -17,6 +17,7 @@
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/storage.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/store/survey.h"
 
 #define DRAIN_CHECK_NS (INT64_C(500) * 1000000)
@@ -479,6 +480,24 @@ static void end_focus(struct plan *p, struct schedule *schedule, const struct se
         p->is_unfinished = true;
 }
 
+/* Adding `survive` to a stack replaces no task, and yet its tasks must be shown from then on. */
+static void follow_view_labels(struct plan *p, const struct service *s)
+{
+    const struct tasks_view tasks = plan_tasks_in_focus(p, &s->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct id id = tasks.items[i]->id;
+        struct task *edited;
+
+        if (task_state_is_terminal(tasks.items[i]->status.state) ||
+            !view_labels_differ(&s->spec.labels, &tasks.items[i]->labels))
+            continue;
+        edited = plan_edit_task(p, &id);
+        if (edited != NULL && view_labels_follow(&s->spec.labels, &edited->labels) < 0)
+            p->err = -ENOMEM;
+    }
+}
+
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **schedule,
                        const struct id *service_id)
 {
@@ -510,6 +529,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         slots = reconcile_tasks(p, s);
     s = plan_get_service(p, service_id);
     allow_reconcile(p, s);
+    follow_view_labels(p, s);
     tasks_leave(p, service_id);
     service_start_prepared(p, s);
     refresh_ports(p, service_id);

@@ -11,6 +11,18 @@
 #define API_ACCESS_DISCOVER "discover"             /* its only value */
 #define API_ACCESS_TARGET   "/var/run/docker.sock" /* in the container */
 
+/* A connection to the API that a task has made. The texts name it in the audit log. compose_view.h explains
+ * viewers.
+ *
+ *     viewer   container   it may
+ *     none     none        do what the role `discover` may
+ *     set      any         do anything; its one request is about `container`, whatever name it uses
+ *     none     set         make one request, about that container: a viewer on another node */
+struct task_client {
+    const char *user, *from;
+    struct id viewer, container;
+};
+
 bool api_access_is_used(const struct task_spec *spec);
 
 /* Whether `node` may ask in the name of the task, which may be NULL. That ends when the task is told to

@@ -71,6 +71,7 @@ struct service_spec;
 #define LABEL_SCHEDULE_TIMEZONE         "shoal.schedule.timezone"
 #define LABEL_SIDECAR                   "shoal.sidecar"
 #define LABEL_SIDECARS                  "shoal.sidecars"
+#define LABEL_SOCKET_CONTROL            "shoal.socket.control"
 #define LABEL_STACK_READING             "shoal.stack.reading"
 #define LABEL_STACK_RECORD              "shoal.stack.record"
 #define LABEL_STACK_VERSION_OF          "shoal.stack.version-of"
@@ -406,6 +407,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "with discover, each task gets a read-only API socket at /var/run/docker.sock " \
       "(--api-access none: no socket)", \
       LABEL_IS_CHOICE("discover", "discover"), LABEL_NEEDS(API_ACCESS), .off = "none") \
+    X(LABEL_SOCKET_CONTROL, LABEL_ON_CONTAINER, "false", "", "", \
+      "also on a worker, a mounted docker.sock shows the variables and logs of all stacks with " \
+      "`survive`, and controls their containers", LABEL_IS_FLAG) \
     X(LABEL_IDENTITY, LABEL_ON_CONTAINER, "", "", "", \
       "give each task an OIDC token in /run/shoal/identity/NAME", \
       LABEL_IS_LIST("NAME=AUDIENCE"), LABEL_NEEDS(IDENTITY), .own_option = "identity") \

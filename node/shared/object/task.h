@@ -42,7 +42,8 @@ FIELDS_ENUM(task_state, TASK_STATE_LIST);
     X(S, 44, BOOL, ANY, has_volumes, NULL, OPTIONAL)                                          \
     /* The first STATUS_VOLUMES_MAX anonymous volumes, keyed by mount path. */                \
     X(S, 45, MAP_STR, COUNT(STATUS_VOLUMES_MAX), volumes, NULL, OPTIONAL)                     \
-    X(S, 46, BOOL, ANY, sidecar_has_volumes, NULL, OPTIONAL)
+    X(S, 46, BOOL, ANY, sidecar_has_volumes, NULL, OPTIONAL)                                  \
+    X(S, 47, STR, LEN(1024), exposed, NULL, OPTIONAL) /* by its image: "80/tcp,53/udp" */
 FIELDS_STRUCT(container_status, CONTAINER_STATUS_FIELDS);
 
 #define PORT_STATUS_FIELDS(X, S) X(S, 1, LIST, OF(port, OBJECT_LIST_MAX), ports, "Ports", OPTIONAL)

@@ -210,4 +210,14 @@ FIELDS_STRUCT(disconnect, DISCONNECT_FIELDS);
     X(S, 9, OPT, disconnect, disconnect, "Disconnect", OPTIONAL) /* not in Docker */
 FIELDS_STRUCT(task_spec, TASK_SPEC_FIELDS);
 
+/* Whether `target`, a network's id or "host", is among them. */
+static inline bool network_targets_have(const struct network_target_list *targets,
+                                        const char *target)
+{
+    for (size_t i = 0; i < targets->count; i++)
+        if (strcmp(str_or_empty(targets->items[i].target), str_or_empty(target)) == 0)
+            return true;
+    return false;
+}
+
 #endif /* NODE_SHARED_OBJECT_TASK_SPEC_H */

@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/audience.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/object/one_off.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/readiness.h"
@@ -292,12 +293,28 @@ static int translate_project_files(const struct translate_input *in, const struc
     return rc;
 }
 
+static int mount_view(const struct translate_input *in, const struct mount *m,
+                      struct container_mount *out, struct errmsg *err)
+{
+    char source[CONTAINER_PATH_LEN_MAX + 1];
+
+    (void)snprintf(source, sizeof(source), "%s/%s" VIEW_SOCKET_SUFFIX, in->api_socket_dir,
+                   task_container_id(&in->context.task->id, in->container).text);
+    out->kind = CONTAINER_MOUNT_BIND;
+    out->read_only = m->read_only;
+    return str_set(&out->source, source) < 0 ? -ENOMEM
+                                             : translate_target(in, m->target, &out->target, err);
+}
+
 static int translate_mounts(const struct translate_input *in, const struct task_container *c,
                             struct container_spec *out, struct errmsg *err)
 {
     for (size_t i = 0; i < c->mounts.count; i++) {
         struct container_mount *m = LIST_ADD(&out->mounts);
-        int rc = m == NULL ? -ENOMEM : translate_mount(in, &c->mounts.items[i], m, err);
+        const struct mount *given = &c->mounts.items[i];
+        const bool is_view =
+            in->api_socket_dir != NULL && view_replaces_mount(in->context.task, given);
+        int rc = m == NULL ? -ENOMEM : (is_view ? mount_view : translate_mount)(in, given, m, err);
 
         if (rc < 0)
             return rc;

@@ -35,6 +35,7 @@ static struct container_status status_of(const struct container_info *info)
                                       .pid = info->pid,
                                       .has_volumes = volumes.count > 0,
                                       .volumes = volumes,
+                                      .exposed = unconst(info->exposed),
                                       .exit_code = info->exit_code };
 }
 

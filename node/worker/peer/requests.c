@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/maintenance_command.h"
 #include "node/shared/object/notice.h"
@@ -29,6 +30,7 @@ FIELDS_DEFINE(peer_text, PEER_TEXT_FIELDS);
 FIELDS_DEFINE(volume_files, VOLUME_FILES_FIELDS);
 FIELDS_DEFINE(volume_sync, VOLUME_SYNC_FIELDS);
 FIELDS_DEFINE(task_api_request, TASK_API_REQUEST_FIELDS);
+FIELDS_DEFINE(view_request, VIEW_REQUEST_FIELDS);
 FIELDS_DEFINE(issued_tokens, ISSUED_TOKENS_FIELDS);
 
 static int serve_copy(const struct peer_call *call)
@@ -139,7 +141,18 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                         serve_task_api },
     [PEER_TASK_TOKENS] = { "task-tokens", LINK_BLOBS, false, &task_api_request_type,
                            &issued_tokens_type, serve_tokens },
+    [PEER_VIEW] = { "view", LINK_BLOBS, false, &view_request_type, &compose_view_type,
+                    serve_task_api },
+    [PEER_VIEW_RELAY] = { "view-relay", LINK_BLOBS, false, &view_request_type, NULL,
+                          serve_task_api },
+    [PEER_VIEW_CONTAINER] = { "view-container", LINK_EXEC, true, &view_request_type, NULL,
+                              serve_task_api },
 };
+
+static size_t answer_len_max(enum peer_request kind)
+{
+    return kind == PEER_VIEW ? VIEW_LEN_MAX : PEER_ANSWER_LEN_MAX;
+}
 
 /* --- Headers */
 
@@ -267,7 +280,7 @@ int peer_ask(struct links *links, const struct id *node, enum peer_request kind,
     q->node = *node;
     q->done = done;
     q->owner = owner;
-    buf_init(&q->bytes, PEER_ANSWER_LEN_MAX);
+    buf_init(&q->bytes, answer_len_max(kind));
     if (out != NULL)
         *out = &q->stream;
     return 0;
@@ -293,7 +306,7 @@ void peer_reply(struct peer_reply *r, int err, const void *answer)
 {
     struct buf bytes;
 
-    buf_init(&bytes, PEER_ANSWER_LEN_MAX);
+    buf_init(&bytes, answer_len_max(r->kind));
     if (err == 0)
         err = r->is_old && compat_has_text_answer(r->kind)
                   ? compat_encode_text(answer, &bytes)
@@ -310,7 +323,8 @@ void peer_reply(struct peer_reply *r, int err, const void *answer)
 
 static int serve_answer(enum peer_request kind, struct peer_call *call, bool is_old)
 {
-    static const struct peer_stream_ops ops = { .on_end = on_reply_end };
+    static const struct peer_stream_ops ops = { .on_end = on_reply_end,
+                                                .backlog_max = VIEW_LEN_MAX };
     int rc;
 
     call->reply = malloc(sizeof(*call->reply));

@@ -12,7 +12,7 @@
 #include "base/fields/fields.h"
 #include "node/worker/peer/stream.h"
 
-#define PEER_ANSWER_LEN_MAX (64 * KIB) /* encoded */
+#define PEER_ANSWER_LEN_MAX (64 * KIB) /* encoded; a view may be longer */
 
 /* Not on the wire. */
 enum peer_request {
@@ -45,6 +45,9 @@ enum peer_request {
     PEER_LAST_COPIES,
     PEER_MIRROR,
     PEER_HAND_OVER,
+    PEER_VIEW,
+    PEER_VIEW_RELAY,
+    PEER_VIEW_CONTAINER,
     PEER_REQUEST_COUNT
 };
 
@@ -84,6 +87,16 @@ FIELDS_STRUCT(volume_sync, VOLUME_SYNC_FIELDS);
 /* The stream carries one connection to the API, after the greeting of socket_stream.h. */
 #define TASK_API_REQUEST_FIELDS(X, S) X(S, 1, ID, ANY, task_id, NULL, REQUIRED)
 FIELDS_STRUCT(task_api_request, TASK_API_REQUEST_FIELDS);
+
+/* Of a task that mounts docker.sock: node/shared/object/compose_view.h. PEER_VIEW asks for its view. The other
+ * two carry a connection, as PEER_TASK_API does: to a manager, and from there to the container's node. */
+#define VIEW_REQUEST_FIELDS(X, S)                                               \
+    X(S, 1, ID, ANY, viewer_id, NULL, REQUIRED) /* a task */                    \
+    X(S, 2, U64, ANY, applied, NULL,                                            \
+      OPTIONAL) /* of the view that it has; if that is current, none is sent */ \
+    X(S, 3, ID, ANY, task_id, NULL, OPTIONAL)                                   \
+    X(S, 4, U32, RANGE(0, 255), number, NULL, OPTIONAL) /* of the container in that task */
+FIELDS_STRUCT(view_request, VIEW_REQUEST_FIELDS);
 
 /* The answer to PEER_TASK_TOKENS, whose request is the same. */
 #define ISSUED_TOKENS_FIELDS(X, S)                                           \

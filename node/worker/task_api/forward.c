@@ -21,7 +21,7 @@
 #include "node/worker/peer/socket_stream.h"
 #include "node/worker/task_api/impl.h"
 
-#define REFUSAL_LEN_MAX 200
+#define REFUSAL_LEN_MAX 400
 
 struct client {
     struct list link;
@@ -32,7 +32,9 @@ struct client {
     int open_handles;
     uint64_t deadline_ms;
     bool has_asked, asks_leader;
-    int refusal; /* 0: none */
+    int refusal;                 /* 0: none */
+    struct view_request request; /* without a target: for a manager's API */
+    enum view_access access;     /* to that target */
 };
 
 /* --- Closing */
@@ -71,12 +73,23 @@ void task_clients_close(struct task_socket *s)
 
 /* --- Refusing */
 
+static int connections_max(const struct client *c)
+{
+    return c->of->has_view ? NODE_CONNECTIONS_MAX : TASK_CONNECTIONS_MAX;
+}
+
 static void describe_refusal(const struct client *c, char out[REFUSAL_LEN_MAX])
 {
     const char *text = "no manager answers this node; `shoal doctor` there shows why";
 
-    if (c->refusal == ERR_FORBIDDEN)
+    if (c->access != VIEW_CONTROL)
+        text = "the container is on another node, and this task runs on a worker; an admin can "
+               "let it control all stacks that set `survive`: give its service the label "
+               "`" LABEL_SOCKET_CONTROL ": true`, and deploy";
+    else if (c->refusal == ERR_FORBIDDEN)
         text = "this task has no access to the API any more: it was told to stop";
+    else if (c->refusal == ERR_NOT_FOUND)
+        text = "No such container: it has just been removed";
     else if (c->refusal == ERR_UNSUPPORTED)
         text = "the leading manager is too old for --api-access; upgrade it";
     else if (c->refusal == ERR_FULL && c->has_asked)
@@ -88,23 +101,32 @@ static void describe_refusal(const struct client *c, char out[REFUSAL_LEN_MAX])
     else
         (void)snprintf(out, REFUSAL_LEN_MAX,
                        "too many connections: a task may have %d, and all tasks of a node %d",
-                       TASK_CONNECTIONS_MAX, NODE_CONNECTIONS_MAX);
+                       connections_max(c), NODE_CONNECTIONS_MAX);
 }
 
-static void send_refusal(const struct client *c)
+void refusal_send(int fd, int err, const char *why)
 {
-    char why[REFUSAL_LEN_MAX], body[REFUSAL_LEN_MAX + 32], answer[2 * REFUSAL_LEN_MAX];
+    char body[REFUSAL_LEN_MAX + 32], answer[2 * REFUSAL_LEN_MAX];
 
-    describe_refusal(c, why);
-    log_warn_limited("refused", "task-api", "task %s: connection refused: %s", c->of->task.text,
-                     why);
     (void)snprintf(body, sizeof(body), "{\"message\":\"%s\"}\n", why);
     (void)snprintf(answer, sizeof(answer),
                    "HTTP/1.1 %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n"
                    "Connection: close\r\n\r\n%s",
-                   c->refusal == ERR_FORBIDDEN ? "403 Forbidden" : "503 Service Unavailable",
+                   err == ERR_FORBIDDEN   ? "403 Forbidden"
+                   : err == ERR_NOT_FOUND ? "404 Not Found"
+                                          : "503 Service Unavailable",
                    strlen(body), body);
-    IGNORE(socket_send(c->socket.fd, slice_of_str(answer))); /* fits, unless the client has gone */
+    IGNORE(socket_send(fd, slice_of_str(answer))); /* fits, unless the client has gone */
+}
+
+static void send_refusal(const struct client *c)
+{
+    char why[REFUSAL_LEN_MAX];
+
+    describe_refusal(c, why);
+    log_warn_limited("refused", "task-api", "task %s: connection refused: %s", c->of->task.text,
+                     why);
+    refusal_send(c->socket.fd, c->refusal, why);
 }
 
 /* Clients take an answer that comes before their request for a broken connection. */
@@ -126,8 +148,8 @@ static void on_end(struct socket_stream *socket, int outcome)
         return;
     if (!socket->awaits_greeting)
         close_client(c);
-    else if (c->asks_leader &&
-             (outcome == ERR_FORBIDDEN || outcome == ERR_FULL || outcome == ERR_UNSUPPORTED))
+    else if (c->asks_leader && (outcome == ERR_FORBIDDEN || outcome == ERR_FULL ||
+                                outcome == ERR_UNSUPPORTED || outcome == ERR_NOT_FOUND))
         c->refusal = outcome;
 }
 
@@ -137,13 +159,14 @@ static void ask(struct client *c)
     struct task_api_cluster cluster = task_api_cluster_now(c->of->owner);
     const struct id *manager =
         cluster.store != NULL && !c->has_asked ? &cluster.self : &cluster.leader;
+    const struct task_api_request own = { .task_id = c->of->task };
 
     if (cluster.links == NULL || id_is_none(manager))
         return;
     c->has_asked = true;
     c->asks_leader = id_equal(manager, &cluster.leader);
-    if (peer_open(cluster.links, manager, PEER_TASK_API,
-                  &(struct task_api_request){ .task_id = c->of->task }, &socket_stream_peer_ops,
+    if (peer_open(cluster.links, manager, c->of->has_view ? PEER_VIEW_RELAY : PEER_TASK_API,
+                  c->of->has_view ? (const void *)&c->request : &own, &socket_stream_peer_ops,
                   &c->socket.stream) == 0)
         socket_stream_start(&c->socket);
 }
@@ -164,7 +187,7 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-int task_client_open(struct task_socket *s, int fd)
+int task_client_open(struct task_socket *s, int fd, const struct view_container *target)
 {
     static const struct socket_stream_ops ops = { .on_end = on_end };
     struct task_api *t = s->owner;
@@ -182,12 +205,18 @@ int task_client_open(struct task_socket *s, int fd)
     c->socket.awaits_greeting = true;
     c->socket.poll.data = c->timer.data = c;
     c->open_handles = 2;
+    c->access = target == NULL ? VIEW_CONTROL : MIN(target->access, (uint32_t)VIEW_CONTROL);
+    if (target != NULL)
+        c->request = (struct view_request){ .viewer_id = s->task,
+                                            .task_id = target->task_id,
+                                            .number = target->number };
     c->deadline_ms = uv_now(t->cfg.loop) + MANAGER_WAIT_MS;
     list_push_back(&s->clients, &c->link);
     CHECK(uv_timer_init(t->cfg.loop, &c->timer) == 0);
     CHECK(uv_timer_start(&c->timer, on_timer, MANAGER_RETRY_MS, MANAGER_RETRY_MS) == 0);
-    if (s->forwarded_count >= TASK_CONNECTIONS_MAX || t->forwarded_count >= NODE_CONNECTIONS_MAX) {
-        c->refusal = ERR_FULL;
+    if (c->access != VIEW_CONTROL || s->forwarded_count >= (size_t)connections_max(c) ||
+        t->forwarded_count >= NODE_CONNECTIONS_MAX) {
+        c->refusal = c->access != VIEW_CONTROL ? ERR_FORBIDDEN : ERR_FULL;
         c->counted_in = &s->refused_count;
     } else {
         c->counted_in = &s->forwarded_count;

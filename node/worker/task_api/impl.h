@@ -17,9 +17,11 @@ struct task_api {
     int dir_fd;
     struct list sockets; /* struct task_socket.link */
     size_t forwarded_count;
-    uv_timer_t resume; /* accepts again after a failure */
+    uv_timer_t resume;  /* accepts again after a failure */
+    uv_timer_t refresh; /* the views, while there are any */
 
-    /* on a manager, for the tasks of all nodes */
+    /* for the tasks of all nodes */
+    struct list relays; /* struct relay.link of relay.c */
     struct list served; /* struct served_client.link of serve.c */
     size_t served_count, served_max;
     uv_timer_t recheck;
@@ -28,20 +30,48 @@ struct task_api {
 struct task_socket {
     struct list link;
     struct task_api *owner;
-    struct id task;
+    struct id task, container;
     int fd;
     uv_poll_t poll;
     struct list clients; /* struct client.link of forward.c */
     size_t forwarded_count, refused_count;
+
+    bool has_view;        /* it is a docker.sock, and the members below are used */
+    struct list arrivals; /* struct arrival.link of route.c */
+    size_t arrival_count;
+    uint64_t opened_ms;
+    struct compose_view view;
+    bool was_answered;
+    struct peer_stream *question; /* for the next view; NULL: none */
+    struct id asked;
 };
+
+struct view_request;
 
 /* sockets.c */
 void task_sockets_close(struct task_api *t);
 void task_socket_watch(struct task_socket *s); /* its counts have changed */
 
-/* forward.c */
-NODISCARD int task_client_open(struct task_socket *s, int fd); /* takes it, also after an error */
+/* route.c */
+NODISCARD int arrival_open(struct task_socket *s, int fd); /* takes it, also after an error */
+void arrivals_close(struct task_socket *s);
+
+/* forward.c. Takes `fd`, also after an error. `target` is borrowed; NULL: the API of a manager. */
+NODISCARD int task_client_open(struct task_socket *s, int fd, const struct view_container *target);
 void task_clients_close(struct task_socket *s);
+void refusal_send(int fd, int err, const char *why); /* `why` needs no escapes in JSON */
+
+/* view.c */
+enum view_access view_access_in(const struct store *store, const struct task *viewer,
+                                const struct task *target);
+NODISCARD int view_serve(const struct store *store, const struct peer_call *call);
+void view_refresh(struct task_socket *s);
+void view_discard(struct task_socket *s);
+
+/* relay.c. Takes `fd`, also after an error. */
+NODISCARD int view_relay_open(struct task_api *t, int fd, const struct id *node,
+                              const struct view_request *request);
+void view_relays_close(struct task_api *t);
 
 /* serve.c */
 void served_clients_close(struct task_api *t);

@@ -1,6 +1,5 @@
-/* node/worker/task_api/serve.c - Serves on a manager the connections that tasks make to the API. Each is a
- * pair of sockets: the API answers on one, and the other is joined to the stream from the task's
- * node. */
+/* node/worker/task_api/serve.c - Serves the connections that tasks of other nodes make to the API. Each is a
+ * pair of sockets: the API or a relay answers on one, and the other is joined to the stream from that node. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -19,10 +18,16 @@
 
 #define LAST_READS_MAX 16
 
+struct caller {
+    enum peer_request kind;
+    struct id node;
+    struct view_request request; /* of PEER_TASK_API, only `viewer_id` */
+};
+
 struct served_client {
     struct list link;
     struct task_api *owner;
-    struct id task, node;
+    struct caller caller;
     struct socket_stream socket;
 };
 
@@ -62,11 +67,24 @@ static bool has_api_closed(const struct served_client *c)
     return n == 0 || (n < 0 && errno != EAGAIN);
 }
 
-static int check_access(const struct store *store, const struct id *task, const struct id *node)
+/* The manager that relays a connection has checked it, and ends it when the access ends. */
+static int check_access(const struct store *store, const struct caller *from)
 {
+    const struct task *task, *target;
+
+    if (from->kind == PEER_VIEW_CONTAINER)
+        return 0;
     if (store == NULL)
         return ERR_UNAVAILABLE;
-    return api_access_is_granted(store_task(store, task), node) ? 0 : ERR_FORBIDDEN;
+    task = store_task(store, &from->request.viewer_id);
+    if (from->kind == PEER_TASK_API)
+        return api_access_is_granted(task, &from->node) ? 0 : ERR_FORBIDDEN;
+    if (!view_is_granted(task, &from->node))
+        return ERR_FORBIDDEN;
+    target = store_task(store, &from->request.task_id);
+    if (target == NULL || !view_shows(target))
+        return ERR_NOT_FOUND;
+    return view_access_in(store, task, target) == VIEW_CONTROL ? 0 : ERR_FORBIDDEN;
 }
 
 static void on_recheck(uv_timer_t *timer)
@@ -76,7 +94,7 @@ static void on_recheck(uv_timer_t *timer)
 
     LIST_EACH_SAFE (it, &t->served) {
         struct served_client *c = CONTAINER_OF(it, struct served_client, link);
-        int rc = check_access(store, &c->task, &c->node);
+        int rc = check_access(store, &c->caller);
 
         if (c->socket.is_open && rc < 0)
             peer_stream_abort(&c->socket.stream, rc);
@@ -97,7 +115,7 @@ void served_clients_close(struct task_api *t)
         release(CONTAINER_OF(it, struct served_client, link));
 }
 
-static int check_room(struct task_api *t, const struct id *task)
+static int check_room(struct task_api *t, const struct caller *from)
 {
     size_t count = 0;
 
@@ -106,24 +124,42 @@ static int check_room(struct task_api *t, const struct id *task)
                          t->served_max);
         return ERR_FULL;
     }
-    LIST_EACH_SAFE (it, &t->served)
-        count += id_equal(&CONTAINER_OF(it, struct served_client, link)->task, task);
+    LIST_EACH_SAFE (it, &t->served) {
+        const struct caller *other = &CONTAINER_OF(it, struct served_client, link)->caller;
+
+        count += other->kind == from->kind &&
+                 id_equal(&other->request.viewer_id, &from->request.viewer_id);
+    }
     /* The task's node keeps this limit too, but may have seen a connection end first. */
-    return count < TASK_CONNECTIONS_MAX ? 0 : ERR_UNAVAILABLE;
+    return count < (from->kind == PEER_TASK_API ? TASK_CONNECTIONS_MAX : NODE_CONNECTIONS_MAX)
+               ? 0
+               : ERR_UNAVAILABLE;
 }
 
-static int hand_to_api(const struct task_api *t, const struct task *task, int fd)
+/* Takes `fd`. The caller's access has been checked. */
+static int hand_on(struct task_api *t, const struct caller *from, int fd)
 {
-    char user[160], from[48];
+    const struct store *store = task_api_cluster_now(t).store;
+    const struct view_request *asked = &from->request;
+    char user[160], node[48];
+    struct task_client client = { .user = user, .from = node };
 
-    (void)snprintf(user, sizeof(user), "task:%.100s.%s", str_or_empty(task->service_name),
-                   task->id.text);
-    (void)snprintf(from, sizeof(from), "node:%s", task->node_id.text);
     (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* cannot fail for a new socket */
-    return t->cfg.answer(t->cfg.ctx, fd, user, from);
+    if (from->kind == PEER_VIEW_RELAY)
+        return view_relay_open(t, fd, &store_task(store, &asked->task_id)->node_id, asked);
+    if (from->kind == PEER_VIEW_CONTAINER) {
+        client.container = task_container_id(&asked->task_id, asked->number);
+        (void)snprintf(user, sizeof(user), "task:%s", asked->viewer_id.text);
+    } else {
+        (void)snprintf(user, sizeof(user), "task:%.100s.%s",
+                       str_or_empty(store_task(store, &asked->viewer_id)->service_name),
+                       asked->viewer_id.text);
+    }
+    (void)snprintf(node, sizeof(node), "node:%s", from->node.text);
+    return t->cfg.answer(t->cfg.ctx, fd, &client);
 }
 
-static int accept_client(struct task_api *t, const struct task *task, struct link_stream *stream)
+static int accept_client(struct task_api *t, const struct caller *from, struct link_stream *stream)
 {
     static const struct socket_stream_ops ops = { .on_end = on_end };
     struct served_client *c = calloc(1, sizeof(*c));
@@ -135,14 +171,13 @@ static int accept_client(struct task_api *t, const struct task *task, struct lin
     }
     c->socket.ops = &ops;
     c->socket.poll.data = c;
-    rc = hand_to_api(t, task, rc);
+    rc = hand_on(t, from, rc);
     if (rc < 0) {
         uv_close((uv_handle_t *)&c->socket.poll, on_closed);
         return rc;
     }
     c->owner = t;
-    c->task = task->id;
-    c->node = task->node_id;
+    c->caller = *from;
     list_push_back(&t->served, &c->link);
     if (t->served_count++ == 0)
         (void)uv_timer_start(&t->recheck, on_recheck, RECHECK_MS, RECHECK_MS); /* not closing */
@@ -154,11 +189,22 @@ static int accept_client(struct task_api *t, const struct task *task, struct lin
 
 int task_api_serve(struct task_api *t, const struct peer_call *call)
 {
-    const struct id *task = &((const struct task_api_request *)call->request)->task_id;
     const struct store *store = task_api_cluster_now(t).store;
-    int rc = check_access(store, task, call->from);
+    struct caller from = { .kind = call->kind, .node = *call->from };
+    int rc;
 
+    if (t->is_closed)
+        return ERR_UNAVAILABLE;
+    if (call->kind == PEER_VIEW)
+        return store == NULL ? ERR_UNAVAILABLE : view_serve(store, call);
+    if (call->kind == PEER_TASK_API)
+        from.request.viewer_id = ((const struct task_api_request *)call->request)->task_id;
+    else
+        from.request = *(const struct view_request *)call->request;
+    rc = call->kind != PEER_TASK_API && id_is_none(&from.request.task_id)
+             ? ERR_MALFORMED
+             : check_access(store, &from);
     if (rc == 0)
-        rc = check_room(t, task);
-    return rc < 0 ? rc : accept_client(t, store_task(store, task), call->stream);
+        rc = check_room(t, &from);
+    return rc < 0 ? rc : accept_client(t, &from, call->stream);
 }

@@ -49,10 +49,12 @@ int task_api_open(const struct task_api_config *cfg, struct task_api **out, stru
     t->dir_fd = dir_fd;
     list_init(&t->sockets);
     list_init(&t->served);
+    list_init(&t->relays);
     CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
     t->served_max = MIN(files.rlim_cur / MANAGER_DESCRIPTORS_SHARE, MANAGER_CONNECTIONS_MAX);
     CHECK(uv_timer_init(cfg->loop, &t->resume) == 0);
     CHECK(uv_timer_init(cfg->loop, &t->recheck) == 0);
+    CHECK(uv_timer_init(cfg->loop, &t->refresh) == 0);
     *out = t;
     return 0;
 }
@@ -62,6 +64,8 @@ void task_api_close(struct task_api *t)
     t->is_closed = true;
     task_sockets_close(t);
     served_clients_close(t);
+    view_relays_close(t);
+    uv_close((uv_handle_t *)&t->refresh, NULL);
     uv_close((uv_handle_t *)&t->resume, NULL);
     uv_close((uv_handle_t *)&t->recheck, NULL);
 }

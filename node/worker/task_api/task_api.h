@@ -4,7 +4,7 @@
  *     task_api_open           before the runtime is ready
  *     task_api_start          when it is: makes the sockets of the containers that it has found
  *     task_api_on_container   its events, also after task_api_close
- *     task_api_serve          on managers: the handler of PEER_TASK_API
+ *     task_api_serve          the handler of PEER_TASK_API and of PEER_VIEW*
  *     task_api_close          ends all connections; task_api_free when the loop has ended */
 #ifndef NODE_WORKER_TASK_API_TASK_API_H
 #define NODE_WORKER_TASK_API_TASK_API_H
@@ -13,6 +13,8 @@
 
 #include "base/errmsg.h"
 #include "base/id.h"
+#include "node/shared/object/api_access.h"
+#include "node/shared/object/compose_view.h"
 #include "runtime/runtime.h"
 
 struct links;
@@ -33,9 +35,11 @@ struct task_api_config {
     struct runtime *runtime; /* borrowed until task_api_close() */
     const char *run_dir;     /* copied */
     void *ctx;
-    void (*cluster)(void *ctx, struct task_api_cluster *out); /* *out comes zeroed */
-    /* As api_serve() with the role `discover`. */
-    int (*answer)(void *ctx, int fd, const char *user, const char *from);
+    void (*cluster)(void *ctx, struct task_api_cluster *out);           /* *out comes zeroed */
+    int (*answer)(void *ctx, int fd, const struct task_client *client); /* as api_serve() */
+    /* As api_on_view(). */
+    void (*on_view_event)(void *ctx, const struct id *viewer, const char *action,
+                          const struct view_container *c);
 };
 
 /* Copies `cfg`.  -ENOMEM, negative errno */
@@ -47,6 +51,9 @@ void task_api_free(struct task_api *t); /* accepts NULL */
 
 /* Has a socket for each container that mounts the file with its id in this directory. Borrowed. */
 const char *task_api_dir(const struct task_api *t);
+
+/* What that container's socket shows; borrowed until control returns to the loop. NULL: it has no view. */
+const struct compose_view *task_api_view(const struct task_api *t, const struct id *viewer);
 
 void task_api_on_container(struct task_api *t, enum container_event_kind kind,
                            const struct container_info *info);

@@ -7,10 +7,13 @@
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
+#include "base/text/parse.h"
 #include "node/client/stack/file/reader.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/service.h"
 
+#define EXPOSED_LEN_MAX 512
 #define NAME_RULE \
     "must be 1 to 63 letters, digits, '-', '_' and '.', and start and end with a letter or digit"
 
@@ -401,6 +404,46 @@ static json_t *dependencies_as_written(const struct compose_value *services)
 
 /* --- Services */
 
+/* Records what only a program that mounts docker.sock needs to know of a container. A job is left alone,
+ * since a new label would run it again. */
+static void describe_for_viewers(const struct stack_reader *r, const struct compose_value *service,
+                                 json_t *spec)
+{
+    const char *name = compose_get_text(service, "container_name");
+    json_auto_t *name_label = json_sprintf(COMPOSE_NAME_LABEL "%s", service->key);
+    json_auto_t *expose_label = json_sprintf(COMPOSE_EXPOSE_LABEL "%s", service->key);
+
+    if (!r->survives || at(spec, "Mode.ReplicatedJob") != NULL ||
+        at(spec, "Mode.GlobalJob") != NULL)
+        return;
+    if (name[0] != '\0')
+        set_label(spec, text_at(name_label, ""), name);
+    COMPOSE_EACH (port, compose_get(service, "expose")) {
+        const char *before = stack_label(spec, text_at(expose_label, ""));
+        const char *protocol = strchr(str_or_empty(port->text), '/');
+        json_auto_t *list = json_sprintf("%s%s%u%.5s", before, before[0] == '\0' ? "" : ",",
+                                         (unsigned)leading_uint(str_or_empty(port->text)),
+                                         str_or(protocol, "/tcp"));
+
+        if (strlen(before) < EXPOSED_LEN_MAX && leading_uint(str_or_empty(port->text)) > 0)
+            set_label(spec, text_at(expose_label, ""), text_at(list, ""));
+    }
+}
+
+static void mark_viewer(json_t *spec)
+{
+    json_auto_t *sidecars = stack_get_sidecars(spec), *mounts = json_array();
+
+    (void)json_array_extend(mounts, spec_at(spec, STACK_CONTAINER ".Mounts")); /* if it has any */
+    EACH_ITEM (s, sidecars)
+        (void)json_array_extend(mounts, spec_at(s.value, "ContainerSpec.Mounts"));
+    EACH_ITEM (m, at(spec, "Mode.Replicated") != NULL ? mounts : NULL) {
+        if (text_is(m.value, "Type", "bind") && view_is_socket(text_at(m.value, "Source")))
+            (void)json_object_set_new(spec_object(spec, STACK_CONTAINER ".Labels"),
+                                      COMPOSE_VIEW_LABEL, json_string("true"));
+    }
+}
+
 /* Reads the dependencies of one container of a task; adds the sidecars among them, then itself. */
 static void add_containers(struct stack_reader *r, struct compose_value *service, bool starts_first,
                            json_t *spec)
@@ -413,6 +456,7 @@ static void add_containers(struct stack_reader *r, struct compose_value *service
         if (other != NULL && !other->is_used && strcmp(main_key(other), main_key(service)) == 0)
             add_containers(r, other, starts_first, spec);
     }
+    describe_for_viewers(r, service, spec);
     if (is_sidecar(service))
         add_sidecar(r, service, starts_first, spec);
 }
@@ -450,6 +494,8 @@ static void read_service(struct stack_reader *r, struct compose_value *service, 
                 add_containers(r, other, /*starts_first=*/false, spec);
         }
     }
+    if (strcmp(stack_label(spec, LABEL_SURVIVE), "true") == 0)
+        mark_viewer(spec);
     reader_normalize(r, service, &service_spec_type, spec);
     (void)json_object_set_new(spec_at(r->stack, "services"), text_at(spec, "Name"), spec);
 }

@@ -49,7 +49,7 @@ static void ask(struct request *r, enum catalog_use use)
     if (cfg->ask_catalog == NULL)
         on_answer(r, ERR_UNSUPPORTED, "", NULL);
     else
-        cfg->ask_catalog(cfg->catalog_ctx, use, &request, a.author, on_answer, r);
+        cfg->ask_catalog(cfg->ctx, use, &request, a.author, on_answer, r);
     fields_deinit(&catalog_request_type, &request);
 }
 

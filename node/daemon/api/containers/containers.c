@@ -24,7 +24,9 @@
 #include "node/daemon/api/containers/standalone_json.h"
 #include "node/daemon/api/containers/target.h"
 #include "node/daemon/api/containers/task_json.h"
+#include "node/daemon/api/containers/view_json.h"
 #include "node/daemon/api/http/server.h"
+#include "node/daemon/api/http/viewer.h"
 #include "node/daemon/api/json/unset.h"
 #include "node/worker/logs/json_file.h"
 
@@ -35,6 +37,7 @@
 static const char *const healths[] = { "none", "starting", "healthy", "unhealthy", NULL };
 
 struct listing {
+    const struct request *request;
     struct runtime *rt;
     const struct descendants *descendants; /* NULL: no filter by ancestor */
     const struct container_info **wanted;  /* oldest first */
@@ -107,11 +110,27 @@ static bool is_wanted(const struct listing *l, const struct container_info *info
            filters_truth(f, "is-task", is_task) && filters_labels(f, "label", &s->labels);
 }
 
+/* A viewer's filters may use either name, ID and set of labels. */
+static bool is_wanted_in_view(const struct listing *l, const struct container_info *info)
+{
+    struct view_container c;
+    struct container_spec spec;
+    struct container_info seen;
+    bool is = viewer_describe(l->request, info, &c);
+
+    if (is) {
+        view_info_of(&c, info, &spec, &seen);
+        is = is_wanted(l, &seen);
+    }
+    fields_deinit(&view_container_type, &c);
+    return is;
+}
+
 static void note_wanted(void *owner, const struct container_info *info)
 {
     struct listing *l = owner;
 
-    if (l->err < 0 || !is_wanted(l, info))
+    if (l->err < 0 || !(is_wanted(l, info) || is_wanted_in_view(l, info)))
         return;
     l->err = ARRAY_RESERVE(l->wanted, l->cap, l->count + 1);
     if (l->err == 0)
@@ -128,6 +147,7 @@ static int add_summary(const struct listing *l, const struct container_info *inf
                                   json_string(info->image_id)); /* else the name */
     networks_add_summary(summary, l->backend, info);
     standalone_add_summary(summary, l->local, info, l->link_names);
+    view_change_own(l->request, info, summary);
     if (!networks_match(&l->filters, summary)) {
         json_decref(summary);
         return 0;
@@ -138,15 +158,47 @@ static int add_summary(const struct listing *l, const struct container_info *inf
                                                                                           : 0;
 }
 
+static json_int_t created_at(const json_t *summary)
+{
+    return json_integer_value(json_object_get(summary, "Created"));
+}
+
+/* Inserts a container of another node at its place. */
+static int add_viewed(const struct listing *l, const struct view_container *c, json_t *list)
+{
+    json_auto_t *summary = NULL;
+    struct container_spec spec;
+    struct container_info info;
+    size_t at = 0;
+
+    view_info_of(c, NULL, &spec, &info);
+    if (runtime_container_inspect(l->rt, task_container_id(&c->task_id, c->number).text) != NULL ||
+        !is_wanted(l, &info))
+        return 0;
+    summary = view_summary_json(c, l->now);
+    if (summary == NULL)
+        return -ENOMEM;
+    while (at < json_array_size(list) && created_at(json_array_get(list, at)) > created_at(summary))
+        at++;
+    return networks_match(&l->filters, summary) && json_array_insert(list, at, summary) < 0
+               ? -ENOMEM
+               : 0;
+}
+
 /* Newest first, as people expect it. Returns owned; NULL: no memory. */
 static json_t *summaries(struct listing *l, size_t limit)
 {
+    const struct compose_view *view = viewer_view(l->request);
     json_t *list = json_array();
 
     runtime_container_list(l->rt, note_wanted, l);
     l->link_names = standalone_link_names(l->local);
     while (l->err == 0 && l->count > 0 && json_array_size(list) < limit)
         l->err = add_summary(l, l->wanted[--l->count], list);
+    for (size_t i = 0; l->err == 0 && view != NULL && i < view->containers.count; i++)
+        l->err = add_viewed(l, &view->containers.items[i], list);
+    while (json_array_size(list) > limit)
+        (void)json_array_remove(list, json_array_size(list) - 1); /* it exists */
     json_decref(l->link_names);
     free(l->wanted);
     if (l->err == 0)
@@ -200,7 +252,8 @@ static bool read_filters(struct request *r, struct filters *out)
 
 static void answer_list(struct request *r, const struct container_sizes *sizes)
 {
-    struct listing l = { .rt = r->api->cfg.runtime,
+    struct listing l = { .request = r,
+                         .rt = r->api->cfg.runtime,
                          .descendants = r->state,
                          .all = request_flag(r, "all"),
                          .now = clock_wall(),
@@ -344,6 +397,7 @@ static void on_image(void *owner, int err, UNUSED const char *message,
         if (r->minor < 44 && local_record(r->api->cfg.local, i->id) != NULL)
             add_id_to_aliases(details, i->id);
         show_unset(details, &r->api->cfg.backend, i->id);
+        view_change_own(r, info, details);
         if (i->written >= 0)
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)
@@ -374,9 +428,14 @@ static void on_sizes(struct request *r, const struct container_sizes *sizes)
 
 void handle_container_inspect(struct request *r)
 {
+    const struct view_container *elsewhere = viewer_find_elsewhere(r);
     struct inspection *i;
     struct target at;
 
+    if (elsewhere != NULL) {
+        reply_inspection(r, r->container.text, view_details_json(elsewhere));
+        return;
+    }
     if (!target_find(r, &at))
         return;
     if (at.local == NULL) {

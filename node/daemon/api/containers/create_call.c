@@ -270,6 +270,22 @@ static void on_image(void *owner, int err, UNUSED const char *message,
         on_created(r, rc, r->err.text);
 }
 
+/* Watchtower replaces a container by a copy. The task's service replaces it too, so two would write to its
+ * volumes, or the copy would serve from empty ones. True: answered. */
+static bool refuse_copy_of_task(struct request *r)
+{
+    const json_t *labels = json_object_get(r->json, "Labels");
+
+    if (id_is_none(&r->viewer) || json_object_get(labels, "com.docker.swarm.task.id") == NULL)
+        return false;
+    reply_status(
+        r, MHD_HTTP_CONFLICT,
+        "this would be a copy of a task of service %.100s, which starts its tasks itself; "
+        "to update its image, deploy its stack, or give it the label " LABEL_FOLLOW,
+        str_or_empty(json_string_value(json_object_get(labels, "com.docker.swarm.service.name"))));
+    return true;
+}
+
 void handle_container_create(struct request *r)
 {
     struct runtime *rt = request_runtime(r);
@@ -282,7 +298,7 @@ void handle_container_create(struct request *r)
         reply_error(r, ERR_INVALID, r->err.text);
         return;
     }
-    if (!request_parse(r, &container_create_type, &c->msg))
+    if (refuse_copy_of_task(r) || !request_parse(r, &container_create_type, &c->msg))
         return;
     randombytes_buf(random, sizeof(random));
     (void)sodium_bin2hex(c->id, sizeof(c->id), random, sizeof(random));

@@ -22,6 +22,7 @@
 #include "node/daemon/api/json/list.h"
 #include "node/manager/orchestrator/one_off.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/object/compose_view.h"
 #include "runtime/change.h"
 
 #define EXEC_ID_LEN 64
@@ -264,6 +265,8 @@ static struct exec *find_exec(struct request *r)
 {
     struct exec *e = find(r->api, r->args[0]);
 
+    if (e != NULL && !id_is_none(&r->container) && strcmp(e->container, r->container.text) != 0)
+        e = NULL;
     if (e == NULL)
         reply_status(r, MHD_HTTP_NOT_FOUND, "No such exec instance: %s", r->args[0]);
     return e;
@@ -365,6 +368,8 @@ static void create(struct request *r, const struct target *at, struct exec_creat
         if (e == NULL) {
             reply_error(r, -ENOMEM, NULL);
         } else {
+            if (at->local != NULL && !id_is_none(&r->container))
+                memcpy(e->id, at->local->long_id, VIEW_EXEC_PREFIX_LEN);
             e->upgraded.keys = keys;
             announce(e, "exec_create");
             reply_json(r, MHD_HTTP_CREATED, json_pack("{s:s}", "Id", e->id));

@@ -44,7 +44,7 @@ static int split_address(const char *cidr, char address[64])
     return len == 0 || cidr[len] == '\0' ? 0 : (int)leading_int(cidr + len + 1);
 }
 
-static json_t *endpoint_json(const char *network_id, const struct attachment *a)
+json_t *networks_endpoint_json(const char *network_id, const struct attachment *a)
 {
     struct json_builder b = { 0 };
     char address[64], address6[64];
@@ -77,12 +77,12 @@ static json_t *networks_json(const struct api_backend *b, const struct container
     json_t *networks = json_object();
 
     if (plain != NULL)
-        (void)json_object_set_new(networks, plain, endpoint_json("", NULL));
+        (void)json_object_set_new(networks, plain, networks_endpoint_json("", NULL));
     for (size_t i = 0; plain == NULL && task != NULL && i < task->attachments.count; i++) {
         const struct attachment *a = &task->attachments.items[i];
 
         (void)json_object_set_new(networks, name_of(b, &a->network_id),
-                                  endpoint_json(a->network_id.text, a));
+                                  networks_endpoint_json(a->network_id.text, a));
     }
     return networks;
 }

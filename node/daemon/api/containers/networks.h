@@ -14,6 +14,9 @@ void networks_add_summary(json_t *container, const struct api_backend *b,
 void networks_add_details(json_t *container, const struct api_backend *b,
                           const struct container_info *info);
 
+/* Returns owned. `a` may be NULL: it has no address. */
+json_t *networks_endpoint_json(const char *network_id, const struct attachment *a);
+
 /* An event for each network of a task's or a standalone container. */
 void networks_publish(struct api *api, const char *action, const struct container_info *info);
 

@@ -15,6 +15,7 @@
 #include "base/text/reference.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/shown.h"
+#include "node/daemon/api/http/viewer.h"
 #include "node/daemon/api/json/image.h"
 #include "node/manager/history/observer.h"
 
@@ -126,14 +127,34 @@ static bool hide_command(json_t *event, const char *field)
            json_object_set_new(event, field, json_stringn(action, len)) == 0;
 }
 
+/* Fields of older APIs, which clients before Docker 25 cannot do without. */
+static void add_old_fields(json_t *event)
+{
+    json_t *actor = json_object_get(event, "Actor");
+    bool of_container = strcmp(json_field_text(event, "Type"), "container") == 0;
+
+    if (!of_container && strcmp(json_field_text(event, "Type"), "image") != 0)
+        return;
+    (void)json_object_set(event, "status", json_object_get(event, "Action"));
+    (void)json_object_set(event, "id", json_object_get(actor, "ID"));
+    if (of_container)
+        (void)json_object_set(event, "from",
+                              json_object_get(json_object_get(actor, "Attributes"), "image"));
+}
+
 /* Returns owned. NULL: no memory. */
 static json_t *shown_event(const struct request *r, json_t *event)
 {
     json_t *copy;
 
-    if (role_includes(r->role, ACCESS_ADMIN))
+    if (role_includes(r->role, ACCESS_ADMIN) && id_is_none(&r->viewer))
         return json_incref(event);
-    copy = request_shown(r, &shown_event_type, json_deep_copy(event));
+    copy = json_deep_copy(event);
+    if (viewer_change_event(r, copy))
+        add_old_fields(copy);
+    if (role_includes(r->role, ACCESS_ADMIN))
+        return copy;
+    copy = request_shown(r, &shown_event_type, copy);
     if (hide_command(copy, "Action") && hide_command(copy, "status"))
         return copy;
     json_decref(copy);
@@ -165,28 +186,13 @@ static void replay_event(void *replay, const char *text)
         send_event(p->request, event);
 }
 
-/* Fields of older APIs, which clients before Docker 25 cannot do without. */
-static void add_old_fields(json_t *event)
-{
-    json_t *actor = json_object_get(event, "Actor");
-    bool of_container = strcmp(json_field_text(event, "Type"), "container") == 0;
-
-    if (!of_container && strcmp(json_field_text(event, "Type"), "image") != 0)
-        return;
-    (void)json_object_set(event, "status", json_object_get(event, "Action"));
-    (void)json_object_set(event, "id", json_object_get(actor, "ID"));
-    if (of_container)
-        (void)json_object_set(event, "from",
-                              json_object_get(json_object_get(actor, "Attributes"), "image"));
-}
-
-/* Takes `attributes`. */
-static void publish(struct api *api, const char *type, const char *action, const char *id,
-                    const char *scope, json_t *attributes)
+/* Takes `attributes`. Returns owned; NULL: no memory. */
+static json_t *event_json(const char *type, const char *action, const char *id, const char *scope,
+                          json_t *attributes)
 {
     wall_ns now = clock_wall();
     struct json_builder b = { 0 };
-    json_auto_t *event = NULL;
+    json_t *event;
 
     json_put_text(&b, "Type", type);
     json_put_text(&b, "Action", action);
@@ -196,16 +202,46 @@ static void publish(struct api *api, const char *type, const char *action, const
     json_put_int(&b, "time", now / (wall_ns)NS_PER_S);
     json_put_int(&b, "timeNano", now);
     event = json_built(&b);
-    if (event == NULL)
-        return; /* out of memory: clients look at the state anyway */
-    add_old_fields(event);
-    keep(&api->events, event);
+    if (event != NULL)
+        add_old_fields(event);
+    return event;
+}
+
+/* `viewer` NULL: to all. */
+static void send_to(struct api *api, const struct id *viewer, json_t *event)
+{
     LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
 
-        if (r->stream.open && r->route->handle == handle_events)
+        if (r->stream.open && r->route->handle == handle_events &&
+            (viewer == NULL || id_equal(viewer, &r->viewer)))
             send_event(r, event);
     }
+}
+
+/* Takes `attributes`. */
+static void publish(struct api *api, const char *type, const char *action, const char *id,
+                    const char *scope, json_t *attributes)
+{
+    json_auto_t *event = event_json(type, action, id, scope, attributes);
+
+    if (event == NULL)
+        return; /* out of memory: clients look at the state anyway */
+    keep(&api->events, event);
+    send_to(api, NULL, event);
+}
+
+void api_on_view(struct api *api, const struct id *viewer, const char *action,
+                 const struct view_container *c)
+{
+    json_t *attributes = viewer_attributes(c);
+    json_auto_t *event = NULL;
+
+    if (strcmp(action, "die") == 0)
+        (void)json_object_set_new(attributes, "exitCode", json_sprintf("%d", c->exit_code));
+    event = event_json("container", action, c->long_id, "local", attributes);
+    if (event != NULL)
+        send_to(api, viewer, event);
 }
 
 /* --- Publishing --------------------------------------------------------------- */

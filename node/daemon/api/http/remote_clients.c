@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/tls_listener.h"
+#include "node/shared/object/api_access.h"
 #include "node/shared/remote/tls.h"
 
 _Static_assert(LISTENER_SESSIONS_MAX + LISTENER_GUESTS_MAX + 2 * ANONYMOUS_CLIENTS_MAX <
@@ -112,13 +113,27 @@ static int add_client(struct api *api, int fd, const struct remote_client *like)
     return rc;
 }
 
+static int serve_named(struct api *api, int fd, enum access_role role, const struct task_client *as)
+{
+    struct remote_client c = {
+        .kind = CLIENT_NAMED, .role = role, .viewer = as->viewer, .container = as->container
+    };
+
+    (void)snprintf(c.user, sizeof(c.user), "%s", as->user);
+    (void)snprintf(c.address, sizeof(c.address), "%s", as->from);
+    return add_client(api, fd, &c);
+}
+
 int api_serve(struct api *api, int fd, enum access_role role, const char *user, const char *from)
 {
-    struct remote_client c = { .kind = CLIENT_NAMED, .role = role };
+    return serve_named(api, fd, role, &(struct task_client){ .user = user, .from = from });
+}
 
-    (void)snprintf(c.user, sizeof(c.user), "%s", user);
-    (void)snprintf(c.address, sizeof(c.address), "%s", from);
-    return add_client(api, fd, &c);
+int api_serve_task(struct api *api, int fd, const struct task_client *client)
+{
+    const bool discovers = id_is_none(&client->viewer) && id_is_none(&client->container);
+
+    return serve_named(api, fd, discovers ? ACCESS_DISCOVER : ACCESS_ADMIN, client);
 }
 
 static struct remote_client client_of_peer(const struct tls_peer *peer)

@@ -46,6 +46,7 @@ struct remote_client {
     enum access_role role;        /* without a grant; 0: it needs one */
     struct credential credential; /* that the connection has shown; of kind 0: none */
     struct lease lease;
+    struct id viewer, container; /* as in struct task_client */
 };
 
 struct remote_clients {

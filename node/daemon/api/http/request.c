@@ -18,6 +18,7 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
+#include "node/daemon/api/http/viewer.h"
 #include "node/shared/backup/backup.h"
 #include "node/shared/object/fixed_texts.h"
 
@@ -117,6 +118,8 @@ void request_authorize(struct request *r, unsigned refusal, const char *message)
         answer_refusal(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
     else if (!role_has_route(r->role, r->route))
         refuse_role(r);
+    else if (!viewer_admit(r))
+        answer_refusal(r, MHD_HTTP_FORBIDDEN, "this connection is only for one container");
 }
 
 /*
@@ -125,6 +128,8 @@ void request_authorize(struct request *r, unsigned refusal, const char *message)
  */
 static void check_client(struct request *r)
 {
+    r->viewer = remote_client_of(r->conn)->viewer;
+    r->container = remote_client_of(r->conn)->container;
     r->is_anonymous = remote_client_of(r->conn)->kind == CLIENT_METRICS;
     if (r->is_anonymous && !route_is_public(r->route)) {
         r->route = NULL;

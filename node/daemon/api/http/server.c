@@ -26,6 +26,7 @@
 #include "node/daemon/api/http/identity.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
+#include "node/daemon/api/http/viewer.h"
 
 #define SWEEP_INTERVAL_MS 1000
 /* libmicrohttpd's per connection. Query and headers must fit, and dockerode repeats a whole spec there. */
@@ -92,6 +93,8 @@ static enum MHD_Result send_answer(struct request *r)
     audit_end(r);
     if (r->route != NULL)
         log_debug("api", "%s /%s: %u", r->route->method, r->route->pattern, r->status);
+    if (viewer_is_client(r) && r->status != MHD_HTTP_SWITCHING_PROTOCOLS)
+        reply_header(r, "Connection", "close"); /* the next request may be for another node */
     rc = MHD_queue_response(r->conn, r->status, r->response);
     return rc;
 }

@@ -261,7 +261,8 @@ TEST(test_each_label_of_a_service_is_listed_or_refused)
                                             &(struct issuer_key){ .modulus = { 1 } })),
         0);
     for (const struct label_def *d = label_defs; d->key != NULL; d++) {
-        bool is_refused = strstr(LABEL_PRIVILEGED LABEL_DEVICES LABEL_TAKE_PORTS LABEL_API_ACCESS,
+        bool is_refused = strstr(LABEL_PRIVILEGED LABEL_DEVICES LABEL_TAKE_PORTS LABEL_API_ACCESS
+                                     LABEL_SOCKET_CONTROL,
                                  d->key) != NULL;
 
         if ((d->places & places) != 0 &&

@@ -1,0 +1,146 @@
+/* node/worker/task_api/route.c - Hands each connection to a task's docker.sock to this node's API, or to the
+ * node of the container that its request names. The request stays unread in the socket, and the API ends
+ * the connection after its answer. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "node/worker/task_api/impl.h"
+#include "node/worker/task_api/request_line.h"
+
+struct arrival {
+    struct list link;
+    struct task_socket *of;
+    int fd;
+    uv_poll_t poll;
+    uv_timer_t timer;
+    int open_handles;
+    uint64_t since_ms;
+};
+
+static void on_handle_closed(uv_handle_t *handle)
+{
+    struct arrival *a = handle->data;
+
+    if (--a->open_handles == 0)
+        free(a);
+}
+
+/* Returns the connection. */
+static int release(struct arrival *a)
+{
+    list_remove(&a->link);
+    a->of->arrival_count--;
+    uv_close((uv_handle_t *)&a->poll, on_handle_closed);
+    uv_close((uv_handle_t *)&a->timer, on_handle_closed);
+    task_socket_watch(a->of);
+    return a->fd;
+}
+
+void arrivals_close(struct task_socket *s)
+{
+    LIST_EACH_SAFE (it, &s->arrivals)
+        (void)close(release(CONTAINER_OF(it, struct arrival, link))); /* nothing was written */
+}
+
+/* NULL: the name means what it does to any client of this node. */
+static const struct view_container *find(const struct task_socket *s, enum request_subject subject,
+                                         char name[REQUEST_NAME_MAX])
+{
+    const struct container_info *own;
+    const struct view_container *named;
+
+    if (subject == SUBJECT_OTHER)
+        return NULL;
+    if (subject == SUBJECT_EXEC) {
+        name[VIEW_EXEC_PREFIX_LEN] = '\0';
+        return view_find_id(&s->view, name);
+    }
+    own = runtime_container_inspect(s->owner->cfg.runtime, name);
+    if (own != NULL && strcmp(str_or_empty(own->spec->name), name) == 0)
+        return NULL;
+    named = view_find_name(&s->view, name);
+    return named != NULL || own != NULL ? named : view_find_id(&s->view, name);
+}
+
+static void route(struct task_socket *s, int fd, enum request_subject subject,
+                  char name[REQUEST_NAME_MAX])
+{
+    const struct task_api *t = s->owner;
+    const struct view_container *c = find(s, subject, name);
+    const struct id self = task_api_cluster_now(t).self;
+    char user[48];
+    struct task_client client = { .user = user, .from = "", .viewer = s->container };
+
+    if (c != NULL)
+        client.container = task_container_id(&c->task_id, c->number);
+    if (c != NULL && subject != SUBJECT_INSPECTION && !id_equal(&c->node_id, &self) &&
+        runtime_container_inspect(t->cfg.runtime, client.container.text) == NULL) {
+        IGNORE(task_client_open(s, fd, c)); /* else the connection is closed */
+        return;
+    }
+    (void)snprintf(user, sizeof(user), "task:%s", s->task.text);
+    IGNORE(t->cfg.answer(t->cfg.ctx, fd, &client)); /* the same */
+}
+
+static void on_timer(uv_timer_t *timer);
+
+/* A new socket waits a moment for its first view, so that a proxy does not begin with half a list. */
+static void look(struct arrival *a)
+{
+    struct task_socket *s = a->of;
+    const uint64_t now = uv_now(a->timer.loop);
+    char start[REQUEST_LINE_PEEK], name[REQUEST_NAME_MAX];
+    const ssize_t n = recv(a->fd, start, sizeof(start), MSG_PEEK);
+    const enum request_subject subject =
+        request_line_read(slice_of(start, n > 0 ? (size_t)n : 0), name);
+
+    if (subject != SUBJECT_UNDECIDED && (s->was_answered || now >= s->opened_ms + FIRST_VIEW_MS)) {
+        route(s, release(a), subject, name);
+    } else if (n == 0 || (n < 0 && errno != EAGAIN) || now >= a->since_ms + SILENCE_MS) {
+        (void)close(release(a)); /* nothing was written */
+    } else if (n > 0) {          /* the bytes stay, so the socket would wake the loop without end */
+        (void)uv_poll_stop(&a->poll);                                   /* cannot fail */
+        (void)uv_timer_start(&a->timer, on_timer, MANAGER_RETRY_MS, 0); /* not closing */
+    }
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    look(timer->data);
+}
+
+static void on_readable(uv_poll_t *poll, UNUSED int status, UNUSED int events)
+{
+    look(poll->data);
+}
+
+int arrival_open(struct task_socket *s, int fd)
+{
+    uv_loop_t *loop = s->owner->cfg.loop;
+    struct arrival *a = calloc(1, sizeof(*a));
+    int rc = a == NULL ? -ENOMEM : uv_poll_init(loop, &a->poll, fd);
+
+    if (rc != 0) {
+        (void)close(fd); /* nothing was written */
+        free(a);
+        return rc;
+    }
+    a->of = s;
+    a->fd = fd;
+    a->poll.data = a->timer.data = a;
+    a->open_handles = 2;
+    a->since_ms = uv_now(loop);
+    list_push_back(&s->arrivals, &a->link);
+    s->arrival_count++;
+    CHECK(uv_timer_init(loop, &a->timer) == 0);
+    CHECK(uv_timer_start(&a->timer, on_timer, SILENCE_MS, 0) == 0);
+    CHECK(uv_poll_start(&a->poll, UV_READABLE, on_readable) == 0);
+    if (!s->was_answered)
+        view_refresh(s);
+    return 0;
+}

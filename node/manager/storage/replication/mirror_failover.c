@@ -196,14 +196,14 @@ static int check_together(const struct plan *p, const struct group *g, const str
     return 0;
 }
 
-/* Fails unless the mirror's node `n` could take the group over. A drained node does so while its successor is
- * being filled, and the drain then moves the volumes on. */
-static int check_taker(struct plan *p, const struct group *g, const struct volume *v,
-                       const struct node *n, struct errmsg *why)
+/* Fails unless the mirror's node `n` could take the group over. A drained node does so too, since it has the
+ * only other copy, and the drain then moves the volumes on. */
+static int check_taker(struct plan *p, const struct group *g, const struct node *n,
+                       struct errmsg *why)
 {
     struct node active;
 
-    if (n == NULL || !node_is_drained(n) || !mirror_has_spare(v->mirror))
+    if (n == NULL || !node_is_drained(n))
         return check_mounting_target(p, g, n, why);
     active = *n; /* borrows */
     active.spec.availability = AVAILABILITY_ACTIVE;
@@ -316,7 +316,7 @@ int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errm
     const struct group g = group_by_tasks(p, v);
     struct volume *each;
 
-    if (check_taker(p, &g, v, n, why) < 0 || check_together(p, &g, &n->id, why) < 0)
+    if (check_taker(p, &g, n, why) < 0 || check_together(p, &g, &n->id, why) < 0)
         return ERR_CONFLICT;
     if (!should_fail_over(p, &g, v))
         return errmsg_set(why, ERR_CONFLICT,
@@ -474,7 +474,7 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     /* A failover to a node that cannot mount the volumes or run their tasks would not end the
      * outage. The reason is stored as the obstacle, so that users see it before the holder
      * fails. */
-    m->is_misplaced = check_taker(p, &g, v, n, &why) < 0;
+    m->is_misplaced = check_taker(p, &g, n, &why) < 0;
     m->is_hindered = false;
     if (!m->is_misplaced && check_together(p, &g, &n->id, &why) == 0) {
         /* The failover does not wait until the tasks fit on the mirror's node: they start there as

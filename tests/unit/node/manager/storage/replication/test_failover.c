@@ -192,7 +192,7 @@ TEST(test_a_mirror_takes_over_only_whole_data_of_a_lost_holder)
         { "the mirror is behind", DOWN | BEHIND, HOLDER },
         { "the mirror reports an error", DOWN | SAYS_ERROR, HOLDER },
         { "the mirror's error is over", DOWN | MIRROR_ERROR, MIRROR },
-        { "the mirror's node is drained", DOWN | MIRROR_DRAINED, HOLDER },
+        { "the mirror's node is drained", DOWN | MIRROR_DRAINED, MIRROR },
         { "the holder may know a newer set", DOWN | HOLDER_DOUBTED, HOLDER },
         { "a restore is half installed", DOWN | INSTALLS_BACKUP, HOLDER },
         { "a restore has written nothing yet", DOWN | FETCHES_BACKUP, MIRROR },
@@ -204,7 +204,7 @@ TEST(test_a_mirror_takes_over_only_whole_data_of_a_lost_holder)
         send_status(MIRROR, status_of(cases[i].facts), cases[i].facts);
         assert_held_by(cases[i].holder);
         assert_int_equal(volume()->last_move.is_failover, cases[i].holder == MIRROR);
-        assert_int_equal(volume()->mirror->is_misplaced, (cases[i].facts & MIRROR_DRAINED) != 0);
+        assert_false(volume()->mirror->is_misplaced);
         end();
     }
 }

@@ -160,6 +160,17 @@ TEST(test_a_drained_mirror_takes_over_while_its_successor_is_filled)
     assert_copies(HOLDER, THIRD);
 }
 
+TEST(test_a_drained_mirror_takes_over_without_a_successor)
+{
+    node(THIRD)->status.state = NODE_DOWN;
+    node(MIRROR)->spec.availability = AVAILABILITY_DRAIN;
+    reconcile();
+    assert_copies(MIRROR, 0);
+    node(HOLDER)->status.state = NODE_DOWN;
+    report(SET.mirror.id, (struct mirror_status){ .set = SET }, "");
+    assert_string_equal(volume()->node_id.text, state_id(MIRROR).text);
+}
+
 static void lose_mirror_for_an_hour(void)
 {
     node(MIRROR)->status.state = NODE_DOWN;
@@ -240,6 +251,8 @@ int main(void)
             test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_the_points),
         WITH_VOLUME(test_a_drain_that_ends_leaves_the_mirror_as_it_was),
         WITH_VOLUME(test_a_drained_mirror_takes_over_while_its_successor_is_filled),
+
+        WITH_VOLUME(test_a_drained_mirror_takes_over_without_a_successor),
         WITH_VOLUME(test_a_mirror_that_returns_late_keeps_its_copy),
         WITH_VOLUME(test_the_successor_of_a_lost_mirror_does_not_wait_for_the_points),
         WITH_VOLUME(test_the_former_mirror_returns_when_the_target_of_a_move_is_lost),

@@ -208,7 +208,9 @@ int operation_of_move(struct operation *op, const struct volume *v)
                              v->name, last->error);
     return operation_say(op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN,
                          "the move of volume %s failed: %s; it is %son %s", v->name,
-                         is_known ? last->error : "another move has followed it",
+                         is_known            ? last->error
+                         : last->is_failover ? "a failover has followed it"
+                                             : "another move has followed it",
                          v->state == VOLUME_MISSING ? "missing " : "", str_or_empty(v->node_name));
 }
 
@@ -408,6 +410,11 @@ int operation_of_standby(struct operation *op, const struct volume *v)
                    c->phase == PHASE_IDLE ? "due" : enum_text(&copy_phase_names, (int)c->phase));
 }
 
+static wall_ns whole_seconds(wall_ns time)
+{
+    return time - time % (wall_ns)NS_PER_S;
+}
+
 static int describe_backup(struct operation *op, const struct volume *v)
 {
     char time[TIME_TEXT_MAX];
@@ -416,7 +423,7 @@ static int describe_backup(struct operation *op, const struct volume *v)
     if (v->backup.next_at != 0 && add_detail(op, "the next backup is at %s", time) < 0)
         return -ENOMEM;
     op->ended_at = v->backup.good_at;
-    time_format(v->backup.good_at, time);
+    time_format(whole_seconds(v->backup.good_at), time);
     return operation_say(op, OUTCOME_DONE, "volume %s is backed up as of %s%s%s", v->name, time,
                          str_is_empty(v->backup.remark) ? "" : "; ",
                          str_or_empty(v->backup.remark));
@@ -428,7 +435,7 @@ static int describe_copy(struct operation *op, const struct volume *v)
     char time[TIME_TEXT_MAX] = "";
 
     if (copy->backup != 0)
-        time_format(copy->backup, time);
+        time_format(whole_seconds(copy->backup), time);
     return operation_say(op, OUTCOME_DONE, "volume %s is restored as %s on %s%s%s", v->name,
                          copy->name, copy->node_name, copy->backup == 0 ? "" : ", as of ", time);
 }
@@ -441,7 +448,7 @@ static int describe_restore(struct operation *op, const struct volume *v)
 
     if (!str_is_empty(v->backup.restored_as.name))
         return describe_copy(op, v);
-    time_format(v->backup.restored_from, time);
+    time_format(whole_seconds(v->backup.restored_from), time);
     if (add_detail(op, "any previous data is set aside as volume %s.diverged-*", v->name) < 0)
         return -ENOMEM;
     if (add_detail(op, "%s`shoal volume adopt %.200s.diverged-%.8s` brings that data back",

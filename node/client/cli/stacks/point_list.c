@@ -16,7 +16,7 @@
 
 /* --- A row for each point */
 
-static struct path describe_mark(const struct point_mark *m)
+static struct path describe_mark(const struct pasts *all, const struct point_mark *m)
 {
     const unsigned long long revision = m->revision;
 
@@ -30,19 +30,19 @@ static struct path describe_mark(const struct point_mark *m)
                    ? path_of("before restoring the backup from %s", moment_show(m->target).text)
                    : path_of("before adopting %.128s", m->name);
     case MARK_BACKUP:
-        return path_of("backup%s%.128s", str_is_empty(m->name) ? "" : " ", m->name);
+        return str_is_empty(m->name) ? path_of("for a backup") : path_of("backup %.128s", m->name);
     case MARK_REWIND:
-        return path_of("before a rewind to %s", moment_show(m->target).text);
+        return path_of("before a rewind to %s", moment_show(pasts_name(all, m->target)).text);
     }
     return path_of(ANY_CAUSE);
 }
 
-static void add_note(struct listing *t, const struct point_row *row)
+static void add_note(struct listing *t, const struct pasts *all, const struct point_row *row)
 {
     if (row->mark == NULL)
         listing_add(t, row->is_marked ? ANY_CAUSE : "");
     else
-        listing_add(t, describe_mark(row->mark).text);
+        listing_add(t, describe_mark(all, row->mark).text);
 }
 
 static void add_change(struct listing *t, uint64_t changed, uint64_t most)
@@ -59,7 +59,7 @@ static void add_change(struct listing *t, uint64_t changed, uint64_t most)
 }
 
 static int print_rows(struct invocation *in, const struct rewind_target_list *volumes,
-                      const struct point_rows *rows, bool is_stack)
+                      const struct pasts *all, const struct point_rows *rows, bool is_stack)
 {
     static const char *const of_volume[] = { "TIME", "THEN CHANGED", "NOTE", NULL },
                              *const of_stack[] = { "TIME", "THEN CHANGED", "MOSTLY IN", "NOTE",
@@ -84,7 +84,7 @@ static int print_rows(struct invocation *in, const struct rewind_target_list *vo
         }
         if (is_stack)
             listing_add(&t, row->changed == 0 ? "" : volumes->items[row->volume].volume);
-        add_note(&t, row);
+        add_note(&t, all, row);
     }
     return print_listing(in, &t);
 }
@@ -140,7 +140,7 @@ static int print_pasts(struct invocation *in, const struct rewind_plan *plan,
         (void)stack_report("out of memory");
         return EXIT_ERROR;
     }
-    result = print_rows(in, &plan->request.targets, &rows, is_stack);
+    result = print_rows(in, &plan->request.targets, all, &rows, is_stack);
     free(rows.items);
     return result;
 }

@@ -275,6 +275,27 @@ static bool leave_out_younger(struct invocation *in, struct rewind_plan *plan, w
     return is_good;
 }
 
+/* A backup is known by the time at which it began, and its point follows a moment later. */
+static void warn_of_backup_after(const struct pasts *all, wall_ns asked, wall_ns chosen)
+{
+    wall_ns last = 0;
+
+    for (const struct volume_past *v = all->items; v < all->items + all->count; v++) {
+        for (size_t i = 0; i < v->points.marks.count; i++) {
+            const struct point_mark *m = &v->points.marks.items[i];
+
+            if (m->cause == MARK_BACKUP && m->time > asked &&
+                m->time < asked + 3 * (wall_ns)NS_PER_S)
+                last = MAX(last, m->time);
+        }
+    }
+    if (last != 0 && pasts_choose(all, last).time > chosen)
+        (void)stack_report("warning: this is the point from %s; a backup has its point just "
+                           "after that time, at %s",
+                           moment_show_exactly(pasts_name(all, chosen)).text,
+                           moment_show_exactly(pasts_name(all, last)).text);
+}
+
 static bool choose(struct rewind_plan *plan, const struct pasts *all, wall_ns asked)
 {
     struct rewind_target_list *targets = &plan->request.targets;
@@ -296,6 +317,8 @@ static bool choose(struct rewind_plan *plan, const struct pasts *all, wall_ns as
         (void)stack_report(
             "warning: there is no point at %s; using the closest earlier point, from %s",
             moment_show(asked).text, moment_show_exactly(plan->name).text);
+    else if (asked - choice.time >= (wall_ns)NS_PER_S)
+        warn_of_backup_after(all, asked, choice.time);
     return true;
 }
 

@@ -13,7 +13,7 @@ const NOTES = {
   deploy: m => `before deploying revision ${m.Revision} of ${m.Name}`,
   job: m => `before job ${m.Name}, while deploying revision ${m.Revision}`,
   restore: m => m.Name ? `before adopting ${m.Name}` : `before restoring the backup from ${local(m.Target)}`,
-  backup: m => `backup ${m.Name ?? ''}`,
+  backup: m => m.Name ? `backup ${m.Name}` : 'for a backup',
   rewind: m => `before a rewind to ${local(m.Target)}`,
 };
 

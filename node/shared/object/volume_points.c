@@ -122,7 +122,7 @@ struct points_command points_command_of(const struct volume_points *p, uint64_t 
      * If a deploy has reserved an earlier point (`pins`), that point is unprotected during the
      * rewind. This risk is accepted so that a rewind need not wait for a deploy. */
     if (r->step != REWIND_NONE)
-        command.target = r->is_returning ? r->undo_point : r->target;
+        command.target = r->is_returning && !r->has_no_undo ? r->undo_point : r->target;
     if (r->step == REWIND_WRITING) {
         command.undo_point = r->undo_point;
         command.has_no_undo = r->has_no_undo;

@@ -472,7 +472,9 @@ static void mark_backup(struct plan *p, struct volume *v)
                                      .state = MARK_TAKEN,
                                      .name = id };
 
-    (void)snprintf(id, sizeof(id), "%.8s", saved_snapshot(&v->backup));
+    /* The part of a stack's backup has an ID that no command lists, and the whole may yet fail. */
+    if (!backup_is_part(&v->backup.job->command))
+        (void)snprintf(id, sizeof(id), "%.8s", saved_snapshot(&v->backup));
     if (keeps_points(v) && marks_add(&v->mirror->points, &mark) < 0)
         p->err = -ENOMEM;
 }
@@ -533,7 +535,7 @@ static int decide_replacing(const struct backup_job *job, const struct node *n, 
         return STAY;
     if (job->installation.is_cancelled || (n != NULL && str_is_empty(job->error)))
         return BACKUP_ENDED;
-    errmsg_set(why, 0, "%s", n == NULL ? "one of the stack's nodes was removed" : job->error);
+    errmsg_set(why, 0, "%s", n == NULL ? "one of the volumes' nodes was lost" : job->error);
     return BACKUP_RETURNING;
 }
 
@@ -542,6 +544,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
+    if (job->step == BACKUP_INSTALLING && !job->is_done &&
+        copies_may_give_up_install(p, v, &job->node_id))
+        return decide_replacing(job, NULL, why);
     if (job->step == BACKUP_INSTALLING && part_replaces(job))
         return decide_replacing(job, n, why);
     /* A job that is done ends here with its own result, unless it is a restore in place. Such a
@@ -649,7 +654,7 @@ static void check_entry(struct plan *p, const struct volume *v, int step)
      * the backup's files. */
     PLAN_REQUIRE(p, v->name,
                  IMPLIES(step == BACKUP_ENDED && job->step == BACKUP_INSTALLING,
-                         has_succeeded || (job->installation.is_cancelled && part_replaces(job))));
+                         has_succeeded || job->installation.is_cancelled));
 }
 
 const struct machine backup_machine = { decide, confirm, check_entry, enter, fail, reported };

@@ -11,7 +11,8 @@
  *   - Once writing has begun, the rewind ends only when each holder has reported a whole state. No
  *     timeout applies, and a new holder repeats the writing.
  *   - The mirror takes over during that time only if it has the undo point to return to.
- *   - A rewind without an undo never returns. A volume whose target cannot be read stays as it was, and the others go back. */
+ *   - A rewind without an undo never returns. A volume whose target cannot be read stays as it was, and the others go back.
+ *   - A take-back is a rewind that is returning and has no undo. It only writes, and ends only with its target. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -135,6 +136,43 @@ int rewind_request(struct plan *p, const struct volume *seen, wall_ns target, co
     return 0;
 }
 
+static const struct point_mark *find_point_before(const struct volume_points *points)
+{
+    for (size_t i = 0; i < points->marks.count; i++)
+        if (points->marks.items[i].is_replacing && points->marks.items[i].state == MARK_TAKEN)
+            return &points->marks.items[i];
+    return NULL;
+}
+
+bool rewind_may_take_back(const struct plan *p, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    return volume_mirror_works(v) && !mirror_is_rewound(m) &&
+           find_point_before(&m->points) != NULL &&
+           manager_lacking(p->store, CAPABILITY_SPARES) == NULL &&
+           live_node_lacking(p->store, CAPABILITY_LEAN_POINTS) == NULL;
+}
+
+/* A holder takes a point newer than `undo_point` as proof that it has written the target. */
+void rewind_take_back(struct plan *p, struct volume *v)
+{
+    struct volume_points *points = &v->mirror->points;
+    const wall_ns target = marks_holder_time(points, find_point_before(points)->time);
+
+    points->earlier_rewind = points_last_good_rewind(points);
+    points->is_mirror_mixed = true;
+    fields_deinit(&volume_rewind_type, &points->rewind);
+    points->rewind = (struct volume_rewind){ .id = fresh_id(p),
+                                             .size = 1,
+                                             .step = REWIND_WRITING,
+                                             .since = p->now.wall,
+                                             .target = target,
+                                             .undo_point = MAX(target, p->now.wall) + STEP_NS,
+                                             .has_no_undo = true,
+                                             .is_returning = true };
+}
+
 /* --- Reports */
 
 static bool has_lost_a_mark(const struct volume_points *points, wall_ns oldest)
@@ -220,8 +258,9 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
     case REWIND_WRITING:
         /* The writing is done only once its block device is detached. Until then the volume counts
          * as mounted, so its tasks would start too early. */
-        r->is_done = !s->is_attached && (r->has_no_undo ? s->points.outcome != REWIND_PENDING
-                                                        : s->points.outcome == REWIND_WRITTEN);
+        r->is_done = !s->is_attached &&
+                     (r->has_no_undo && !r->is_returning ? s->points.outcome != REWIND_PENDING
+                                                         : s->points.outcome == REWIND_WRITTEN);
         if (r->has_no_undo && s->points.outcome == REWIND_WRITTEN)
             /* The data is now rewound. Clear any error from an attempt on a former holder. */
             copy_set_error(p, &r->error, "");

@@ -28,6 +28,9 @@
 #include "node/manager/storage/replication/rebalance.h"
 #include "node/manager/storage/rewind/pins.h"
 
+/* How long a restore waits for a holder that went down while it installed, as it may for a restart. */
+#define INSTALLER_WAIT_NS (30 * (wall_ns)NS_PER_S)
+
 /* --- Steps */
 
 void copy_set_error(struct plan *p, char **error, const char *text)
@@ -46,7 +49,20 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
         c->set = (struct volume_set){ 0 };
 }
 
-/* Handles the removal of `node` while it was installing a restore or adoption. The node may have
+bool copies_may_give_up_install(struct plan *p, const struct volume *v, const struct id *node)
+{
+    const struct node *n = plan_get_node(p, node);
+
+    return id_equal(node, &v->node_id) && rewind_may_take_back(p, v) &&
+           (n == NULL ||
+            (node_is_down(n) && (volume_installation(v)->is_cancelled ||
+                                 plan_is_due(p, n->status.since + INSTALLER_WAIT_NS))));
+}
+
+/* Handles the loss of `node` while it was installing a restore or adoption. If the volume has its point from
+ * before, it goes back to that, on its mirror if need be.
+ *
+ * Otherwise only a removal ends the installation. The node may have
  * replaced only some of the files, so the volume is marked as missing. The removed node stays the
  * holder, which makes the tasks wait. `made_at` is cleared, or the same machine would inherit the
  * claim when it joins again. The mirror's node keeps its copy as a volume of another name, because
@@ -54,7 +70,13 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
  * know are changed, so an older leader keeps the tasks waiting too. */
 void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node)
 {
-    if (!volume_is_rewritten(v) || plan_get_node(p, node) != NULL)
+    if (!volume_is_rewritten(v))
+        return;
+    if (copies_may_give_up_install(p, v, node)) {
+        rewind_take_back(p, v);
+        return;
+    }
+    if (plan_get_node(p, node) != NULL)
         return;
     if (volume_is_mirrored(v)) {
         v->mirror->size = 0; /* lets a label request the mirror again */

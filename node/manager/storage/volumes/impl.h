@@ -58,6 +58,12 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 /* Call it before a restore or adoption fails, whose node is `node`. If that was removed while it rewrote the
  * volume, the volume is missing from then on. */
 void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node);
+/* Whether that may be called for a node that is only down. */
+bool copies_may_give_up_install(struct plan *p, const struct volume *v, const struct id *node);
+
+/* Returns a volume to its point from before an installation that was not completed. No task runs until then. */
+bool rewind_may_take_back(const struct plan *p, const struct volume *v);
+void rewind_take_back(struct plan *p, struct volume *v);
 void copy_set_error(struct plan *p, char **error, const char *text);
 
 /* drain.c */

@@ -5,10 +5,12 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/time/backoff.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/object/labels.h"
 #include "node/worker/agent/runner_status.h"
 
@@ -17,6 +19,8 @@
 #define LATE_FIRST_NS        (300 * NS_PER_S)
 #define LATE_MAX_NS          (3600 * NS_PER_S)
 #define RETRY_MAX_NS         (30 * NS_PER_S)
+#define SHORT_RUN_NS         (10 * (wall_ns)NS_PER_S)
+#define SHORT_RUNS_MAX       3
 #define PREPARE_ATTEMPTS_MAX 10 /* then a temporary error counts as permanent */
 
 static enum task_state desired(const struct runner *tr)
@@ -32,6 +36,38 @@ static bool has_started(const struct runner *tr)
 static bool is_unwanted(const struct runner *tr)
 {
     return desired(tr) >= TASK_SHUTDOWN || tr->cut_off != NULL;
+}
+
+/* --- Sidecars that restart alone */
+
+static unsigned short_runs_of(const struct runner_container *c)
+{
+    return c->exited_at - c->started_at < SHORT_RUN_NS ? c->short_runs + 1 : 0;
+}
+
+bool runner_restarts_alone(const struct runner *tr, unsigned number)
+{
+    const struct runner_container *c = &tr->containers[number];
+    const char *policy;
+
+    if (!c->exited || c->is_lost || tr->stopping || is_unwanted(tr) ||
+        tr->status.state != TASK_RUNNING)
+        return false;
+    policy = compose_restart_of(tr->task, sidecars_get(&tr->sidecars, number));
+    return (strcmp(policy, "always") == 0 || (policy[0] != '\0' && c->exit_code != 0)) &&
+           short_runs_of(c) <= SHORT_RUNS_MAX;
+}
+
+static void forget_exits(struct runner *tr)
+{
+    for (unsigned i = 1; i <= tr->sidecars.count; i++) {
+        struct runner_container *c = &tr->containers[i];
+
+        if (!runner_restarts_alone(tr, i))
+            continue;
+        c->short_runs = short_runs_of(c);
+        c->started = c->exited = c->awaits_health = false;
+    }
 }
 
 /* --- Waiting for other tasks */
@@ -205,6 +241,7 @@ int runner_next(struct runner *tr, mono_ns now, wall_ns wall)
     status_update(tr, wall);
     if (unwanted || runner_is_ending(tr))
         return next_release(tr);
+    forget_exits(tr);
     return next_towards_running(tr, wall);
 }
 
@@ -317,6 +354,7 @@ static void operation_succeeded(struct runner *tr, const struct agent_result *r,
     case AGENT_CONTAINER_START:
         take_container(tr, tr->current, r->container);
         c->started = true;
+        c->started_at = wall;
         if (tr->status.state == TASK_STARTING) /* the error of an earlier attempt */
             status_set_text(tr, &tr->status.err, NULL);
         c->awaits_health = r->awaits_health;
@@ -395,10 +433,11 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
     switch (e->kind) {
     case AGENT_EXITED:
         /* The last lines of a container that was told to stop explain no failure. */
-        if (c->unhealthy || !(tr->stopping || runner_is_ending(tr)))
-            status_note_last_words(tr, "last lines", e->output);
         set_exit(c, e->exit_code, e->oom_killed, wall);
         c->is_lost = e->is_lost;
+        if (c->unhealthy ||
+            !(tr->stopping || runner_is_ending(tr) || runner_restarts_alone(tr, e->container)))
+            status_note_last_words(tr, "last lines", e->output);
         break;
     case AGENT_HEALTHY:
         c->awaits_health = false;

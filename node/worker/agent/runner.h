@@ -13,7 +13,8 @@
  *
  * With sidecars, each step is done for all containers before the next. They start one after the other
  * and stop in reverse. The first exit or failure decides the task's final state, which is reported only
- * when all have stopped: the managers then give away its addresses and resources. */
+ * when all have stopped: the managers then give away its addresses and resources. Only a Compose service
+ * behind another's network is started again by itself, unless it keeps exiting. */
 #ifndef NODE_WORKER_AGENT_RUNNER_H
 #define NODE_WORKER_AGENT_RUNNER_H
 
@@ -35,7 +36,8 @@ struct runner_container {
     bool has_volumes; /* the container has anonymous volumes, including those of its image */
     bool exited, oom_killed, is_lost;
     int64_t exit_code;
-    wall_ns exited_at;
+    wall_ns started_at, exited_at;
+    unsigned short_runs; /* in a row, of a sidecar that restarts alone */
 };
 
 enum runner_sandbox {
@@ -118,6 +120,9 @@ static inline bool runner_is_ending(const struct runner *tr)
 {
     return tr->outcome.state != TASK_NEW || task_state_is_terminal(tr->status.state);
 }
+
+/* Whether that container has exited, and the task goes on. */
+bool runner_restarts_alone(const struct runner *tr, unsigned number);
 
 enum { RUNNER_NOTHING = -1 };
 

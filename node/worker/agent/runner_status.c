@@ -160,7 +160,8 @@ static void find_outcome(struct runner *tr)
         if (c->unhealthy)
             status_fail(tr, i, TASK_CAUSE_UNKNOWN,
                         "dockerexec: unhealthy container"); /* as Swarm */
-        if (c->exited && (first == NULL || c->exited_at < first->exited_at))
+        if (c->exited && !runner_restarts_alone(tr, i) &&
+            (first == NULL || c->exited_at < first->exited_at))
             first = c;
     }
     if (first != NULL)

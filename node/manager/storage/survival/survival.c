@@ -125,14 +125,18 @@ static int list_stacks(const struct store *store, enum survival_scope scope, str
 {
     struct stack_survival *keys = calloc(store_count(store, OBJECT_SERVICE) + 1, sizeof(*keys));
     struct store_iter it;
+    bool is_any_asked = false;
     size_t count = 0;
     int rc = 0;
 
     if (keys == NULL)
         return -ENOMEM;
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        is_any_asked = is_any_asked || service_is_to_survive(&s->spec);
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
         if (is_application(s) && !stack_is_trial(stack_named(store, stack_of(&s->spec))) &&
-            (scope != SURVIVAL_OF_ASKED || service_is_to_survive(&s->spec)))
+            (scope != SURVIVAL_OF_ASKED || service_is_to_survive(&s->spec) ||
+             (is_any_asked && proxy_is_one(s))))
             keys[count++] = key_of(s);
     qsort(keys, count, sizeof(*keys), compare_stacks);
     for (size_t i = 0; i < count && rc == 0; i++) {
@@ -399,6 +403,8 @@ int survival_rehearse(const struct store *s, wall_ns now, enum survival_scope sc
         if (rc == 0)
             rc = survival_lose(s, now, object_node(nodes.items[i]), &all);
     }
+    if (rc == 0 && nodes.count > 0)
+        proxies_follow(&p, &all);
     for (size_t i = 0; i < all.stacks.count && nodes.count > 0; i++)
         draw_verdict(&p, &all.stacks.items[i]);
     rc = rc < 0 ? rc : p.err;

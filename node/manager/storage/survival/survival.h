@@ -86,7 +86,7 @@ FIELDS_STRUCT(survival, SURVIVAL_FIELDS);
 
 enum survival_scope {
     SURVIVAL_OF_ALL,
-    SURVIVAL_OF_ASKED,
+    SURVIVAL_OF_ASKED,       /* and the proxies that they may be behind */
     SURVIVAL_WITHOUT_LOSSES, /* all stacks with their volumes; nothing is rehearsed */
 };
 

@@ -107,7 +107,8 @@ void health_check_survival(const struct store *s, wall_ns now, struct cluster_he
     if (rc < 0)
         out->err = rc;
     for (size_t i = 0; i < asked.stacks.count; i++)
-        check_stack(s, &asked.stacks.items[i], out);
+        if (asked.stacks.items[i].is_asked)
+            check_stack(s, &asked.stacks.items[i], out);
     for (size_t i = 0; i < all.stacks.count; i++)
         if (!all.stacks.items[i].is_asked)
             check_single_copies(s, &all.stacks.items[i], out);

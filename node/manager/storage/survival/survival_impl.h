@@ -4,6 +4,7 @@
  *     survival.c          the stacks, and what does not depend on the lost node
  *     survival_loss.c     the loss of one node
  *     survival_needs.c    the images, paths, devices and shares that a task needs
+ *     survival_proxies.c  stacks behind another stack's proxy
  *     survival_way_in.c   how clients reach a stack */
 #ifndef NODE_MANAGER_STORAGE_SURVIVAL_SURVIVAL_IMPL_H
 #define NODE_MANAGER_STORAGE_SURVIVAL_SURVIVAL_IMPL_H
@@ -77,6 +78,12 @@ bool needs_differ_by_node(struct rehearsal *r, const struct service *s);
 /* Judges whether the service depends on a network share that the lost node exports. The service's
  * tasks on all nodes would lose such a share. */
 struct verdict needs_from_lost_server(struct rehearsal *r, const struct service *s);
+
+/* --- survival_proxies.c */
+
+bool proxy_is_one(const struct service *s);
+/* After the losses: adds those of each proxy to the stacks behind it. */
+void proxies_follow(struct plan *p, struct survival *all);
 
 /* --- survival_way_in.c */
 

@@ -7,7 +7,9 @@
 #include "node/manager/images/image_sources.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/survival/survival_impl.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/object/sources.h"
+#include "node/shared/object/stack.h"
 
 struct judgement {
     struct rehearsal *r;
@@ -74,6 +76,10 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
                                "config or a named volume"
                              : "make that device available on a second node";
 
+    /* The node makes such a task a socket of its own. */
+    if (view_is_socket(source->name) && label_is_true(&j->s->spec.labels, LABEL_SURVIVE) &&
+        !service_is_global(&j->s->spec) && stack_of(&j->s->spec)[0] != '\0')
+        return (struct verdict){ .cost = COST_NOTHING };
     if (there->state == SOURCE_MISSING && !source->is_made)
         return verdict_costing(COST_OUTAGE, remedy, "service %s needs %.300s, which %s lacks",
                                service, source->name, to);

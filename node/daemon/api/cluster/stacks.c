@@ -15,6 +15,7 @@
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/pin.h"
 #include "node/daemon/api/images/platforms.h"
+#include "node/manager/explain/denied.h"
 #include "node/manager/explain/names.h"
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/plan/nodes.h"
@@ -183,6 +184,8 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     if (rc == 0)
         rc = warnings_add_all(r, exposure_warn_of_cluster(request_store(r), s->spec, &texts),
                               &texts, NULL);
+    if (rc == 0)
+        rc = warnings_add_all(r, denied_warn(request_store(r), s->spec, &texts), &texts, s->name);
     if (rc == 0)
         rc = warnings_add_all(r, follow_warn(request_store(r), s->spec, &texts), &texts, s->name);
     if (rc == 0)

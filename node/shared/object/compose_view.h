@@ -19,6 +19,8 @@
 #define COMPOSE_RESTART_LABEL \
     COMPOSE_LABEL_PREFIX "restart." /* of a sidecar: "always" or "on-failure" */
 #define COMPOSE_KEY_LABEL COMPOSE_LABEL_PREFIX "service" /* if the service's name is shortened */
+#define COMPOSE_FOLDER_LABEL \
+    COMPOSE_LABEL_PREFIX "folder." /* followed by the stack; of its project */
 /* The service is shown before it has LABEL_SURVIVE, as in an import. On a container, it only replaces a task
  * that may have its node's socket. */
 #define COMPOSE_VIEW_LABEL COMPOSE_LABEL_PREFIX "view"

@@ -441,7 +441,8 @@ static int translate_identity(const struct translate_input *in, struct container
         rc = str_set(&out->id, id.text);
     out->stop_round = stop_round_of(in);
     out->stdin_once = task_is_one_off(in->context.task); /* its input ends with its client's */
-    out->runs_once = true; /* the managers replace a task that has stopped */
+    /* The managers replace a task that has stopped. */
+    out->runs_once = compose_restart_of(in->context.task, sidecar_of(in))[0] == '\0';
     return rc;
 }
 

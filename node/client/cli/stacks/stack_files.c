@@ -128,7 +128,7 @@ static void print_new_path(const json_t *root)
             stdout, "+ path %s is stored in the volume %s, which gets the files of %s on node %s\n",
             text_at(root, "Path"), text_at(root, "Volume"), text_at(root, "From.Source"),
             text_at(root, "From.Node"));
-    else if (json_is_true(at(root, "IsNew")))
+    else if (json_is_true(at(root, "IsNew")) || at(root, "SharedWith") != NULL)
         printable_printf(stdout, "+ path %s\n", text_at(line, ""));
 }
 
@@ -159,8 +159,11 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
                stack_report(
                    "--as-compose needs `x-shoal: {survive: true}` "
                    "at the top of the Compose file, and Shoal 0.15.0 or later on all managers");
+    if (!stack_api_add_others(api, wanted))
+        return false;
     roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_examine,
                                                        PATH_BYTES_MAX, stack_path_follow });
+    spec_put(wanted, "OtherStacks", NULL);
     writers = stack_paths_find_writers(wanted, services, roots);
     if (roots == NULL || !stack_convert_check(api, wanted, writers, converts, roots))
         return false;
@@ -179,6 +182,7 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
     if (!stack_send_paths(api, name, roots, is_dry))
         return false;
     stack_paths_apply(wanted, roots);
+    stack_paths_record_folder(wanted, services, roots);
     stack_unnamed_apply(wanted, unnamed);
     if (json_object_size(services) == 0 || converts)
         (void)puts("note: unlike under Compose, files outside volumes are lost when a task is "

@@ -300,7 +300,7 @@ static void assign_all(const struct session *s, json_t *stack)
                               spec_at(m.value, STACK_CONTAINER ".Image"));
         EACH_ITEM (sidecar, sidecars) {
             json_auto_t *name =
-                json_sprintf("%s_%s", text_at(stack, "Name"), text_at(sidecar.value, "Name"));
+                stack_scoped_name(text_at(stack, "Name"), text_at(sidecar.value, "Name"));
 
             assign(s, text_at(name, ""), sidecar.value);
         }

@@ -190,7 +190,9 @@ static void define(struct stack_reader *r, const struct section *section, struct
     json_t *spec = json_pack("{s:o}", "Name",
                              name != NULL  ? json_string(name->text)
                              : is_external ? json_string(v->key)
-                                           : reader_scoped(r, v->key));
+                             : section->read == read_volume /* whose names may be longer */
+                                 ? json_sprintf("%s_%s", r->project->name, v->key)
+                                 : reader_scoped(r, v->key));
 
     v->is_used = true;
     if (is_external) {
@@ -248,7 +250,6 @@ static void check_sidecar(struct stack_reader *r, struct compose_value *service)
         "networks",
         "ports",
         "logging",
-        "restart",
         "scale",
         "deploy.mode",
         "deploy.replicas",
@@ -262,6 +263,7 @@ static void check_sidecar(struct stack_reader *r, struct compose_value *service)
     };
     const struct compose_value *mode = reader_any(r, service, "network_mode");
     const struct compose_value *owner = find_service(r, main_key(service));
+    struct compose_value *restart = reader_any(r, service, "restart");
 
     if (owner == NULL || is_sidecar(owner))
         READER_REFUSE(r, mode,
@@ -269,6 +271,9 @@ static void check_sidecar(struct stack_reader *r, struct compose_value *service)
                       main_key(service));
     for (size_t i = 0; i < ARRAY_LEN(of_main); i++)
         reader_ignore(r, reader_any(r, service, of_main[i]),
+                      "a sidecar takes this setting from its main service; set it there");
+    if (!r->survives || strcmp(compose_get_text(service, "restart"), "no") == 0)
+        reader_ignore(r, restart,
                       "a sidecar takes this setting from its main service; set it there");
 }
 
@@ -371,8 +376,8 @@ static bool needs_any(const json_t *dependencies, const json_t *of)
 }
 
 /* Removes the services that can start until none is left, or only those that wait for a cycle.
- * Takes `left`, whose names are the services' keys after a prefix. */
-static void check_cycles(struct stack_reader *r, json_t *left, size_t prefix_len)
+ * Takes `left`, whose names are the services' keys, or with `is_scoped` their names in the cluster. */
+static void check_cycles(struct stack_reader *r, json_t *left, bool is_scoped)
 {
     for (size_t count = 0; count != json_object_size(left);) {
         count = json_object_size(left);
@@ -381,9 +386,12 @@ static void check_cycles(struct stack_reader *r, json_t *left, size_t prefix_len
                 (void)json_object_del(left, m.key);
         }
     }
-    EACH_FIELD (m, left)
-        READER_REFUSE(r, find_service(r, m.key + prefix_len),
-                      "can never start: its `depends_on` leads into a cycle");
+    COMPOSE_EACH (service, compose_get(r->project->root, "services")) {
+        json_auto_t *name = is_scoped ? reader_scoped(r, service->key) : json_string(service->key);
+
+        if (json_object_get(left, text_at(name, "")) != NULL)
+            READER_REFUSE(r, service, "can never start: its `depends_on` leads into a cycle");
+    }
     json_decref(left);
 }
 
@@ -404,12 +412,14 @@ static json_t *dependencies_as_written(const struct compose_value *services)
 
 /* --- Services */
 
-/* Records what only a program that mounts docker.sock needs to know of a container. A job is left alone,
+/* Records what Compose knows of a container, and its spec does not. A job is left alone,
  * since a new label would run it again. */
-static void describe_for_viewers(const struct stack_reader *r, const struct compose_value *service,
-                                 json_t *spec)
+static void describe_container(const struct stack_reader *r, const struct compose_value *service,
+                               json_t *spec)
 {
     const char *name = compose_get_text(service, "container_name");
+    const char *restart = compose_get_text(service, "restart");
+    json_auto_t *restart_label = json_sprintf(COMPOSE_RESTART_LABEL "%s", service->key);
     json_auto_t *name_label = json_sprintf(COMPOSE_NAME_LABEL "%s", service->key);
     json_auto_t *expose_label = json_sprintf(COMPOSE_EXPOSE_LABEL "%s", service->key);
 
@@ -418,6 +428,10 @@ static void describe_for_viewers(const struct stack_reader *r, const struct comp
         return;
     if (name[0] != '\0')
         set_label(spec, text_at(name_label, ""), name);
+    if (is_sidecar(service) && restart[0] != '\0' && strcmp(restart, "no") != 0)
+        set_label(spec, text_at(restart_label, ""),
+                  strncmp(restart, "on-failure", strlen("on-failure")) == 0 ? "on-failure"
+                                                                            : "always");
     COMPOSE_EACH (port, compose_get(service, "expose")) {
         const char *before = stack_label(spec, text_at(expose_label, ""));
         const char *protocol = strchr(str_or_empty(port->text), '/');
@@ -456,7 +470,7 @@ static void add_containers(struct stack_reader *r, struct compose_value *service
         if (other != NULL && !other->is_used && strcmp(main_key(other), main_key(service)) == 0)
             add_containers(r, other, starts_first, spec);
     }
-    describe_for_viewers(r, service, spec);
+    describe_container(r, service, spec);
     if (is_sidecar(service))
         add_sidecar(r, service, starts_first, spec);
 }
@@ -485,6 +499,8 @@ static void read_service(struct stack_reader *r, struct compose_value *service, 
     if (r->project->reading == COMPOSE_AS_COMPOSE)
         set_label(spec, LABEL_STACK_READING, "compose");
     set_label(spec, STACK_LABEL, r->project->name);
+    if (strcmp(text_at(spec, "Name") + strlen(r->project->name) + 1, service->key) != 0)
+        set_label(spec, COMPOSE_KEY_LABEL, service->key);
     set_label(spec, STACK_IMAGE_LABEL, text_at(spec, STACK_CONTAINER ".Image"));
     (void)json_object_set_new(spec_at(r->stack, "After"), text_at(spec, "Name"), json_object());
     add_containers(r, service, /*starts_first=*/true, spec);
@@ -541,9 +557,9 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
     if (project->reading == COMPOSE_AS_COMPOSE)
         stack_file_relate(&r);
     if (!r.has_failed)
-        check_cycles(&r, dependencies_as_written(services), 0);
+        check_cycles(&r, dependencies_as_written(services), /*is_scoped=*/false);
     if (!r.has_failed)
-        check_cycles(&r, json_copy(spec_at(r.stack, "After")), strlen(project->name) + 1);
+        check_cycles(&r, json_copy(spec_at(r.stack, "After")), /*is_scoped=*/true);
     if (!r.has_failed)
         reader_report_unused(&r, project->root);
     if (compose_first(services) == NULL)

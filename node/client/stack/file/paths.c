@@ -12,6 +12,7 @@
  *   - Once a root has a volume, later deploys keep that volume and the root's use. Only the user
  *     can choose another use, under `paths` in x-shoal. The exception is a path that was missing at
  *     first and turns out to be a file; see has_appeared_as_file().
+ *   - A root that another project's stack has already gets that stack's volume; see paths_shared.c.
  *   - A volume follows a root that is renamed or moved; see paths_moves.c.
  *   - A new volume's name is derived from the stack's name and the path. A deploy can thus find the
  *     volume again after `stack rm`, even if the managers have forgotten the roots.
@@ -118,7 +119,7 @@ static void record_container(json_t *record, const json_t *container)
     }
 }
 
-static void read_record(json_t *record, const json_t *services)
+void paths_read_record(json_t *record, const json_t *services)
 {
     EACH_FIELD (s, services) {
         json_auto_t *sidecars = stack_get_sidecars(s.value);
@@ -208,29 +209,29 @@ static void read_binds(struct planner *p)
     }
 }
 
-/* Returns the absolute form of `path`, which an earlier deploy has recorded. The caller owns the
- * result. The first matching rule applies:
- *   - If the project still mounts the path, the result is the source of that bind mount.
- *   - A path that begins with "." is taken relative to the project directory.
- *   - An absolute path is returned unchanged.
- *   - For any other path, the result is NULL. */
-static json_t *source_of(const struct planner *p, const char *path)
+json_t *paths_absolute(const char *dir, const char *path)
 {
-    size_t len = strlen(p->dir);
+    size_t len = strlen(dir);
 
-    EACH_FIELD (b, p->binds) {
-        if (text_is(b.value, "Path", path))
-            return json_string(b.key);
-    }
     if (path[0] != '.')
         return path[0] == '/' ? json_string(path) : NULL;
     if (paths_below(path, ".") != NULL)
         path = paths_below(path, ".");
     for (; paths_below(path, "..") != NULL; path = paths_below(path, ".."))
-        while (len > 0 && p->dir[--len] != '/')
+        while (len > 0 && dir[--len] != '/')
             continue;
-    return json_sprintf("%.*s%s%s", len == 1 ? 0 : (int)len, p->dir, *path == '\0' ? "" : "/",
-                        path);
+    return json_sprintf("%.*s%s%s", len == 1 ? 0 : (int)len, dir, *path == '\0' ? "" : "/", path);
+}
+
+/* Returns owned: the absolute form of `path`, which an earlier deploy has recorded. If the project still
+ * mounts the path, that is the source of the mount. */
+static json_t *source_of(const struct planner *p, const char *path)
+{
+    EACH_FIELD (b, p->binds) {
+        if (text_is(b.value, "Path", path))
+            return json_string(b.key);
+    }
+    return paths_absolute(p->dir, path);
 }
 
 /* --- Symbolic links */
@@ -666,6 +667,26 @@ static void add_recorded_roots(struct planner *p)
     }
 }
 
+/* Without an image and with files, later deploys take such a root for data that they must not send. */
+static void add_shared_roots(struct planner *p)
+{
+    json_auto_t *shared = paths_find_shared(p->in, p->binds, p->roots);
+
+    EACH_FIELD (theirs, shared) {
+        const json_t *bind = json_object_get(p->binds, theirs.key);
+
+        (void)json_object_set_new(
+            p->roots, theirs.key,
+            json_pack("{s:o, s:s, s:O, s:O*, s:O, s:b, s:b}", "Path",
+                      bind != NULL                              ? json_string(text_at(bind, "Path"))
+                      : text_at(theirs.value, "Path")[0] == '/' ? json_string(theirs.key)
+                                                                : relative_to(p->dir, theirs.key),
+                      "Use", "data", "Volume", at(theirs.value, "Volume"), "Name",
+                      at(theirs.value, "Name"), "SharedWith", at(theirs.value, "Stack"), "HasFiles",
+                      true, "IsSentOnce", true));
+    }
+}
+
 static void list_hollows(const struct planner *p)
 {
     EACH_FIELD (outer, p->roots) {
@@ -685,8 +706,8 @@ json_t *stack_paths_decide(const struct path_planner *in)
                 *former = json_object(), *links = NULL;
     struct planner p = { in, text_at(in->stack, "Dir"), record, binds, roots, false, former };
 
-    read_record(record, in->services);
-    read_record(former, at(in->stack, "Former"));
+    paths_read_record(record, in->services);
+    paths_read_record(former, at(in->stack, "Former"));
     read_binds(&p);
     links = follow_links(&p);
     EACH_FIELD (held, record)
@@ -694,6 +715,7 @@ json_t *stack_paths_decide(const struct path_planner *in)
     if (!paths_follow_moves(in, binds, record))
         return NULL;
     add_recorded_roots(&p);
+    add_shared_roots(&p);
     EACH_FIELD (b, binds) {
         if (begins_volume(&p, b.key, b.value))
             add_root(&p, b.key, b.value, NULL);
@@ -713,6 +735,11 @@ json_t *stack_paths_describe(const json_t *root)
     const char *path = text_at(root, "Path"), *volume = text_at(root, "Volume"),
                *at_task = text_at(root, "SeenAt");
 
+    if (at(root, "SharedWith") != NULL)
+        return json_sprintf(
+            "%s is shared with stack %s, in its volume %s. Only that stack's deploys "
+            "send files there, and the services of both run on one node",
+            path, text_at(root, "SharedWith"), volume);
     if (text_is(root, "Use", "read-only"))
         return json_sprintf("%s is mounted read-only; each deploy sends your local changes", path);
     if (text_is(root, "Use", "settings"))

@@ -20,6 +20,7 @@
  *   - "Image": the image in which the cluster has the root's files, if any.
  *   - "Bytes", "HasFiles": the root's approximate size when it got its volume, and whether it had
  *     files when last sent.
+ *   - "SharedWith": the stack whose volume this deploy takes for the root.
  *   - "IsNew": true if the cluster does not have this root yet.
  *   - "SeenAt": one place where the root is mounted, as "SERVICE:TARGET". */
 #ifndef NODE_CLIENT_STACK_FILE_PATHS_H
@@ -47,7 +48,9 @@ struct path_facts {
 };
 
 struct path_planner {
-    const json_t *stack; /* the stack read from the files, with Compose semantics */
+    /* The stack read from the files, with Compose semantics. Its "OtherStacks" maps the name of each other
+     * stack to its deployed services. */
+    const json_t *stack;
     /* The stack's deployed services: name -> spec. May be NULL. */
     const json_t *services;
     /* Returns the facts about a local path. The keys of `skipped`, which may be NULL, are absolute
@@ -85,6 +88,9 @@ json_t *stack_paths_decide(const struct path_planner *p);
  * path that is stored in a volume becomes a volume mount. Each container also gets a label that
  * lists its replaced paths and the images with their files. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
+
+/* After that: records the project's folder, by which other stacks find the paths that they share with it. */
+void stack_paths_record_folder(json_t *stack, const json_t *services, const json_t *roots);
 
 /* Finds the deployed services whose writable bind mounts are about to become new volumes. Returns a
  * map from name to spec, which the caller owns. Call this before stack_paths_apply().

@@ -9,6 +9,16 @@
  * key (an absolute path, borrowed), or NULL if there is no such entry. */
 const char *paths_root_of(const json_t *roots, const char *source);
 
+/* Adds the paths that the deployed `services` have recorded to `record`, each with its "Volume" if it has one. */
+void paths_read_record(json_t *record, const json_t *services);
+
+/* Returns owned: a recorded path of a project in `dir`, made absolute. NULL: it begins with "~". */
+json_t *paths_absolute(const char *dir, const char *path);
+
+/* paths_shared.c. Returns owned: the roots of other stacks that `binds` overlap, and that this stack is to mount.
+ * `own` has its roots with a volume. All three have absolute paths as keys. */
+json_t *paths_find_shared(const struct path_planner *in, const json_t *binds, const json_t *own);
+
 /* --- paths_moves.c. `record` maps each path of an earlier deploy to its entry in LABEL_FILES, with
  * its "Volume" and its absolute "Source". */
 

@@ -147,7 +147,7 @@ json_t *reader_defined(struct stack_reader *r, const struct compose_value *v, co
 
 json_t *reader_scoped(const struct stack_reader *r, const char *key)
 {
-    return json_sprintf("%s_%s", r->project->name, key);
+    return stack_scoped_name(r->project->name, key);
 }
 
 const char *reader_path(struct stack_reader *r, const struct compose_value *v, const char *path)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/fields/json_builder.h"
+#include "base/hash.h"
 
 const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS] = {
     { "secrets", "secret", STACK_CONTAINER ".Secrets", "SecretID", "SecretName" },
@@ -97,6 +98,20 @@ int stack_normalize(const struct fields *type, json_t *spec, struct errmsg *why)
     return rc;
 }
 
+/* The end of a shortened name tells it from others with the same beginning. */
+json_t *stack_scoped_name(const char *stack, const char *key)
+{
+    json_t *whole = json_sprintf("%s_%s", stack, key), *shortened;
+    const int kept = OBJECT_NAME_LEN_MAX - (int)strlen("-01234567");
+
+    if (json_string_length(whole) <= OBJECT_NAME_LEN_MAX || strlen(stack) >= (size_t)kept)
+        return whole;
+    shortened = json_sprintf("%.*s-%08x", kept, text_at(whole, ""),
+                             (unsigned)hash_bytes(&(struct hash_seed){ 0 }, slice_of_str(key)));
+    json_decref(whole);
+    return shortened;
+}
+
 json_t *stack_containers(const json_t *spec)
 {
     json_auto_t *sidecars = stack_get_sidecars(spec);
@@ -106,7 +121,7 @@ json_t *stack_containers(const json_t *spec)
                               json_deep_copy(at(spec, STACK_CONTAINER)));
     EACH_ITEM (s, sidecars) {
         json_auto_t *name =
-            json_sprintf("%s_%s", stack_label(spec, STACK_LABEL), text_at(s.value, "Name"));
+            stack_scoped_name(stack_label(spec, STACK_LABEL), text_at(s.value, "Name"));
 
         (void)json_object_set(all, text_at(name, ""), spec_at(s.value, "ContainerSpec"));
     }

@@ -64,6 +64,9 @@ void stack_drop_autoscaled(json_t *spec);
 json_t *stack_get_sidecars(const json_t *spec);
 void stack_put_sidecars(json_t *spec, json_t *sidecars);
 
+/* Returns owned: the name that a key of the files has in the cluster. It is STACK_KEY, if that is not too long. */
+json_t *stack_scoped_name(const char *stack, const char *key);
+
 /* Returns an owned map of the spec's containers, the main one first and then the sidecars. Each key
  * is the container's service name in the stack. */
 json_t *stack_containers(const json_t *spec);

@@ -376,3 +376,39 @@ bool stack_task_may_write(const json_t *task)
             return false;
     return *text_at(task, "NodeID") != '\0';
 }
+
+static bool has_bind(const json_t *stack)
+{
+    EACH_FIELD (s, at(stack, "services")) {
+        json_auto_t *containers = stack_containers(s.value);
+
+        EACH_FIELD (c, containers) {
+            EACH_ITEM (m, at(c.value, "Mounts")) {
+                if (text_is(m.value, "Type", "bind"))
+                    return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool stack_api_add_others(struct stack_api *api, json_t *stack)
+{
+    json_auto_t *all =
+        !has_bind(stack)
+            ? json_array()
+            : stack_api_filter(api, "services", json_pack("{s:[s]}", "label", LABEL_STACK_READING));
+    json_t *others = spec_object(stack, "OtherStacks");
+
+    EACH_ITEM (s, all) {
+        json_t *spec = spec_at(s.value, "Spec");
+        const char *name = stack_label(spec, STACK_LABEL);
+
+        if (text_is(stack, "Name", name))
+            continue;
+        if (json_object_get(others, name) == NULL)
+            (void)json_object_set_new(others, name, json_object());
+        (void)json_object_set(json_object_get(others, name), text_at(spec, "Name"), spec);
+    }
+    return all != NULL;
+}

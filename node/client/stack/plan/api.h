@@ -76,6 +76,9 @@ enum stack_image_state stack_api_image_state(struct stack_api *api, const char *
 /* Creates or updates a service, whose spec refers to secrets and configs by name. */
 bool stack_api_put_service(struct stack_api *api, const json_t *spec);
 
+/* Sets "OtherStacks" in `stack`, as paths.h describes it, if it has a bind mount. */
+bool stack_api_add_others(struct stack_api *api, json_t *stack);
+
 /* The stack as the cluster has it; empty if it does not exist. */
 json_t *stack_api_fetch(struct stack_api *api, const char *name);
 

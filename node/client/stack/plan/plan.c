@@ -144,7 +144,8 @@ static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const c
         const json_t *held = stack_get(plan->current, collection, m.key);
 
         if (held == NULL && json_object_size(m.value) > 0) { /* a record has only names */
-            if (!check_free(api, collection, m.key))
+            if (stack_get(plan->wanted, "AssumedNetworks", m.key) == NULL &&
+                !check_free(api, collection, m.key))
                 return false;
             (void)json_object_set(spec_object(plan->created, collection), m.key, m.value);
             continue;

@@ -1,11 +1,41 @@
 /* Reads a file under /proc/PID. */
 #include "base/sys/proc_file.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <sched.h>
+#include <sys/socket.h>
 
+#include "base/check.h"
 #include "base/sys/file.h"
+#include "base/sys/socket.h"
 
 int proc_file_read(int64_t pid, const char *name, struct buf *out)
 {
     return file_read(AT_FDCWD, path_of("/proc/%lld/%s", (long long)pid, name).text, out);
+}
+
+/* A socket stays in the network namespace in which it was made. */
+int proc_socket_open(int64_t pid, int family)
+{
+#ifdef __linux__
+    const int own = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+    const int theirs =
+        own < 0 ? -1
+                : open(path_of("/proc/%lld/ns/net", (long long)pid).text, O_RDONLY | O_CLOEXEC);
+    int fd;
+
+    if (theirs < 0 || setns(theirs, CLONE_NEWNET) < 0) {
+        fd = -errno;
+    } else {
+        fd = socket_open(family, SOCK_STREAM);
+        CHECK(setns(own, CLONE_NEWNET) == 0);
+    }
+    fd_close(own);
+    fd_close(theirs);
+    return fd;
+#else
+    (void)pid, (void)family;
+    return -ENOSYS;
+#endif
 }

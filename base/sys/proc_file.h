@@ -12,4 +12,7 @@
  * the contents do not fit. */
 NODISCARD int proc_file_read(int64_t pid, const char *name, struct buf *out);
 
+/* Returns a stream socket in the network namespace of the process, or a negative errno value. */
+NODISCARD int proc_socket_open(int64_t pid, int family);
+
 #endif /* BASE_SYS_PROC_FILE_H */

@@ -22,6 +22,7 @@
 #include "node/client/stack/plan/convert.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/file_notes.h"
+#include "node/client/stack/plan/networks.h"
 #include "node/client/stack/plan/record.h"
 #include "node/client/stack/plan/rewind_rules.h"
 
@@ -270,7 +271,8 @@ static int run_deploy(struct invocation *in)
         return EXIT_USAGE;
     }
     wanted = stack_read_wanted(&api, &in->args, &builds, &writers);
-    is_deployed = wanted != NULL && stack_deploy(&api, wanted, &settings, &in->args);
+    is_deployed = wanted != NULL && stack_adopt_networks(&api, wanted, /*is_dry=*/false) &&
+                  stack_deploy(&api, wanted, &settings, &in->args);
     if (wanted == NULL)
         json_decref(api.logins);
     api.logins = NULL;
@@ -293,7 +295,7 @@ static int run_diff(struct invocation *in)
     if (!read_policy(&in->args, &builds.policy))
         return EXIT_USAGE;
     plan.wanted = stack_read_wanted(&api, &in->args, &builds, &writers);
-    result = plan.wanted != NULL &&
+    result = plan.wanted != NULL && stack_adopt_networks(&api, plan.wanted, /*is_dry=*/true) &&
                      stack_status_read(&api, text_at(plan.wanted, "Name"), &status) &&
                      show_plan(&api, &plan, &status, &in->args)
                  ? EXIT_OK

@@ -9,6 +9,7 @@
 #include "base/sys/file.h"
 #include "base/sys/proc_file.h"
 #include "node/client/cli/client/wait.h"
+#include "node/client/stack/import/group.h"
 
 #define COMPOSE_LABEL  "com.docker.compose."
 #define ID_MAP_MAX     (16 * KIB)
@@ -181,16 +182,17 @@ static bool add_container(struct client *docker, const json_t *listed, const jso
     return add_origins(docker, c);
 }
 
-static void add_other(const json_t *listed, json_t *project)
+static void add_other(const json_t *listed, bool moves_along, json_t *project)
 {
     (void)json_array_append_new(
         spec_array(project, "Others"),
-        json_pack("{s:s, s:{s:b}, s:O*}", "Name",
-                  str_or(text_at(json_array_get(at(listed, "Names"), 0), ""), "/?"), "State",
-                  "Running",
-                  text_is(listed, "State", "running") || text_is(listed, "State", "paused") ||
-                      text_is(listed, "State", "restarting"),
-                  "Mounts", at(listed, "Mounts")));
+        json_pack(
+            "{s:{s:O*}, s:s, s:b, s:s, s:{s:b}, s:O*}", "Config", "Labels", at(listed, "Labels"),
+            "Project", label_of(listed, "project"), "MovesAlong", moves_along, "Name",
+            str_or(text_at(json_array_get(at(listed, "Names"), 0), ""), "/?"), "State", "Running",
+            text_is(listed, "State", "running") || text_is(listed, "State", "paused") ||
+                text_is(listed, "State", "restarting"),
+            "Mounts", at(listed, "Mounts")));
 }
 
 /* Reads the container's uid_map or gid_map from /proc. The caller owns the result. Returns NULL if
@@ -239,22 +241,23 @@ static bool add_owners(const json_t *engine, json_t *project)
     return true;
 }
 
-json_t *docker_read_project(struct client *docker, const json_t *engine, const char *name)
+/* Returns owned. */
+static json_t *read_project(struct client *docker, const json_t *engine, const json_t *machine,
+                            const json_t *group, const char *name)
 {
-    json_auto_t *all = get(docker, "/containers/json?all=1");
-    json_auto_t *networks = all == NULL ? NULL : get(docker, "/networks"), *project = NULL;
+    const json_t *all = at(machine, "Containers"), *networks = at(machine, "Networks");
+    json_auto_t *project = NULL;
 
-    name = networks == NULL ? NULL : choose_project(all, name);
-    if (name == NULL)
-        return NULL;
-    project = json_pack("{s:s}", "Name", name);
+    project = json_pack("{s:s, s:O, s:O, s:o}", "Name", name, "Link", json_object_get(group, name),
+                        "Networks", networks, "Notes", import_group_notes(all, group, name));
     EACH_ITEM (c, all) {
         /* `docker compose run` makes the one-off containers. */
         const bool is_left_over = strcmp(label_of(c.value, "oneoff"), "True") == 0 &&
                                   !text_is(c.value, "State", "running");
 
         if (strcmp(label_of(c.value, "project"), name) != 0)
-            add_other(c.value, project);
+            add_other(c.value, json_object_get(group, label_of(c.value, "project")) != NULL,
+                      project);
         else if (!is_left_over && !add_container(docker, c.value, networks, project))
             return NULL;
     }
@@ -264,6 +267,32 @@ json_t *docker_read_project(struct client *docker, const json_t *engine, const c
                        "`docker compose up -d --force-recreate` with Compose 1.25 or later",
                        name);
     return NULL;
+}
+
+json_t *docker_read_projects(struct client *docker, const json_t *engine, const char *name,
+                             bool is_alone, const json_t *along)
+{
+    json_auto_t *machine = json_pack("{s:o*}", "Containers", get(docker, "/containers/json?all=1"));
+    json_auto_t *first = NULL, *group = NULL, *projects = json_array();
+    const json_t *all = at(machine, "Containers");
+    struct errmsg why = { "out of memory" };
+
+    spec_put(machine, "Networks", all == NULL ? NULL : get(docker, "/networks"));
+    name = at(machine, "Networks") == NULL ? NULL : choose_project(all, name);
+    if (name == NULL)
+        return NULL;
+    first = json_pack("{s:s}", name, "");
+    EACH_FIELD (project, along)
+        (void)json_object_set(first, project.key, project.value);
+    group = is_alone ? json_incref(first) : import_group_find(all, first, &why);
+    if (group == NULL)
+        (void)stack_report("%s", why.text);
+    EACH_FIELD (member, group) {
+        if (json_array_append_new(projects,
+                                  read_project(docker, engine, machine, group, member.key)) < 0)
+            return NULL;
+    }
+    return group == NULL ? NULL : json_incref(projects);
 }
 
 /* --- Stopping and starting */

@@ -9,7 +9,9 @@
  *                       "NetworkKeys": the keys in the files of its networks,
  *                       "ImageConfig": the settings of its image, unless that is gone,
  *                       and in each mount of a volume, "Options": those with which Docker mounts it ],
- *       "Others": [ the other containers, with "Name", "State.Running" and "Mounts" as in an inspection ],
+ *       "Link": why it moves along, as in group.h, "Notes": [ on containers that stay ], "Networks": [ all of Docker's ],
+ *       "Others": [ the other containers, with "Name", "State.Running", "Config.Labels" and "Mounts" as in an inspection,
+ *                   their "Project", and whether it "MovesAlong"; the caller adds the "Roots" of one that does ],
  *       "Owners": { "Users": uid_map, "Groups": gid_map }, only if the containers see other owners than the host }
  *
  * False or NULL: the error has been printed. */
@@ -18,9 +20,10 @@
 
 #include "node/client/stack/file/stack.h"
 
-/* Reads the Compose project `name` from Docker, or the only running project if `name` is NULL.
- * `engine` is Docker's answer to GET /info. The caller owns the result. */
-json_t *docker_read_project(struct client *docker, const json_t *engine, const char *name);
+/* Reads the Compose project `name` from Docker, or the only running project if `name` is NULL, and unless
+ * `is_alone` those that have to move with it, beginning with the group `along` (group.h). `engine` is Docker's answer to GET /info. Returns an owned array. */
+json_t *docker_read_projects(struct client *docker, const json_t *engine, const char *name,
+                             bool is_alone, const json_t *along);
 
 /* Inspects the container again, and returns Docker's answer. The caller owns it. */
 json_t *docker_inspect(struct client *docker, const json_t *container);

@@ -138,7 +138,7 @@ bool import_images(struct stack_api *api, struct client *docker, const json_t *p
     EACH_ITEM (c, at(project, "Containers")) {
         const char *key = text_at(c.value, "Service");
         json_auto_t *spec = import_container_spec(stack, key), *image = NULL;
-        json_auto_t *service = json_sprintf("%s_%s", text_at(stack, "Name"), key);
+        json_auto_t *service = stack_scoped_name(text_at(stack, "Name"), key);
 
         if (spec == NULL || json_object_get(done, key) != NULL)
             continue;

@@ -20,6 +20,7 @@
 #include "node/client/stack/import/docker.h"
 #include "node/client/stack/import/sharing.h"
 #include "node/client/stack/plan/kept.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sidecar.h"
@@ -62,7 +63,7 @@ static void note(const struct planner *p, json_t *text)
 
 static json_t *scoped(const json_t *stack, const char *key)
 {
-    return json_sprintf("%s_%s", text_at(stack, "Name"), key);
+    return stack_scoped_name(text_at(stack, "Name"), key);
 }
 
 const json_t *import_service_of(const json_t *stack, const char *key)
@@ -94,6 +95,15 @@ json_t *import_container_spec(const json_t *stack, const char *key)
     return json_deep_copy(at(service, STACK_CONTAINER));
 }
 
+static bool has_key_survive(const json_t *stack)
+{
+    EACH_FIELD (s, at(stack, "services")) {
+        if (stack_get(s.value, "Labels", LABEL_SURVIVE) == NULL)
+            return false;
+    }
+    return true;
+}
+
 static bool has_replicas(const json_t *service)
 {
     return number_at(service, "Mode.Replicated.Replicas") > 1;
@@ -101,9 +111,11 @@ static bool has_replicas(const json_t *service)
 
 static void tie_to_node(const struct planner *p, const char *key, const char *reason)
 {
-    const char *name = text_at(import_service_of(p->f->stack, key), "Name");
+    const json_t *service = import_service_of(p->f->stack, key);
+    const char *name = text_at(service, "Name");
 
-    spec_put(override_of(p, name + strlen(text_at(p->f->stack, "Name")) + 1),
+    spec_put(override_of(p, str_or(stack_label(service, COMPOSE_KEY_LABEL),
+                                   name + strlen(text_at(p->f->stack, "Name")) + 1)),
              "deploy.placement.constraints",
              json_pack("[o]", json_sprintf("node.hostname==%s", p->f->node)));
     note(p, json_sprintf("%s stays on %s, because %s", name, p->f->node, reason));
@@ -468,6 +480,10 @@ static void plan_remaining_binds(const struct planner *p, const char *service, c
 
         if (!text_is(m.value, "Type", "bind"))
             continue;
+        if (view_is_socket(source) && !p->f->survives && !has_key_survive(p->f->stack))
+            note(p, json_sprintf("%s keeps Docker's socket, which shows no container of the "
+                                 "cluster; with --survive it would show those",
+                                 service));
         leave_in_place(p, m.value, source);
         if (!host_access_is_system_path(source))
             tie_for_mount(p, service, source);
@@ -664,15 +680,6 @@ static int check_other_users(const struct planner *p)
     EACH_ITEM (text, notes)
         note(p, json_incref(text.value));
     return rc;
-}
-
-static bool has_key_survive(const json_t *stack)
-{
-    EACH_FIELD (s, at(stack, "services")) {
-        if (stack_get(s.value, "Labels", LABEL_SURVIVE) == NULL)
-            return false;
-    }
-    return true;
 }
 
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)

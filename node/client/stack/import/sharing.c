@@ -14,6 +14,15 @@ struct source {
     bool is_written;
 };
 
+static bool is_shared_afterwards(const json_t *other, const json_t *mount)
+{
+    EACH_FIELD (root, at(other, "Roots")) {
+        if (paths_below(text_at(mount, "Source"), root.key) != NULL)
+            return true;
+    }
+    return json_is_true(at(other, "MovesAlong")) && text_is(mount, "Type", "volume");
+}
+
 /* Checks whether the container `other` uses the files at s->path, which the import will copy.
  *   - If `other` is running and mounts the path or something inside it, returns ERR_CONFLICT.
  *   - If `other` has such a mount but is stopped, adds a warning to `notes`.
@@ -29,7 +38,7 @@ static int check_source(const struct source *s, const json_t *other, json_t *not
     EACH_ITEM (m, at(other, "Mounts")) {
         const char *mounted = text_at(m.value, "Source");
 
-        if (!paths_overlap(mounted, s->path) ||
+        if (!paths_overlap(mounted, s->path) || is_shared_afterwards(other, m.value) ||
             (!s->is_written && !json_is_true(at(m.value, "RW"))))
             continue;
         if (!docker_is_running(other) || paths_below(mounted, s->path) == NULL)
@@ -53,6 +62,25 @@ static int check_source(const struct source *s, const json_t *other, json_t *not
                 name, s->what);
     }
     return 0;
+}
+
+void import_find_sharers(const json_t *project, const json_t *roots, json_t *group)
+{
+    json_auto_t *ignored = json_array();
+
+    EACH_ITEM (other, at(project, "Others")) {
+        const char *name = text_at(other.value, "Project");
+
+        EACH_FIELD (root,
+                    *name == '\0' || json_is_true(at(other.value, "MovesAlong")) ? NULL : roots) {
+            const struct source s = { root.key, text_at(root.value, "Path"), true,
+                                      at(root.value, "Volume") != NULL };
+
+            if (check_source(&s, other.value, ignored, &(struct errmsg){ "" }) < 0)
+                (void)json_object_set_new(
+                    group, name, json_sprintf("%s with %s", root.key, text_at(project, "Name")));
+        }
+    }
 }
 
 int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,

@@ -15,4 +15,7 @@
 NODISCARD int import_check_sharing(const json_t *plan, const json_t *others, json_t *notes,
                                    struct errmsg *why);
 
+/* Adds to `group` (group.h) the other projects that would cause such a conflict over one of the `roots`. */
+void import_find_sharers(const json_t *project, const json_t *roots, json_t *group);
+
 #endif /* NODE_CLIENT_STACK_IMPORT_SHARING_H */

@@ -55,7 +55,7 @@ enum import_step {
     IMPORT_NOT_MOVED_OCCUPIED,
 };
 
-/* The progress of an import. To begin, zero the struct and set `shares_files`. */
+/* The progress of an import. Projects that move together take each step together. To begin, zero the struct and set `shares_files`. */
 struct import_steps {
     enum import_step step;
     bool shares_files;    /* the project and the stack can write to the same files */

@@ -84,7 +84,7 @@ static void describe_refusal(const struct client *c, char out[REFUSAL_LEN_MAX])
 
     if (c->access != VIEW_CONTROL)
         text = "the container is on another node, and this task runs on a worker; an admin can "
-               "let it control all stacks that set `survive`: give its service the label "
+               "let it control all stacks that set `survive`: in its service, set the label "
                "`" LABEL_SOCKET_CONTROL ": true`, and deploy";
     else if (c->refusal == ERR_FORBIDDEN)
         text = "this task has no access to the API any more: it was told to stop";

@@ -18,6 +18,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/sys/proc_file.h"
 #include "base/sys/process.h"
 #include "base/text/parse.h"
 #include "base/text/scan.h"
@@ -110,15 +111,30 @@ static struct path directory_of(const json_t *copy)
                                     : path_of("%.*s", (int)(strrchr(from, '/') + 1 - from), from);
 }
 
-/* Returns "DEVICE:INODE" for the source directory. The result changes if the directory is
- * unmounted, hidden by another mount, or replaced. */
+static size_t count_mounts_below(const char *path)
+{
+    char *real = realpath(path, NULL);
+    size_t count = 0;
+    struct buf table;
+
+    buf_init(&table, LIST_MAX);
+    if (real != NULL && proc_file_read(getpid(), "mountinfo", &table) == 0)
+        count = proc_count_mounts_below(buf_slice(&table), real);
+    buf_deinit(&table);
+    free(real);
+    return count;
+}
+
+/* Returns "DEVICE:INODE:MOUNTS" for the source directory. The result changes if the directory, or
+ * one below it, is unmounted or hidden by another mount, and if the directory is replaced. */
 static struct path identity_of(const json_t *copy)
 {
     struct stat st;
 
     return stat(directory_of(copy).text, &st) < 0
                ? path_of("%s", "gone")
-               : path_of("%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);
+               : path_of("%llu:%llu:%zu", (unsigned long long)st.st_dev,
+                         (unsigned long long)st.st_ino, count_mounts_below(text_at(copy, "From")));
 }
 
 bool import_files_measure(json_t *copies, const char *dir)
@@ -337,7 +353,8 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
     /* Check that the source is still the same directory. Doing so after the copy also detects an
      * unmount during the copy. */
     return text_is(copy, "Identity", identity_of(copy).text) ||
-           stack_report("cannot copy %s: %s was unmounted or replaced during the import; make sure "
+           stack_report("cannot copy %s: %s, or a folder in it, was unmounted or replaced during "
+                        "the import; make sure "
                         "that it stays mounted when the project's containers stop",
                         text_at(copy, "What"), directory_of(copy).text);
 }

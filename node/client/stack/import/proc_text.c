@@ -1,6 +1,7 @@
-/* Parses the socket tables and the UID and GID maps of /proc/PID. */
+/* Parses the socket tables, the mounts and the UID and GID maps of /proc/PID. */
 #include "node/client/stack/import/proc_text.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/text/parse.h"
@@ -97,4 +98,33 @@ uint32_t proc_id_inside(const char *map, uint32_t outside)
         if (outside >= first && outside - first < count && inside + count <= UINT32_MAX)
             return (uint32_t)(inside + (outside - first));
     return outside;
+}
+
+/* --- Mounts. The fifth word of a line is the mount point, with \040 for a space. */
+
+static bool is_below(struct slice point, const char *folder)
+{
+    for (const char *c = folder; *c != '\0'; c++) {
+        char text[5] = { *c };
+
+        if (strchr(" \t\n\\", *c) != NULL)
+            (void)snprintf(text, sizeof(text), "\\%03o", (unsigned char)*c);
+        if (!slice_strip(&point, text))
+            return false;
+    }
+    return slice_strip(&point, "/");
+}
+
+size_t proc_count_mounts_below(struct slice table, const char *folder)
+{
+    size_t count = 0;
+
+    while (table.len > 0) {
+        struct slice line = slice_cut(&table, '\n');
+
+        for (int i = 0; i < 4; i++)
+            (void)take_word(&line);
+        count += is_below(take_word(&line), folder);
+    }
+    return count;
 }

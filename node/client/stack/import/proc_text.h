@@ -18,4 +18,7 @@ bool proc_has_listener(struct slice table, bool is_udp, uint16_t port, const uin
  * uid_map or gid_map. An unmapped ID is returned unchanged. */
 uint32_t proc_id_inside(const char *map, uint32_t outside);
 
+/* Counts the mount points inside `folder`, a path without links. `table` is the text of mountinfo. */
+size_t proc_count_mounts_below(struct slice table, const char *folder);
+
 #endif /* NODE_CLIENT_STACK_IMPORT_PROC_TEXT_H */

@@ -17,6 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (proc_has_listener(slice_of(data, len), false, 80, called))
         CHECK(proc_has_listener(slice_of(data, len), false, 80, NULL));
     CHECK(proc_id_inside(map, 200033) != UINT32_MAX); /* chown takes that for "no change" */
+    CHECK(proc_count_mounts_below(slice_of(data, len), "/a b") <= len);
     free(map);
     return 0;
 }

@@ -60,11 +60,24 @@ TEST(test_ids_are_mapped_by_their_ranges)
     assert_int_equal(proc_id_inside("", 33), 33);
 }
 
+static void test_mounts_below_a_folder_are_counted(UNUSED void **state)
+{
+    const struct slice table = slice_of_str("1 0 8:1 / / rw - ext4 /dev/a rw\n"
+                                            "2 1 8:2 / /my\\040app rw - ext4 /dev/b rw\n"
+                                            "3 2 8:3 / /my\\040app/films rw - ext4 /dev/c rw\n"
+                                            "4 1 8:4 / /my\\040apps/x rw - ext4 /dev/d rw\n");
+
+    assert_int_equal(proc_count_mounts_below(table, "/my app"), 1);
+    assert_int_equal(proc_count_mounts_below(table, "/my app/films"), 0);
+    assert_int_equal(proc_count_mounts_below(table, "/my"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_socket_counts_if_other_containers_reach_it),
         cmocka_unit_test(test_ids_are_mapped_by_their_ranges),
+        cmocka_unit_test(test_mounts_below_a_folder_are_counted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -133,6 +133,10 @@ static int check_process(const struct import_pair *p, struct errmsg *why)
         if (is_set(has) && !json_equal(has, is_set(wanted) ? wanted : at(image, rows[i].of_docker)))
             return refuse(p, rows[i].key, why);
     }
+    for (size_t i = runs_command ? 2 : 0; image != NULL && i < ARRAY_LEN(rows); i++) {
+        if (is_set(at(p->spec, rows[i].of_spec)) && !is_set(at(config, rows[i].of_docker)))
+            return refuse(p, rows[i].key, why);
+    }
     return 0;
 }
 

@@ -304,8 +304,7 @@ static int copy_volume(const struct planner *p, const json_t *has, json_t *what,
 
 /* Records in the plan that an anonymous volume must be copied.
  *   - `has`: the volume's mount as Docker reports it.
- *   - `number`: the position of the volume's container in Docker's list of the service's
- *     containers, counting from 1. */
+ *   - `number`: the rank of the volume's container in its service, counting from 1. */
 static int copy_unnamed_volume(const struct planner *p, const char *key, const json_t *has,
                                const char *volume, json_int_t number)
 {
@@ -682,11 +681,32 @@ static int check_other_users(const struct planner *p)
     return rc;
 }
 
+static uint64_t compose_number(const json_t *container)
+{
+    return leading_uint(text_at(
+        json_object_get(at(container, "Config.Labels"), "com.docker.compose.container-number"),
+        ""));
+}
+
+/* Counts from 1 in the order of Compose's numbers, which may have gaps. Docker lists the newest container first. */
+static json_int_t rank_of(const json_t *containers, size_t index)
+{
+    const json_t *own = json_array_get(containers, index);
+    json_int_t rank = 1;
+
+    EACH_ITEM (c, containers)
+        rank += text_is(c.value, "Service", text_at(own, "Service")) &&
+                (compose_number(c.value) == compose_number(own)
+                     ? c.index < index
+                     : compose_number(c.value) < compose_number(own));
+    return rank;
+}
+
 json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
 {
     json_auto_t *plan = json_object(), *bound = json_deep_copy(facts->stack),
                 *moved = json_deep_copy(facts->stack), *specs = json_object(),
-                *counts = json_object(), *depths = json_object();
+                *depths = json_object();
     const struct planner p = { facts, plan, bound, moved, specs, why };
     int rc = read_specs(&p);
 
@@ -704,11 +724,10 @@ json_t *import_plan_make(const struct import_facts *facts, struct errmsg *why)
             "the project cannot be imported until the errors in its Compose files are corrected");
     EACH_ITEM (c, at(facts->project, "Containers")) {
         const char *key = text_at(c.value, "Service");
-        const json_int_t number = json_integer_value(json_object_get(counts, key)) + 1;
 
         if (rc == 0 && json_object_get(specs, key) != NULL)
-            rc = plan_container(&p, c.value, number, depths);
-        (void)json_object_set_new(counts, key, json_integer(number));
+            rc = plan_container(&p, c.value, rank_of(at(facts->project, "Containers"), c.index),
+                                depths);
     }
     return rc < 0 || check_other_users(&p) < 0 ? NULL : json_incref(plan);
 }

@@ -366,6 +366,8 @@ TEST(test_no_setting_of_a_container_is_dropped_unseen)
           { "before another text", WEB("environment: ['K=a{{ c }}']"), "", NULL,
             "K has different" } },
         { "'Config':{'User':'33'},", { "a user", WEB("user: '${OWNER:-0}'"), "", NULL, "`user`" } },
+        { "", { "a user that only the file has", WEB("user: '33'"), "", NULL, "`user`" } },
+        { "", { "or an entrypoint", WEB("entrypoint: e"), "", NULL, "`entrypoint`" } },
         { PORT, { "another port", WEB("ports: ['${PORT:-80}:80']"), "", NULL, "`ports`" } },
         { PORT, { "another protocol", WEB("ports: ['8080:80/udp']"), "", NULL, "`ports`" } },
         { PORT, { "the same port", WEB("ports: ['8080:80']"), "", PASSES } },
@@ -540,9 +542,14 @@ static json_t *plan_for(const char *file, const char *containers, bool survives,
 TEST(test_a_project_of_several_containers_is_planned_as_a_whole)
 {
 #define ON(volume) RUNS("web", WITH(VOLUME(volume, "/db")))
-#define PLAIN      RUNS("web", "")
-#define KEYS       WITH(BIND("/app/keys", "/k"))
-#define TWO        "services: {web: {image: w, volumes: ['./keys:/k']}, b: {image: b}}"
+#define NUMBERED(n, volume)                                                                    \
+    RUNS("web",                                                                                \
+         WITH(VOLUME(volume,                                                                   \
+                     "/db")) ",'Config':{'Labels':{'com.docker.compose.container-number':'" #n \
+                             "'}}")
+#define PLAIN RUNS("web", "")
+#define KEYS  WITH(BIND("/app/keys", "/k"))
+#define TWO   "services: {web: {image: w, volumes: ['./keys:/k']}, b: {image: b}}"
     static const struct {
         const char *why, *file, *containers;
         const char *path, *part; /* of the JSON at that path; no path: of the refusal */
@@ -587,6 +594,11 @@ TEST(test_a_project_of_several_containers_is_planned_as_a_whole)
           ON("a") "," ON("b"),
           "Notes",
           "at /db, but the imported service will have fewer such volumes" },
+        { .why = "Compose's numbers count, not the order of Docker's list",
+          WEB("volumes: [/db], deploy: {replicas: 2}"),
+          NUMBERED(10, "b") "," NUMBERED(9, "a"),
+          "Copies.0.Volume",
+          "-2" },
         { .why = "a service that is gone",
           WEB(""),
           RUNS("old", "") "," PLAIN,

@@ -329,12 +329,20 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
     return rc;
 }
 
+static bool is_unmounted_to_grow(const struct volume *v)
+{
+    return volume_is_unmounted(v) && volume_is_doing(v, ACTIVITY_GROWTH) &&
+           str_is_empty(v->mirror->failure) && str_is_empty(v->mirror->of_holder.error);
+}
+
 int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     if (v->state != VOLUME_BOUND)
         return errmsg_set(why, ERR_CONFLICT, "the volume is %s",
                           enum_text(&volume_state_names, (int)v->state));
     /* Without the mount, the backup would be of an empty directory. */
+    if (is_unmounted_to_grow(v))
+        return errmsg_set(why, ERR_CONFLICT, BACKUP_MET_GROWTH);
     if (volume_is_unmounted(v))
         return errmsg_set(why, ERR_CONFLICT, "it is not mounted; see `shoal volume status`");
     return check_copies(plan_get_node(p, &v->node_id), why) < 0
@@ -362,6 +370,9 @@ static void end(struct plan *p, struct volume *v, const char *error)
         copy_set_error(p, &b->error, error);
     else if (b->job->step == BACKUP_SAVING)
         note_attempt(p, b, error);
+    /* The schedule waits for the end of the growth. */
+    if (b->job->step == BACKUP_SAVING && is_unmounted_to_grow(v) && !str_is_empty(error))
+        b->next_at = MIN(b->next_at, p->now.wall);
     if (b->drop_at != 0)
         b->drop_at = p->now.wall + RESULT_KEPT_NS;
     /* The error of a failed restore is stored only in `last_job_error`, which this job is about to
@@ -669,6 +680,16 @@ static bool is_set_busy(struct plan *p, const struct volume *v)
     return false;
 }
 
+static bool must_give_way(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_backups(p, v);
+
+    for (size_t i = 0; i < g.count; i++)
+        if (is_unmounted_to_grow(plan_get_volume(p, &g.volumes[i])))
+            return true;
+    return !volume_may_begin(p->store, v, ACTIVITY_BACKUP);
+}
+
 /* Begins a scheduled backup, or records why it cannot begin, so that users see the missed
  * backup. */
 static void begin_due(struct plan *p, const struct volume *seen)
@@ -713,14 +734,17 @@ static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
 
 bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
+    bool gives_way;
+
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
-    /* Begin the scheduled backup when it is due. A backup would fail during a move or a rewind of
-     * the volume, so wait up to GIVE_WAY_NS for that activity to end. */
+    gives_way = v->backup.next_at != 0 && (v->backup.next_at <= p->now.wall
+                                               ? must_give_way(p, v)
+                                               : !volume_may_begin(p->store, v, ACTIVITY_BACKUP));
+    /* Begin the scheduled backup when it is due. A backup would fail during a move, a rewind or a
+     * growth of the volume, so wait up to GIVE_WAY_NS for that activity to end. */
     if (v->backup.job == NULL && v->backup.next_at != 0 &&
-        plan_is_due(p, v->backup.next_at +
-                           (volume_may_begin(p->store, v, ACTIVITY_BACKUP) ? 0 : GIVE_WAY_NS)) &&
-        !is_set_busy(p, v))
+        plan_is_due(p, v->backup.next_at + (gives_way ? GIVE_WAY_NS : 0)) && !is_set_busy(p, v))
         begin_due(p, v);
     return false;
 }

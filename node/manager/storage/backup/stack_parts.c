@@ -197,6 +197,18 @@ static const struct backup_job *job_of(const struct plan *p, const struct saved_
                : NULL;
 }
 
+bool parts_have_met_growth(const struct plan *p, const struct stack_saving *saving)
+{
+    for (size_t i = 0; i < saving->volumes.count; i++) {
+        const struct volume *v = volume_named(p, saving->volumes.items[i].name);
+
+        if (v != NULL && id_equal(&v->backup.last_job, &saving->volumes.items[i].job) &&
+            strcmp(str_or_empty(v->backup.last_job_error), BACKUP_MET_GROWTH) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Fails if the backup of any volume has failed. The volume's name goes at the end of the error
  * message, because backup_error_outline() expects the message to begin with the word "node". */
 static int check_results(const struct plan *p, const struct stack_saving *saving,

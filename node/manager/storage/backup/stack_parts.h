@@ -30,6 +30,8 @@ void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum 
  * replacement. */
 NODISCARD int parts_check_restores(const struct plan *p, const struct stack_saving *saving,
                                    struct errmsg *why);
+/* Whether a part has ended because its volume was unmounted to grow. */
+bool parts_have_met_growth(const struct plan *p, const struct stack_saving *saving);
 NODISCARD int parts_await_end(const struct plan *p, const struct stack_saving *saving,
                               struct errmsg *why);
 

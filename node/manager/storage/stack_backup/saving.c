@@ -11,7 +11,8 @@
  *
  * Invariants:
  *   - A backup captures the volumes and the specs at one instant. If a deploy changes the stack
- *     while the backup is preparing or freezing, the backup starts again.
+ *     while the backup is preparing or freezing, the backup starts again. It also does if a volume is
+ *     unmounted to grow before it is saved.
  *   - Only one stack at a time is in the freezing phase. A node handles one freeze at a time, so
  *     two stacks could otherwise each wait for a node that the other occupies.
  *   - A backup is complete only once it is in the catalog.
@@ -145,6 +146,12 @@ static int await_phase(struct backup_pass *b, struct plan *p, struct errmsg *why
 {
     if (parts_check_restores(p, &b->st.backups.saving, why) < 0)
         return ERR_CONFLICT;
+    if (parts_have_met_growth(p, &b->st.backups.saving)) {
+        const int rc = saving_drop_content(b->a, &b->st.backups.saving);
+
+        begin(b, b->st.backups.saving.is_asked);
+        return rc;
+    }
     switch (b->st.backups.saving.phase) {
     case SAVING_WAITING:
         return await_volumes(b, p, why);

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/admission/impl.h"
 #include "node/manager/explain/impl.h"
 #include "node/manager/images/image_sources.h"
 #include "node/manager/operations/operations.h"
@@ -12,6 +13,7 @@
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/requests.h"
 #include "node/manager/storage/stack_backup/life.h"
+#include "node/manager/storage/volumes/impl.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_stack_backups.h"
 
@@ -116,6 +118,25 @@ TEST(test_a_volume_that_fails_ends_the_whole_backup_which_is_repeated_later)
     wait_minutes(5);
     assert_int_equal(site.recorded, 2);
     assert_finding(NULL);
+}
+
+TEST(test_a_backup_that_a_growth_has_interrupted_begins_again_under_its_number)
+{
+    struct admit *a;
+    struct volume *v;
+    struct plan p;
+
+    site.stops_before[1] = BARRIER_READY;
+    back_up();
+    admit_plan_begin(a = world_admit(&site.w), &p);
+    v = plan_edit_volume(&p, &claim_of(&site.w, "s_b")->id);
+    v->backup.last_job = v->backup.job->id;
+    assert_int_equal(str_set(&v->backup.last_job_error, BACKUP_MET_GROWTH), 0);
+    backup_drop_job(v);
+    assert_int_equal(world_apply(&site.w, admit_plan_end(a, &p, 0)), 0);
+    site.stops_before[1] = BARRIER_NONE;
+    site_run(10);
+    assert_operation("stack-backup:s:2", OUTCOME_DONE);
 }
 
 TEST(test_a_backup_that_fails_beside_a_deploy_is_repeated_once_right_after_it)
@@ -657,6 +678,7 @@ int main(void)
         CASE(test_the_schedule_makes_one_backup_each_time),
         CASE(test_no_node_passes_a_barrier_before_all_have_reached_it),
         CASE(test_a_volume_that_fails_ends_the_whole_backup_which_is_repeated_later),
+        CASE(test_a_backup_that_a_growth_has_interrupted_begins_again_under_its_number),
         CASE(test_a_backup_that_fails_beside_a_deploy_is_repeated_once_right_after_it),
         CASE(test_a_backup_that_fails_while_a_deploy_protects_is_repeated_once_after_that),
         CASE(test_a_backup_that_the_catalog_lacks_does_not_count),

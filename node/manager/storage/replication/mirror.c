@@ -27,6 +27,7 @@
 #include "node/manager/storage/replication/mirror.h"
 
 #define COMPARE_EVERY_NS (INT64_C(7) * 24 * 3600 * (int64_t)NS_PER_S)
+#define TURN_CHECK_NS    (60 * (int64_t)NS_PER_S)
 
 /* --- Requests */
 
@@ -506,6 +507,38 @@ static void follow_write_mode(struct plan *p, struct volume *v)
     v->mirror->cannot_sync_writes = v->mirror->syncs_writes && !volume_changes_online(p, v);
 }
 
+/* Whether both copies are being read, for a comparison or to fill the mirror. */
+static bool is_read_through(const struct volume_mirror *m)
+{
+    return m->of_holder.is_connected && m->of_mirror.has_checksums &&
+           (m->is_comparing || !m->set.is_in_sync);
+}
+
+static bool has_copy_on(const struct volume_mirror *m, const struct id *node)
+{
+    return id_equal(&m->set.holder.node_id, node) || id_equal(&m->set.mirror.node_id, node);
+}
+
+/* A weekly comparison needs two nodes at once, so it is queued here and not on a node. */
+static bool has_turn_to_compare(struct plan *p, const struct volume *v)
+{
+    const struct mirror_set *own = &v->mirror->set;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *other = plan_get_volume(p, &stored->id);
+
+        if (!id_equal(&stored->id, &v->id) && volume_is_mirrored(other) &&
+            is_read_through(other->mirror) &&
+            (has_copy_on(other->mirror, &own->holder.node_id) ||
+             has_copy_on(other->mirror, &own->mirror.node_id))) {
+            plan_wake_at(p, p->now.wall + TURN_CHECK_NS);
+            return false;
+        }
+    }
+    return true;
+}
+
 void mirror_reconcile(struct plan *p, const struct id *volume)
 {
     struct volume *v =
@@ -563,5 +596,6 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         m->alone_since = 0;
     else if (m->alone_since == 0)
         m->alone_since = p->now.wall;
-    m->is_comparing = m->is_verifying || plan_is_due(p, m->compared_at + COMPARE_EVERY_NS);
+    m->is_comparing = m->is_verifying || (plan_is_due(p, m->compared_at + COMPARE_EVERY_NS) &&
+                                          (m->is_comparing || has_turn_to_compare(p, v)));
 }

@@ -6,6 +6,8 @@
 
 /* --- Phases */
 
+#define DUE_BESIDE "v2=v1 v2.name=v2 v1.compared_at=-168h "
+
 static void reconcile(struct plan *p)
 {
     mirror_reconcile(p, (struct id[]){ sketch_id("v1") });
@@ -18,6 +20,18 @@ TEST(test_a_pass_takes_the_next_step_and_no_other)
         { "a comparison is due after a week", "v1.compared_at=-168h", "v1.is_comparing" },
         { "not before", "v1.compared_at=-167h59m59s .is_comparing", "v1.is_comparing=" },
         { "a user asks for one", "v1.is_verifying", "v1.is_comparing" },
+        { "it waits for another on its nodes", DUE_BESIDE "v2.is_comparing", "" },
+        { "or on one of them", DUE_BESIDE "v2.is_comparing h3 v2.set.holder.node_id=h3", "" },
+        { "not on other nodes",
+          DUE_BESIDE "v2.is_comparing h3 h4 v2.set.holder.node_id=h3 v2.set.mirror.node_id=h4",
+          "v1.is_comparing" },
+        { "nor for one that cannot advance",
+          DUE_BESIDE "v2.is_comparing v2.of_holder.is_connected=", "v1.is_comparing" },
+        { "it waits for a mirror that is being filled", DUE_BESIDE "v2.set.is_in_sync=", "" },
+        { "not for a volume at rest", DUE_BESIDE, "v1.is_comparing" },
+        { "one that has begun goes on", DUE_BESIDE "v2.is_comparing v1.is_comparing", "" },
+        { "a user's does not wait", DUE_BESIDE "v2.is_comparing v1.is_verifying",
+          "v1.is_comparing" },
         { "the holder is alone from now", "v1.set.is_in_sync=", "v1.alone_since=+0s" },
         { "and stays so", ALONE, "" },
         { "until the mirror is back", "v1.alone_since=-1m", "v1.alone_since=" },

@@ -390,6 +390,26 @@ int process_run_until_idle(const char *const argv[], const char *const *variable
 
 #ifdef __linux__
 
+static uint64_t io_counter(pid_t pid, const char *key)
+{
+    char text[512];
+    const char *line = file_read_text(path_of("/proc/%d/io", (int)pid).text, text, sizeof(text)) < 0
+                           ? NULL
+                           : strstr(text, key);
+
+    return line == NULL ? 0 : leading_uint(line + strlen(key));
+}
+
+uint64_t process_bytes_read(pid_t pid)
+{
+    return io_counter(pid, "rchar: ");
+}
+
+uint64_t process_bytes_written(pid_t pid)
+{
+    return io_counter(pid, "wchar: ");
+}
+
 int process_open_child(pid_t pid)
 {
     long fd = syscall(SYS_pidfd_open, pid, 0);

@@ -99,6 +99,10 @@ void process_close_from(int fd);
  * name that is never reused during one boot.  -ESRCH */
 NODISCARD int process_start_ticks(pid_t pid, uint64_t *out);
 
+/* The bytes that a process has read, or written, in any file or socket. 0 if the kernel does not count them. */
+uint64_t process_bytes_read(pid_t pid);
+uint64_t process_bytes_written(pid_t pid);
+
 /* A descriptor of a child that has not been reaped. */
 NODISCARD int process_open_child(pid_t pid);
 

@@ -22,6 +22,7 @@ struct background_job {
     atomic_bool is_cancelled; /* set by the loop; `run` looks at it now and then */
     /* Set by a job that copies, for the loop to read. A total of 0 is not known. */
     _Atomic uint64_t bytes_done, bytes_total;
+    atomic_bool is_queued; /* the same: it has waited a while for other work to end */
 
     uv_thread_t thread;
     uv_async_t wake;

@@ -19,4 +19,5 @@ shoal_library(node_task_tokens DIR task_tokens USES base base_sys runtime_host r
   LIBS PkgConfig::UV)
 shoal_library(node_storage DIR storage FOLDERS replication transfer rewind backup USES base base_sys base_threads
   runtime_host runtime_volume runtime node_object node_space node_peer mirror mirror_protocol runtime_copy runtime_spec
-  node_translate node_agent LIBS PkgConfig::UV PkgConfig::SECCOMP PURE_FILES backup/restic_output.c pace.c)
+  node_translate node_agent LIBS PkgConfig::UV PkgConfig::SECCOMP PURE_FILES backup/restic_output.c pace.c
+  queue_rules.c)

@@ -76,9 +76,11 @@ int job_open_repository(struct catalog_job *j, const char *name, struct restic *
     const struct backup_settings place = { .repository = r->repository,
                                            .credentials = unconst("of the repository"),
                                            .host_key = r->host_key };
+    const int rc = restic_open(out, &j->bg, &place, name, j->disk_dir.text,
+                               bytes_slice(&r->password), bytes_slice(&r->credentials));
 
-    return restic_open(out, &j->bg, &place, name, j->disk_dir.text, bytes_slice(&r->password),
-                       bytes_slice(&r->credentials));
+    out->since = 0; /* it completes a backup, so it goes before the uploads of other stacks */
+    return rc;
 }
 
 int job_list(struct catalog_job *j, struct backup_history *h)

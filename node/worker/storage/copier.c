@@ -198,6 +198,7 @@ static void measure_pace(struct copy *c)
         done = written != 0 ? written : c->job.bytes_done;
     }
     pace_measure(&c->meter, done, total, uv_hrtime(), &c->report.pace);
+    c->report.is_queued = c->is_busy && c->job.is_queued;
 }
 
 bool copier_holds_mirrored(struct copier *c)
@@ -255,6 +256,7 @@ static void on_command_done(struct background_job *bg, int err)
     } else {
         c->report.has_ended = true;
         c->report.pace = (struct copy_pace){ 0 };
+        c->report.is_queued = false;
         c->report.taken_at = c->taken_at;
         c->report.needed_size = c->needed_size;
         c->report.lacks_copy = c->lacks_copy;

@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "node/manager/storage/backup/stack_parts.h"
+#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/volumes/impl.h"
 
 int part_check_target(struct plan *p, const char *volume, const char *stack, struct errmsg *why)
@@ -144,6 +145,8 @@ int part_await_fetch(struct plan *p, struct stack *st, const struct stack_conten
         errmsg_set(why, 0, "%s",
                    backup_error_outline(str_or(v->backup.job->obstacle, v->backup.job->complaint),
                                         outline));
+        if (why->text[0] == '\0')
+            *why = pace_text(copying_pace(v, p->now.wall));
         return str_is_empty(v->backup.job->obstacle) &&
                        check_copies(plan_get_node(p, &part->node_id), why) == 0
                    ? 0

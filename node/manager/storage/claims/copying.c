@@ -5,6 +5,7 @@
 
 /* A node measures every few seconds. After this long without news, it or its command is gone. */
 #define OUTDATED_NS (10 * (int64_t)NS_PER_S)
+#define QUEUED_NS   (2 * (int64_t)NS_PER_S)
 #define LEFT_MAX_S  (UINT64_C(10000) * 3600)
 
 const struct copy_pace *copying_pace(const struct volume *v, wall_ns now)
@@ -21,14 +22,17 @@ void copying_reported(struct plan *p, const struct id *volume, const struct copy
                              seen->copying.action == r->command.action;
     const bool is_news = is_recorded ? !fields_equal(&copy_pace_type, &seen->copying.pace, &r->pace)
                                      : r->pace.rate != 0 && copying_pace(seen, p->now.wall) == NULL;
-    struct volume *v = is_news ? plan_edit_volume(p, volume) : NULL;
+    /* Of the work that a node queues, only a first copy has a time limit. */
+    const bool awaits_turn = r->is_queued && r->command.action == COPY_MIRROR &&
+                             p->now.wall - QUEUED_NS >= seen->copying.advanced_at;
+    struct volume *v = is_news || awaits_turn ? plan_edit_volume(p, volume) : NULL;
 
     if (v == NULL)
         return;
     v->copying.copy_id = r->command.copy_id;
     v->copying.action = r->command.action;
     v->copying.pace = r->pace;
-    if (r->pace.rate != 0)
+    if (r->pace.rate != 0 || awaits_turn)
         v->copying.advanced_at = p->now.wall;
 }
 

@@ -2,7 +2,7 @@
  * words. Pure.
  *
  * A time limit on work that includes a copy counts from `copying.advanced_at`, so none ends a copy that
- * advances. */
+ * advances, or that waits in its node's queue. */
 #ifndef NODE_MANAGER_STORAGE_CLAIMS_COPYING_H
 #define NODE_MANAGER_STORAGE_CLAIMS_COPYING_H
 

@@ -125,7 +125,9 @@ static bool is_part_of(enum copy_action action, enum operation_kind kind)
         return action == COPY_MIRROR || replaces_files;
     if (kind == OPERATION_STANDBY)
         return action == COPY_SEND_FROZEN;
-    return kind == OPERATION_RESTORE && replaces_files;
+    if (kind == OPERATION_BACKUP)
+        return action == COPY_SAVE;
+    return kind == OPERATION_RESTORE && (replaces_files || action == COPY_FETCH);
 }
 
 static int add_pace(const struct operation_view *w, const struct volume *v, struct operation *op)

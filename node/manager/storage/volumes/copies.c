@@ -271,6 +271,9 @@ static void note_complaint(struct plan *p, const struct volume *seen, const stru
 
     if (!r->has_ended && !str_is_empty(r->complaint))
         errmsg_set(&text, 0, "node %.64s: restic tries again: %.500s", node_name(n), r->complaint);
+    else if (!r->has_ended && r->is_queued)
+        errmsg_set(&text, 0, "waiting for other backups, restores or copies on node %.64s",
+                   node_name(n));
     if (seen->backup.job != NULL &&
         strcmp(str_or_empty(seen->backup.job->complaint), text.text) != 0 &&
         (v = plan_edit_volume(p, &seen->id)) != NULL)

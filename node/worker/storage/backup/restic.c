@@ -21,6 +21,7 @@
 #include "node/shared/object/text/s3_credentials.h"
 #include "node/shared/object/volume_copy.h"
 #include "node/worker/storage/data_dir.h"
+#include "node/worker/storage/queue.h"
 #include "node/worker/storage/reserve.h"
 #include "node/worker/storage/transfer/holes.h"
 
@@ -141,6 +142,17 @@ static struct path repository_of(const char *place, const char *volume)
     return joined;
 }
 
+/* Returns HOST[:PORT] of a valid place. A directory stands for itself, since it may be a share. */
+static struct slice host_of(const char *place, enum repository_kind kind)
+{
+    const char *host;
+
+    if (kind == REPOSITORY_DIRECTORY)
+        return slice_of_str(place);
+    host = kind == REPOSITORY_SFTP ? strchr(place, '@') + 1 : strstr(place, "//") + 2;
+    return slice_of(host, strcspn(host, "/"));
+}
+
 int restic_open(struct restic *r, struct background_job *bg, const struct backup_settings *s,
                 const char *volume, const char *dir, struct slice password,
                 struct slice credentials)
@@ -149,6 +161,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
 
     *r = (struct restic){ .job = bg,
                           .dir = dir,
+                          .since = uv_hrtime(),
                           .repository = repository_of(s->repository, volume),
                           .password_fd = -1,
                           .former_password_fd = -1,
@@ -157,6 +170,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
     rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
     if (rc < 0)
         return rc;
+    r->host = host_of(s->repository, r->kind);
     r->credentials_fd = credentials_file(r, str_or_empty(s->credentials), credentials);
     rc = open_passwords(r, password);
     rc = MIN(rc, MIN(r->credentials_fd, r->host_key_fd));
@@ -331,6 +345,14 @@ static bool has_said_enough(const struct run *run, mono_ns elapsed)
            (strcmp(run->args[0], "check") == 0 && run->errors.damage.is_index_wrong);
 }
 
+static void count_bytes(const struct run *run, pid_t pid)
+{
+    if (strcmp(run->args[0], "backup") == 0)
+        run->restic->job->bytes_done = process_bytes_read(pid);
+    else if (strcmp(run->args[0], "restore") == 0)
+        run->restic->job->bytes_done = process_bytes_written(pid);
+}
+
 static int await(struct run *run, pid_t pid, int *status)
 {
     const struct restic *r = run->restic;
@@ -347,11 +369,13 @@ static int await(struct run *run, pid_t pid, int *status)
         else if (process_wait_fd(pidfd, (uint64_t)wait_ms) != -ETIMEDOUT)
             break;
         read_errors(run);
+        count_bytes(run, pid);
         run->was_stopped = has_said_enough(run, uv_hrtime() - began);
         if (!run->was_stopped && uv_hrtime() >= run->tell_at)
             tell(run, restic_output_complaint(&run->errors, uv_hrtime()));
     }
     fd_close(pidfd);
+    r->job->bytes_done = 0;
     (void)kill(pid, has_room ? SIGINT : SIGKILL); /* not yet reaped */
     rc = process_wait(pid, EXIT_WAIT_MS, status);
     tell(run, "");
@@ -415,22 +439,46 @@ static int explain(struct run *run, int status)
                       str_or(words, "restic was killed"));
 }
 
+static enum queue_kind kind_of(const char *command)
+{
+    static const char *const long_ones[] = { "backup", "check", "prune", "rebuild-index",
+                                             "repair" };
+
+    for (size_t i = 0; i < ARRAY_LEN(long_ones); i++)
+        if (strcmp(command, long_ones[i]) == 0)
+            return QUEUE_BACKUP;
+    return strcmp(command, "restore") == 0 ? QUEUE_RESTORE : QUEUE_BRIEF;
+}
+
+/* A turn lasts for one run, because between two runs a job may wait for the other jobs of its set. */
+static int run_in_turn(struct run *run, int output_fd, int *status)
+{
+    const struct restic *r = run->restic;
+    struct queue_turn turn = { .kind = kind_of(run->args[0]), .host = r->host, .since = r->since };
+    pid_t pid = 0;
+    int rc;
+
+    r->job->bytes_done = r->job->bytes_total = 0;
+    if ((rc = queue_await(r->job, &turn)) < 0)
+        return rc;
+    rc = spawn(r, run->args, run->min_free != NULL, output_fd, run->errors_fd, &pid);
+    if (rc == 0)
+        rc = await(run, pid, status);
+    queue_leave(&turn);
+    return rc;
+}
+
 static int perform_once(struct run *run, struct buf *output)
 {
     const struct restic *r = run->restic;
     int output_fd = output == NULL ? -1 : memory_file("", slice_of("", 0)), status = 0, rc;
-    pid_t pid = 0;
 
     run->errors_fd = memory_file("", slice_of("", 0));
     rc = MIN(run->errors_fd, output == NULL ? 0 : output_fd);
     if (rc >= 0 && fcntl(run->errors_fd, F_SETFL, O_APPEND) < 0) /* ssh opens it too */
         rc = err_errno();
     if (rc >= 0)
-        rc = r->job->is_cancelled
-                 ? -ECANCELED
-                 : spawn(r, run->args, run->min_free != NULL, output_fd, run->errors_fd, &pid);
-    if (rc == 0)
-        rc = await(run, pid, &status);
+        rc = run_in_turn(run, output_fd, &status);
     if (rc == 0 && status == 0 && output != NULL)
         rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
     if (rc == 0 && !run->was_stopped)

@@ -1,7 +1,7 @@
 /* node/worker/storage/backup/restic.h - Runs restic on the repository of one volume: docs/decisions/restic.md. Blocks.
  *
  * Secrets are files in memory, which restic and ssh open through /proc. The file with the keys for S3 is
- * written here, and is never the user's. */
+ * written here, and is never the user's. Each run of restic waits for its turn in queue.h. */
 #ifndef NODE_WORKER_STORAGE_BACKUP_RESTIC_H
 #define NODE_WORKER_STORAGE_BACKUP_RESTIC_H
 
@@ -20,6 +20,8 @@ struct restic {
     struct path repository;
     enum repository_kind kind;
     struct slice server;
+    struct slice host; /* as the queue counts its connections */
+    mono_ns since;     /* the queue prefers the older job */
     int password_fd, credentials_fd, host_key_fd;
     /* Before 0.16, restic got a password in UTF-16 with one more byte, and so read another one.
      * This file has that form, which is tried second. -1 for other passwords. */

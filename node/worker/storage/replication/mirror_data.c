@@ -27,6 +27,7 @@
 #include "mirror/point_files.h"
 #include "node/shared/object/takeover.h"
 #include "node/worker/storage/data_dir.h"
+#include "node/worker/storage/queue.h"
 #include "node/worker/storage/replication/image_size.h"
 #include "node/worker/storage/replication/mirror.h"
 #include "node/worker/storage/reserve.h"
@@ -380,6 +381,18 @@ static int make_empty_image(struct copy *c)
     return rc < 0 ? rc : mirror_allocate(c, command->mirror->set.size);
 }
 
+static int precopy_in_turn(struct copy *c)
+{
+    struct queue_turn turn = { .kind = QUEUE_FIRST_COPY, .since = uv_hrtime() };
+    int rc = queue_await(&c->job, &turn);
+
+    if (rc < 0)
+        return rc;
+    rc = transfer(c, precopy_in);
+    queue_leave(&turn);
+    return rc;
+}
+
 /* Whatever can be refused is refused here, before any task stops. */
 static int precopy(struct copy *c)
 {
@@ -391,7 +404,7 @@ static int precopy(struct copy *c)
     if (rc == 0)
         rc = format(c);
     if (rc == 0)
-        rc = transfer(c, precopy_in);
+        rc = precopy_in_turn(c);
     c->is_precopied = rc == 0 && !c->job.is_cancelled;
     return rc;
 }

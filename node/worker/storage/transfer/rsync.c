@@ -105,18 +105,6 @@ static int confine(const char *dir, const char *other, struct errmsg *f)
     return rc;
 }
 
-/* The first of rsync's processes is the one that reads the files. Returns 0 if the kernel does not count. */
-static uint64_t bytes_read_by(pid_t pid)
-{
-    static const char key[] = "rchar: ";
-    char text[512];
-
-    return file_read_text(path_of("/proc/%d/io", (int)pid).text, text, sizeof(text)) >= 0 &&
-                   strncmp(text, key, strlen(key)) == 0
-               ? leading_uint(text + strlen(key))
-               : 0;
-}
-
 /* Counts rsync's bytes and collects the beginning of its output, until it exits or the job is cancelled.
  * Returns false if the target's disk has reached its reserve of free space. */
 static bool watch(struct background_job *bg, struct target to, pid_t pid, int pidfd, int output_fd,
@@ -135,7 +123,7 @@ static bool watch(struct background_job *bg, struct target to, pid_t pid, int pi
         if (wait_ms == 0)
             return false;
         if (clock_mono() >= count_at) {
-            bg->bytes_done = bytes_read_by(pid);
+            bg->bytes_done = process_bytes_read(pid); /* the first process reads the files */
             count_at = clock_mono() + COUNT_EVERY_NS;
         }
         if (poll(fds, ARRAY_LEN(fds), wait_ms) <= 0)

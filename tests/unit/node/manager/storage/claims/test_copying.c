@@ -1,6 +1,7 @@
 /* A long copy tells how far it is, and no time limit ends it while it advances. */
 #include <string.h>
 
+#include "node/manager/admission/impl.h"
 #include "node/manager/operations/operations.h"
 #include "node/manager/storage/claims/copying.h"
 #include "tests/support/unit.h"
@@ -111,6 +112,25 @@ TEST(test_a_repeated_pace_costs_no_log_entry)
     world_deinit(&l.w);
 }
 
+TEST(test_a_first_copy_that_waits_for_its_turn_does_not_stand_still)
+{
+    struct copy_report r = { .command.action = COPY_MIRROR };
+    struct plan p;
+    struct id id;
+
+    lab_init(&l);
+    id = claim_of(&l.w, "a")->id;
+    admit_plan_begin(world_admit(&l.w), &p);
+    copying_reported(&p, &id, &r);
+    assert_int_equal(plan_get_volume(&p, &id)->copying.advanced_at, 0);
+    r.is_queued = true;
+    copying_reported(&p, &id, &r);
+    assert_int_equal(plan_get_volume(&p, &id)->copying.advanced_at, p.now.wall);
+    assert_null(copying_pace(plan_get_volume(&p, &id), p.now.wall));
+    plan_deinit(&p);
+    world_deinit(&l.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -118,6 +138,7 @@ int main(void)
         cmocka_unit_test(test_the_last_pass_of_a_move_ends_only_when_it_stands_still),
         cmocka_unit_test(test_an_operation_shows_the_pace_until_its_node_falls_silent),
         cmocka_unit_test(test_a_repeated_pace_costs_no_log_entry),
+        cmocka_unit_test(test_a_first_copy_that_waits_for_its_turn_does_not_stand_still),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

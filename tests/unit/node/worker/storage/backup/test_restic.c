@@ -77,11 +77,64 @@ TEST(test_a_backup_can_have_a_tag_for_each_volume_of_the_largest_set)
     assert_int_equal(rc, 0);
 }
 
+struct visitor {
+    struct background_job job;
+    struct path place;
+    const char *dir;
+    uv_thread_t thread;
+    int result;
+};
+
+static void back_up(void *visitor)
+{
+    struct visitor *v = visitor;
+    char none[] = "";
+    struct restic r;
+
+    v->result = restic_open(
+        &r, &v->job, &(struct backup_settings){ .repository = v->place.text, .host_key = none },
+        "data", v->dir, slice_of_str("word"), slice_of_str(""));
+    if (v->result == 0)
+        v->result = RESTIC(&r, "backup", "data");
+    restic_close(&r);
+}
+
+/* The accounts differ, and the host is the same. The script reads 1 MB, and runs until it is ended. */
+TEST(test_a_third_upload_to_a_host_waits_and_the_others_count_their_bytes)
+{
+    static const char text[] = "#!/bin/sh\nhead -c 1000000 /dev/zero >/dev/null\nexec sleep 600\n";
+    char dir[] = "/tmp/shoal-restic.XXXXXX";
+    struct visitor all[3] = { 0 };
+
+    assert_non_null(mkdtemp(dir));
+    assert_int_equal(file_replace_in(dir, "restic", slice_of_str(text), 0700, FILE_SYNCED), 0);
+    assert_int_equal(setenv("PATH", path_of("%s:/usr/bin:/bin", dir).text, 1), 0);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        all[i].place = path_of("sftp://user%zu@store.invalid//b", i);
+        all[i].dir = dir;
+        assert_int_equal(uv_thread_create(&all[i].thread, back_up, &all[i]), 0);
+        while (all[i].job.bytes_done < 1000000 && !all[i].job.is_queued)
+            uv_sleep(1);
+        assert_int_equal(all[i].job.is_queued, i == 2);
+    }
+    all[0].job.is_cancelled = true;
+    while (all[2].job.bytes_done < 1000000)
+        uv_sleep(1);
+    assert_false(all[2].job.is_queued);
+    for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+        all[i].job.is_cancelled = true;
+        assert_int_equal(uv_thread_join(&all[i].thread), 0);
+    }
+    assert_int_equal(unlink(path_of("%s/restic", dir).text), 0);
+    assert_int_equal(rmdir(dir), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_failure_of_s3_names_the_proxy_that_may_have_caused_it),
         cmocka_unit_test(test_a_backup_can_have_a_tag_for_each_volume_of_the_largest_set),
+        cmocka_unit_test(test_a_third_upload_to_a_host_waits_and_the_others_count_their_bytes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -252,6 +252,19 @@ int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *ou
     return read_at(m->image_fd, offset, out, len);
 }
 
+size_t mirror_image_unwritten_len(const struct mirror_image *m, uint64_t offset, size_t len)
+{
+    const off_t data = lseek(m->image_fd, (off_t)offset, SEEK_DATA);
+    struct stat st;
+
+    if (data >= 0)
+        return (size_t)MIN((uint64_t)data - offset, (uint64_t)len);
+    /* ENXIO also answers for a file that has been cut short, which is damage. */
+    return errno == ENXIO && fstat(m->image_fd, &st) == 0 && (uint64_t)st.st_size >= offset + len
+               ? len
+               : 0;
+}
+
 int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data)
 {
     return write_at(m->image_fd, offset, data);

@@ -95,6 +95,10 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 
+/* Returns how many of the `len` bytes from `offset` on are a hole, or allocated and never written.
+ * Returns 0 if the file system cannot tell. */
+size_t mirror_image_unwritten_len(const struct mirror_image *m, uint64_t offset, size_t len);
+
 /* These functions do blocking I/O on the files of a volume copy. They implement the I/O callbacks
  * of the mirroring protocol; see struct replica_io. */
 NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,

@@ -67,12 +67,14 @@ static bool is_save(const struct disk_request *q)
 
 /* --- Threads */
 
-static int read_now(const struct disk_request *q)
+static int read_now(struct disk_request *q)
 {
     const int rc = q->data == NULL ? 0 : mirror_image_read(disk.image, q->offset, q->data, q->len);
 
     mirror_image_uncache(disk.image, q->offset, q->len);
     mirror_image_cache_checksums(disk.image, q->offset, q->len);
+    if (q->measures_unwritten)
+        q->unwritten_len = mirror_image_unwritten_len(disk.image, q->offset, q->len);
     return rc;
 }
 
@@ -91,7 +93,7 @@ static int write_now(const struct disk_request *q)
     return rc == 0 && q->is_durable ? sync_now(/*with_checksums=*/false) : rc;
 }
 
-static int perform(const struct disk_request *q)
+static int perform(struct disk_request *q)
 {
     switch (q->verb) {
     case VERB_READ:

@@ -8,6 +8,9 @@
  *     catching up         the extents that either replica has marked, when a connection begins; for a spare, all
  *     a full comparison   all extents, when the managers ask
  *
+ * Catching up passes over the extents that are blank on both replicas. A full comparison looks for damage, which stored
+ * zeros can have too. So it passes over a blank extent only if it is also unwritten: neither disk has ever stored it.
+ *
  * A full comparison compares an extent a second time after it has sent blocks of it, and after both disks
  * have flushed them. Only the blocks that are equal then count as mended.
  *
@@ -74,11 +77,15 @@ void compare_abandon(struct replica *r, struct session *s)
     for (size_t i = 0; i < c->count; i++)
         load_release(r, &c->window[i].load);
     load_release(r, &c->checksums_load);
+    load_release(r, &c->unwritten_load);
 }
 
 /* Ends a full comparison once the extents that are under way are done. */
-void compare_end_early(struct session *s)
+void compare_end_early(struct replica *r, struct session *s)
 {
+    load_release(r, &s->comparison.checksums_load);
+    load_release(r, &s->comparison.unwritten_load);
+    s->comparison.end = s->comparison.next;
     s->comparison.remaining = s->comparison.count;
     s->comparison.is_full = false;
 }
@@ -234,6 +241,11 @@ static bool receive_differences(struct replica *r, struct session *s, const stru
 
 /* --- The window */
 
+static bool is_leisurely(const struct replica *r, const struct session *s)
+{
+    return s->comparison.is_full && !r->is_comparison_urgent;
+}
+
 static void skip_extents(struct replica *r, struct session *s, uint64_t count)
 {
     struct comparison *c = &s->comparison;
@@ -251,7 +263,10 @@ bool compare_receive(struct replica *r, struct session *s, const struct message 
     if (m->kind != MESSAGE_BLANK || c->blank_run == 0 || m->at != c->next ||
         m->value > c->blank_run)
         return false;
-    skip_extents(r, s, m->value);
+    if (c->next < c->end) /* else it has ended early */
+        skip_extents(r, s, m->value);
+    if (m->value > 0 && is_leisurely(r, s))
+        c->continue_at = r->now + EXTENT_PAUSE_NS;
     c->is_peer_written = m->value < c->blank_run && is_to_compare(r, s, c->next);
     c->blank_run = 0;
     return true;
@@ -264,25 +279,24 @@ static bool ask_about_blanks(struct replica *r, struct session *s)
 {
     struct comparison *c = &s->comparison;
     const uint64_t offset = c->next * extent_len(r), most = MIN(c->end - c->next, BLANK_RUN_MAX);
+    size_t len = most * extent_len(r);
 
-    if (c->is_full || c->is_peer_written || s->protocol < 2)
+    if (c->is_peer_written || s->protocol < 2)
         return false;
     if (!load_checksums(r, POOL_BACKGROUND, &c->checksums_load, offset, extent_len(r)))
         return true;
-    if (!checksums_are_blank(r, offset, extent_len(r)))
+    if (!checksums_are_blank(r, offset, extent_len(r))) {
+        load_release(r, &c->unwritten_load); /* a write may have come meanwhile */
         return false;
-    if (!load_checksums(r, POOL_BACKGROUND, &c->checksums_load, offset, most * extent_len(r)))
+    }
+    if (c->is_full ? !load_unwritten(r, POOL_BACKGROUND, &c->unwritten_load, offset, &len)
+                   : !load_checksums(r, POOL_BACKGROUND, &c->checksums_load, offset, len))
         return true;
-    c->blank_run = checksums_blank_run(r, c->next, most);
+    c->blank_run = checksums_blank_run(r, c->next, len / extent_len(r));
     if (c->blank_run > 0)
         session_send(
             r, s, (struct message){ .kind = MESSAGE_BLANK, .at = c->next, .value = c->blank_run });
-    return true;
-}
-
-static bool is_leisurely(const struct replica *r, const struct session *s)
-{
-    return s->comparison.is_full && !r->is_comparison_urgent;
+    return c->blank_run > 0 || !c->is_full;
 }
 
 static void fill_window(struct replica *r, struct session *s)

@@ -47,6 +47,11 @@ struct disk_request {
         enum replica_bitmap bitmap;
         const struct replica_state *state;
     };
+    /* A read without `data` may also ask how many bytes from `offset` on the image's file has never
+     * stored. Such space reads as zeros, and has nothing on the disk that could be damaged. The
+     * answer may be too low, and stays 0 if the file system cannot tell. */
+    bool measures_unwritten;
+    size_t unwritten_len;
 
     /* The members below are for the code that performs the I/O. It may use them until it reports
      * the request's completion. */

@@ -137,7 +137,7 @@ struct comparison {
     uint64_t end;
     uint64_t remaining; /* the number of extents still to compare */
     uint64_t blank_run; /* the number of extents in the unanswered MESSAGE_BLANK; 0: none */
-    struct buffer *checksums_load;
+    struct buffer *checksums_load, *unwritten_load;
     /* The mirror could not confirm that extent `next` is all zeros, so that extent must be compared
      * by hashes. */
     bool is_peer_written;
@@ -371,7 +371,8 @@ struct entry {
     struct message message;
     struct buffer *data; /* the message's data; may be NULL */
     struct buffer *load;
-    uint64_t stream_len; /* the length of the sequential run that this write continues */
+    uint64_t stream_len;  /* the length of the sequential run that this write continues */
+    size_t unwritten_len; /* of a MESSAGE_BLANK in a full comparison: see load_unwritten() */
     bool has_checksums;
     /* All disk requests that the entry needs have been issued. */
     bool has_asked;
@@ -664,7 +665,7 @@ uint64_t compare_hash_extent(struct replica *r, const struct session *s, const s
                              uint8_t *out_hashes);
 void compare_begin(struct replica *r, struct session *s, uint64_t extent);
 void compare_abandon(struct replica *r, struct session *s);
-void compare_end_early(struct session *s);
+void compare_end_early(struct replica *r, struct session *s);
 void compare_note_unrepaired(struct replica *r, uint64_t block);
 bool compare_receive(struct replica *r, struct session *s, const struct message *m);
 void compare_step(struct replica *r, struct session *s);

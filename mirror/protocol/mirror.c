@@ -67,11 +67,16 @@ static void answer_compare(struct replica *r, const struct message *m, const str
     replica_send(r, answer);
 }
 
-static void answer_blank(struct replica *r, const struct message *m)
+/* Once the mirror has caught up, the question belongs to a full comparison. */
+static void answer_blank(struct replica *r, const struct entry *e)
 {
+    const struct message *m = &e->message;
+    const uint64_t most =
+        r->session.stage == STAGE_CAUGHT_UP ? e->unwritten_len / extent_len(r) : m->value;
+
     replica_send(r, (struct message){ .kind = MESSAGE_BLANK,
                                       .at = m->at,
-                                      .value = checksums_blank_run(r, m->at, m->value) });
+                                      .value = checksums_blank_run(r, m->at, most) });
 }
 
 static void answer_fetch(struct replica *r, const struct buffer *load)
@@ -155,6 +160,20 @@ static enum readiness prepare_compare(struct replica *r, struct entry *e)
     return entry_load(r, e, offset, extent_len(r));
 }
 
+static enum readiness prepare_blank(struct replica *r, struct entry *e)
+{
+    const uint64_t offset = e->message.at * extent_len(r);
+    size_t len = e->message.value * extent_len(r);
+
+    if (e->has_checksums || r->session.stage != STAGE_CAUGHT_UP)
+        return entry_load_checksums(r, e, offset, len);
+    if (!load_unwritten(r, POOL_BACKLOG, &e->load, offset, &len))
+        return e->load == NULL ? LACKS_MEMORY : NOT_YET_KNOWN;
+    e->unwritten_len = len;
+    e->has_checksums = true;
+    return READY;
+}
+
 /* Starts the disk reads that are needed to handle the message in `e`, and returns whether those
  * reads are done. Write messages are prepared elsewhere. */
 enum readiness mirror_prepare(struct replica *r, struct entry *e)
@@ -164,7 +183,7 @@ enum readiness mirror_prepare(struct replica *r, struct entry *e)
     if (m->kind == MESSAGE_COMPARE)
         return prepare_compare(r, e);
     if (m->kind == MESSAGE_BLANK && m->value > 0)
-        return entry_load_checksums(r, e, m->at * extent_len(r), m->value * extent_len(r));
+        return prepare_blank(r, e);
     return m->kind == MESSAGE_FETCH ? entry_load(r, e, m->at, block_len(r)) : READY;
 }
 
@@ -185,7 +204,7 @@ bool mirror_apply(struct replica *r, struct entry *e)
         answer_compare(r, m, e->load);
         return true;
     case MESSAGE_BLANK:
-        answer_blank(r, m);
+        answer_blank(r, e);
         return true;
     case MESSAGE_FETCH:
         answer_fetch(r, e->load);

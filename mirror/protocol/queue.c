@@ -131,6 +131,7 @@ static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, si
         .len = len,
         .data = b->state == BUFFER_FETCHES_CHECKSUMS ? NULL : b->data + (offset - b->offset),
         .is_durable = can_replace_sync(r, b),
+        .measures_unwritten = b->measures_unwritten,
     };
     queue_submit(r, &b->operation);
 }
@@ -158,14 +159,18 @@ static void submit_if_free(struct replica *r, struct buffer *b)
 
 /* --- Loads */
 
+enum load_kind { LOAD_DATA, LOAD_CHECKSUMS, LOAD_UNWRITTEN };
+
 static struct buffer *begin_load(struct replica *r, enum pool_name pool, uint64_t offset,
-                                 size_t len, bool has_data)
+                                 size_t len, enum load_kind kind)
 {
+    const bool has_data = kind == LOAD_DATA;
     struct buffer *b = buffer_new(r, pool, has_data ? len : 0);
 
     if (b == NULL)
         return NULL;
     b->state = has_data ? BUFFER_READS : BUFFER_FETCHES_CHECKSUMS;
+    b->measures_unwritten = kind == LOAD_UNWRITTEN;
     b->offset = offset;
     b->len = len;
     enqueue(&r->queue, b);
@@ -177,7 +182,7 @@ bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, ui
                 size_t len)
 {
     if (*load == NULL)
-        *load = begin_load(r, pool, offset, len, /*has_data=*/true);
+        *load = begin_load(r, pool, offset, len, LOAD_DATA);
     if (*load == NULL)
         return false;
     DCHECK((*load)->offset == offset && (*load)->len == len);
@@ -190,9 +195,22 @@ bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load
     if (*load == NULL && checksums_are_cached(r, offset, len))
         return true;
     if (*load == NULL)
-        *load = begin_load(r, pool, offset, len, /*has_data=*/false);
+        *load = begin_load(r, pool, offset, len, LOAD_CHECKSUMS);
     if (*load == NULL || (*load)->state != BUFFER_IDLE)
         return false;
+    load_release(r, load);
+    return true;
+}
+
+bool load_unwritten(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
+                    size_t *len)
+{
+    if (*load == NULL)
+        *load = begin_load(r, pool, offset, *len, LOAD_UNWRITTEN);
+    if (*load == NULL || (*load)->state != BUFFER_IDLE)
+        return false;
+    DCHECK((*load)->offset == offset);
+    *len = MIN(*len, (*load)->operation.request.unwritten_len);
     load_release(r, load);
     return true;
 }

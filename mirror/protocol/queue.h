@@ -54,9 +54,10 @@ struct buffer {
      * keeps old data for rewinds. This field identifies the sync of that log to wait for, or is 0
      * if there is none; see point_log_hold(). */
     uint64_t hold;
-    bool is_before_sync; /* the pending sync covers this write */
-    bool has_failed;     /* a part of the read has failed */
-    bool is_released;    /* free the buffer as soon as the disk has finished with it */
+    bool is_before_sync;     /* the pending sync covers this write */
+    bool has_failed;         /* a part of the read has failed */
+    bool measures_unwritten; /* as in struct disk_request */
+    bool is_released;        /* free the buffer as soon as the disk has finished with it */
 };
 
 struct pool {
@@ -129,6 +130,10 @@ bool load_range(struct replica *r, enum pool_name pool, struct buffer **load, ui
  * into the cache; `*load` tracks that request until a call returns true. */
 bool load_checksums(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
                     size_t len);
+/* The same for `*len` bytes, but it always asks the disk. When it returns true, `*len` is how many
+ * of those bytes, from `offset` on, the disk has never stored. */
+bool load_unwritten(struct replica *r, enum pool_name pool, struct buffer **load, uint64_t offset,
+                    size_t *len);
 void load_release(struct replica *r,
                   struct buffer **load); /* `*load` may be NULL, and becomes NULL */
 

@@ -60,7 +60,7 @@ static void exchange(struct replica *r)
     if (of_mirror.stage != STAGE_CAUGHT_UP || of_mirror.fetch != FETCH_NONE)
         replica_disconnect(r, LINK_SPARE);
     else
-        compare_end_early(&r->spare.session);
+        compare_end_early(r, &r->spare.session);
 }
 
 /* Prepares the connections for the newer set `next`. Returns true if the spare has become the mirror on its

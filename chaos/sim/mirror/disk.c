@@ -48,6 +48,19 @@ static int read_image(struct host *h, const struct disk_request *q)
     return err;
 }
 
+/* Any intact zeros may be space that the file system has never stored. */
+static int measure_unwritten(const struct host *h, struct disk_request *q)
+{
+    for (size_t i = q->offset / SECTOR_LEN; q->measures_unwritten && q->unwritten_len < q->len;
+         i++) {
+        if (h->disk.damage[i] != DAMAGE_NONE ||
+            memcmp(&h->cache.image.sectors[i], (uint8_t[SECTOR_LEN]){ 0 }, SECTOR_LEN) != 0)
+            break;
+        q->unwritten_len += SECTOR_LEN;
+    }
+    return 0;
+}
+
 static int write_image(struct host *h, const struct disk_request *q)
 {
     const size_t first = q->offset / SECTOR_LEN;
@@ -94,11 +107,11 @@ static int write_bits(struct host *h, enum replica_bitmap which, size_t offset, 
     return err;
 }
 
-static int perform(struct host *h, const struct disk_request *q)
+static int perform(struct host *h, struct disk_request *q)
 {
     switch (q->verb) {
     case VERB_READ:
-        return q->data == NULL ? 0 : read_image(h, q);
+        return q->data == NULL ? measure_unwritten(h, q) : read_image(h, q);
     case VERB_WRITE:
         return write_image(h, q);
     case VERB_SYNC:

@@ -74,9 +74,12 @@ struct point_store pair_store(struct side *s)
 
 /* --- The image */
 
-static int read_image(struct side *s, const struct disk_request *q)
+static int read_image(struct side *s, struct disk_request *q)
 {
     assert_true(q->offset + q->len <= IMAGE_LEN);
+    while (q->measures_unwritten && q->unwritten_len < q->len &&
+           (s->unwritten_extents >> (q->offset + q->unwritten_len) / EXTENT_LEN & 1) != 0)
+        q->unwritten_len += EXTENT_LEN;
     if (q->data == NULL)
         return 0;
     memcpy(q->data, s->image + q->offset, q->len);

@@ -41,11 +41,12 @@ struct side {
     unsigned stuck_verbs; /* a bit for each kind of request that does not end */
     bool hangs;           /* no sync ends */
     bool has_cold_checksums;
-    bool drops_writes;   /* of the image, without an error */
-    int read_error;      /* of the image, which has the right bytes all the same */
-    size_t bad_sector;   /* cannot be read; 0: none */
-    int write_error;     /* of the image */
-    int checksums_error; /* when they are read */
+    size_t unwritten_extents; /* a bit for each that the file system has never stored */
+    bool drops_writes;        /* of the image, without an error */
+    int read_error;           /* of the image, which has the right bytes all the same */
+    size_t bad_sector;        /* cannot be read; 0: none */
+    int write_error;          /* of the image */
+    int checksums_error;      /* when they are read */
     int checksums_write_error, checksums_save_error, state_error, bits_error, sync_error;
     int files_error, files_sync_error;       /* of the points */
     bool has_no_log, has_no_checksums;       /* for the next process */

@@ -457,6 +457,12 @@
     F(FINDING_STACK_BACKUP_RIVAL, "stack_backup", SEVERITY_WARNING, \
       "Two clusters back up one stack to the same repository.", \
       "in the cluster that is a rehearsal or was replaced, remove the stack or change its `repository`") \
+    F(FINDING_STACK_BACKUPS_END, "stack_backup", SEVERITY_WARNING, \
+      "A stack has lost its backup settings within the last day.", \
+      "put `backup` back into `x-shoal` at the top of the stack's Compose file, and deploy it; if you meant to end the backups, this becomes a note after a day") \
+    F(FINDING_STACK_BACKUPS_ENDED, "stack_backup", SEVERITY_NOTE, \
+      "A stack that was backed up has had no backup settings for more than a day.", \
+      "put `backup` back into `x-shoal` at the top of the stack's Compose file, and deploy it") \
     F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
       "A stack's new backup settings (repository, password or credentials) do not work.", \
       "correct the backup settings and deploy the stack again; the deploy shows the whole error") \

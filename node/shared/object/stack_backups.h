@@ -111,7 +111,9 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     /* What the last successful backup has to say, in fixed words. */                             \
     X(S, 13, STR, LEN(BACKUP_ERROR_MAX), remark, "Remark", OPTIONAL)                              \
     /* The time of a backup that another cluster has made between the last two of this one. */    \
-    X(S, 14, TIME, ANY, rival_at, "OtherClusterAt", OPTIONAL)
+    X(S, 14, TIME, ANY, rival_at, "OtherClusterAt", OPTIONAL)                                     \
+    /* When the stack lost its settings. 0 while it has some, or if it never had any. */          \
+    X(S, 15, TIME, ANY, stopped_at, "StoppedAt", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 
 /* The volumes that a restore downloads from a backup before it starts any service. */

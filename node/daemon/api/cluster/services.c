@@ -22,6 +22,7 @@
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/stack_backup/life.h"
+#include "node/manager/storage/stack_backup/stack_backup.h"
 #include "node/manager/storage/survival/exposure.h"
 #include "node/manager/storage/volumes/findings.h"
 #include "node/shared/object/work.h"
@@ -148,6 +149,19 @@ static int warn_of_names(struct request *r, const struct service *now, struct se
     if (!fields_equal(&task_spec_type, &before, &after))
         rc = names_warn(request_store(r), &(struct stack_service_list){ &changed, 1 }, &texts);
     return warnings_add_all(r, rc, &texts, NULL);
+}
+
+/* The service stays in its stack's backups if a pipeline asks; services_keep_backups() says so. */
+static int warn_of_backups(struct request *r, const struct service *s,
+                           const struct service_spec *spec)
+{
+    struct str_list texts = { 0 };
+
+    return role_has_scope(r->role)
+               ? 0
+               : warnings_add_all(r,
+                                  stack_backup_warn_of_leaving(request_store(r), s, spec, &texts),
+                                  &texts, NULL);
 }
 
 static int warn_of_spec(struct request *r, const struct service_spec *spec)
@@ -296,6 +310,8 @@ void handle_service_update(struct request *r)
             rc = warn_of_spec(r, &spec);
         if (rc == 0)
             rc = warn_of_names(r, s, &spec);
+        if (rc == 0)
+            rc = warn_of_backups(r, s, &spec);
         fields_deinit(&service_spec_type, &spec);
     }
     if (rc == 0)

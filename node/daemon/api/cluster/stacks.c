@@ -266,6 +266,10 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
         rc = warnings_add_all(r, names_warn(request_store(r), &request->services, &texts), &texts,
                               NULL);
     if (rc == 0)
+        rc = warnings_add_all(
+            r, stack_backup_warn_of_end(request_store(r), r->args[0], &request->services, &texts),
+            &texts, NULL);
+    if (rc == 0)
         rc = admit_stack_deploy(&a, r->args[0], request, out_revision);
     if (rc == 0)
         rc = scoped_check_changes(r);

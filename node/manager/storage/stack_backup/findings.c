@@ -1,6 +1,6 @@
 /* Reports backups of stacks that fail or are overdue, and trial restores that have failed. */
-#include "node/manager/storage/hooks.h"
-#include "node/manager/storage/stack_backup/stack_backup.h"
+#include "base/time/time_text.h"
+#include "node/manager/storage/stack_backup/impl.h"
 
 #define LATE_NS (86400 * (int64_t)NS_PER_S)
 
@@ -34,11 +34,29 @@ static void check_stack(const struct stack *st, wall_ns now, struct cluster_heal
                          backup_error_outline(b->trial.error, outline));
 }
 
+/* The owner may have meant it, so after a day it is only a note. */
+static void check_stopped(const struct store *s, const struct stack *st, wall_ns now,
+                          struct cluster_health *out)
+{
+    const wall_ns since = st->backups.stopped_at;
+    char time[TIME_TEXT_MAX];
+
+    if (since == 0 || !stack_has_services(s, st->name))
+        return;
+    time_format(since - since % (int64_t)NS_PER_S, time);
+    finding_add(out,
+                now - since < LATE_NS ? FINDING_STACK_BACKUPS_END : FINDING_STACK_BACKUPS_ENDED,
+                &st->id, "stack %s is no longer backed up: it lost its backup settings at %s",
+                st->name, time);
+}
+
 int health_check_stack_backups(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
         check_stack(st, now, out);
+        check_stopped(s, st, now, out);
+    }
     return out->err;
 }

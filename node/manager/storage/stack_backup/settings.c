@@ -45,6 +45,44 @@ const struct service *settings_find_service(const struct store *s, const struct 
     return NULL;
 }
 
+int stack_backup_warn_of_end(const struct store *s, const char *stack,
+                             const struct stack_service_list *deploy, struct str_list *out)
+{
+    const struct stack *st = stack_named(s, stack);
+    struct errmsg text;
+
+    if (st == NULL || st->backups.settings == NULL || deploy->count == 0)
+        return 0;
+    for (size_t i = 0; i < deploy->count; i++) {
+        const struct stack_service *asked = &deploy->items[i];
+
+        if (asked->spec != NULL ? protection_is_of_stack(asked->spec)
+                                : has_settings(service_named(s, asked->name), st))
+            return 0;
+    }
+    errmsg_set(&text, 0,
+               "this ends the backups of stack %s, because it has no `backup` in `x-shoal` at the "
+               "top of its "
+               "Compose file; the existing backups stay in their repository",
+               stack);
+    return str_list_append(out, text.text);
+}
+
+int stack_backup_warn_of_leaving(const struct store *s, const struct service *live,
+                                 const struct service_spec *spec, struct str_list *out)
+{
+    const struct stack *st = stack_named(s, stack_of(&live->spec));
+    struct errmsg text;
+
+    if (st == NULL || st->backups.settings == NULL || !has_settings(live, st) ||
+        has_settings(&(struct service){ .spec = *spec }, st))
+        return 0;
+    errmsg_set(&text, 0,
+               "service %s is no longer backed up with stack %s; deploy the stack to change that",
+               live->spec.name, st->name);
+    return str_list_append(out, text.text);
+}
+
 static bool is_same_repository(const struct backup_settings *a, const struct backup_settings *b)
 {
     return a != NULL && b != NULL && strcmp(a->repository, b->repository) == 0;
@@ -180,8 +218,13 @@ int settings_follow(struct backup_pass *b)
     if (stack_is_deploying(&b->st))
         return 0;
     if ((service = settings_find_service(b->a->store, &b->st)) == NULL) {
+        const wall_ns stopped_at =
+            b->st.backups.settings != NULL ? b->a->wall : b->st.backups.stopped_at;
+
         fields_deinit(&stack_keys_type, &b->st.backups.new_keys);
-        return forget_repository(b);
+        rc = forget_repository(b);
+        b->st.backups.stopped_at = stopped_at;
+        return rc;
     }
     admit_plan_begin(b->a, &p);
     rc = protection_read_backups(&p, service, &wanted, &(struct errmsg){ "" });

@@ -41,6 +41,14 @@ NODISCARD int stack_backup_omissions(const struct store *s, const struct service
 NODISCARD int stack_backup_warn(const struct store *s, const struct service_spec *spec,
                                 struct str_list *out);
 
+/* Appends a warning if the deploy would end the stack's backups. -ENOMEM */
+NODISCARD int stack_backup_warn_of_end(const struct store *s, const char *stack,
+                                       const struct stack_service_list *deploy,
+                                       struct str_list *out);
+/* Appends a warning if an update takes the service `live` out of its stack's backups. -ENOMEM */
+NODISCARD int stack_backup_warn_of_leaving(const struct store *s, const struct service *live,
+                                           const struct service_spec *spec, struct str_list *out);
+
 /* --- The leader's jobs */
 
 enum catalog_work { CATALOG_TEST_KEYS, CATALOG_SAVE, CATALOG_TRY, CATALOG_WORK_COUNT };

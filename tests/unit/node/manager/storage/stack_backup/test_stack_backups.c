@@ -384,6 +384,31 @@ TEST(test_a_new_repository_gets_a_backup_at_once_and_a_new_schedule_does_not)
     assert_int_equal(site.recorded, 2);
 }
 
+static int severity_of_finding(void)
+{
+    struct cluster_health health = { 0 };
+    int severity;
+
+    assert_int_equal(health_check_stack_backups(site.w.store, site.w.now.wall, &health), 0);
+    assert_int_equal(health.findings.count, 1);
+    assert_non_null(strstr(health.findings.items[0].message, "no longer backed up"));
+    severity = (int)health.findings.items[0].severity;
+    fields_deinit(&cluster_health_type, &health);
+    return severity;
+}
+
+TEST(test_doctor_keeps_saying_that_backups_have_ended_until_the_services_are_gone)
+{
+    site_deploy(NULL, NULL);
+    site_run(20);
+    assert_int_equal(severity_of_finding(), SEVERITY_WARNING);
+    wait_minutes(24 * INT64_C(60));
+    assert_int_equal(severity_of_finding(), SEVERITY_NOTE);
+    remove_named("s_a");
+    remove_named("s_b");
+    assert_finding(NULL);
+}
+
 TEST(test_backups_end_with_their_labels)
 {
     assert_int_equal(create_from(&site.w,
@@ -691,6 +716,7 @@ int main(void)
         CASE(test_a_backup_is_recorded_only_with_all_its_parts_whatever_happens),
         CASE(test_a_new_password_counts_only_after_it_has_opened_the_repository),
         CASE(test_a_new_repository_gets_a_backup_at_once_and_a_new_schedule_does_not),
+        CASE(test_doctor_keeps_saying_that_backups_have_ended_until_the_services_are_gone),
         CASE(test_backups_end_with_their_labels),
         CASE(test_a_pipeline_cannot_choose_the_repository_or_the_password),
         CASE(test_a_pipeline_can_only_lengthen_the_life_of_backups),

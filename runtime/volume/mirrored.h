@@ -5,6 +5,7 @@
 #define RUNTIME_VOLUME_MIRRORED_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/errmsg.h"
 
@@ -16,10 +17,20 @@ bool mirrored_is_set(const char *mountpoint);
 void mirrored_clear(const char *mountpoint);
 bool mirrored_by(const char *mountpoint, const char *image_id);
 
-/* ERR_UNAVAILABLE: it has the mark, and nothing is mounted on it. */
+/* A stand-in is an empty volume that lists the image of a removed volume until its files can be copied
+ * out. Mark it before it is created, so that it is never seen as an ordinary empty volume. */
+NODISCARD int mirrored_set_stand_in(const char *mountpoint, const char *image_id);
+bool mirrored_is_stand_in(const char *mountpoint);
+void mirrored_clear_stand_in(const char *mountpoint);
+uint64_t mirrored_image_len(const char *mountpoint); /* 0: there is no image */
+/* Whether a user has removed the stand-in of the image in `image_dir`. */
+bool mirrored_is_dismissed(const char *image_dir);
+
+/* ERR_UNAVAILABLE: it is a stand-in, or it has the mark and nothing is mounted on it. */
 NODISCARD int mirrored_check(const char *mountpoint, struct errmsg *f);
 
-/* Before the volume is removed: if an image is mounted, notes that there, and unmounts it. */
+/* Before the volume is removed: if an image is mounted, notes that there, and unmounts it. The
+ * image of a stand-in is dismissed. */
 NODISCARD int mirrored_note_removal(const char *mountpoint);
 
 #endif /* RUNTIME_VOLUME_MIRRORED_H */

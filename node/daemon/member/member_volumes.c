@@ -8,6 +8,7 @@
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/stack.h"
 #include "node/worker/storage/copier.h"
+#include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 
 #define MEASURE_NS_MIN (60 * NS_PER_S)
@@ -49,7 +50,7 @@ static void on_size(void *owner, const char *name, uint64_t bytes)
     const struct node_volume *v = all == NULL ? NULL : node_volume_find(all, name);
     uint64_t step;
 
-    if (v == NULL)
+    if (v == NULL || v->is_in_image)
         return;
     step = v->size == 0 ? 1 : MAX(v->size / 8, (uint64_t)SIZE_STEP_MIN);
     if (MAX(bytes, v->size) - MIN(bytes, v->size) < step)
@@ -113,6 +114,8 @@ static void on_volume(void *owner, const struct volume_info *v)
 {
     struct volume_call *c = owner;
     const struct node_volume *known;
+    uint64_t size = 0;
+    bool is_in_image;
 
     if (c->member == NULL || v->anonymous)
         return;
@@ -125,11 +128,16 @@ static void on_volume(void *owner, const struct volume_info *v)
         return;
     }
     known = node_volume_find(&c->member->description.volumes, v->name);
+    is_in_image = mirrored_is_stand_in(v->mountpoint);
+    if (is_in_image)
+        size = mirrored_image_len(v->mountpoint);
+    else if (known != NULL && known->made_at == v->created && !known->is_in_image)
+        size = known->size;
     add(c, v->name,
         (struct node_volume){ .made_at = v->created,
                               .stack = stack_of_volume(v),
-                              .size =
-                                  known != NULL && known->made_at == v->created ? known->size : 0,
+                              .size = size,
+                              .is_in_image = is_in_image,
                               .has_options = v->options != NULL && v->options->count > 0 });
 }
 

@@ -91,14 +91,16 @@ FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 
 /* A named volume on a node's disk. */
-#define NODE_VOLUME_FIELDS(X, S)                                                               \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                            \
-    X(S, 2, TIME, ANY, made_at, NULL, OPTIONAL)     /* tells it from others of that name */    \
-    X(S, 3, U64, ANY, size, NULL, OPTIONAL)         /* bytes; may be minutes old */            \
-    X(S, 4, BOOL, ANY, has_options, NULL, OPTIONAL) /* of mount(8): the data is elsewhere */   \
-    X(S, 5, BOOL, ANY, is_removed, NULL, OPTIONAL)  /* on request, since the daemon's start */ \
-    X(S, 6, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL,                                        \
-      OPTIONAL) /* or Compose project, by its label */
+#define NODE_VOLUME_FIELDS(X, S)                                                                     \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                                  \
+    X(S, 2, TIME, ANY, made_at, NULL, OPTIONAL)     /* tells it from others of that name */          \
+    X(S, 3, U64, ANY, size, NULL, OPTIONAL)         /* bytes; may be minutes old */                  \
+    X(S, 4, BOOL, ANY, has_options, NULL, OPTIONAL) /* of mount(8): the data is elsewhere */         \
+    X(S, 5, BOOL, ANY, is_removed, NULL, OPTIONAL)  /* on request, since the daemon's start */       \
+    X(S, 6, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL,                                              \
+      OPTIONAL) /* or Compose project, by its label */                                               \
+    /* NAME.removed-ID, whose files have not been copied out of the image. `size` is the image's. */ \
+    X(S, 7, BOOL, ANY, is_in_image, NULL, OPTIONAL)
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
 /* Describes leftover volume data on a node's disk, such as a mirror from a former cluster. Data

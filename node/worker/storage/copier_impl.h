@@ -176,6 +176,9 @@ NODISCARD int names_set_aside(struct background_job *bg, const char *data_dir,
                               enum copy_action how);
 NODISCARD int names_install_as(struct background_job *bg); /* what is fetched, as a new volume */
 NODISCARD int names_while_unused(struct background_job *bg, int (*pass)(void *job));
+/* Add and remove NAME.removed-ID as the stand-in (mirrored.h) of this copy's image. */
+void names_add_stand_in(struct background_job *bg, const char *volume);
+void names_remove_stand_in(struct background_job *bg, const char *volume);
 
 /* trial.c */
 NODISCARD int trial_run(struct copy *c); /* once all of its set are fetched */

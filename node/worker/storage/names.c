@@ -79,7 +79,9 @@ static int remove_if_empty(struct background_job *bg, char *name)
     const char *data_dir = path.text;
     int rc;
 
-    if (deletion_refusal(&(struct deletion){ .is_worthless = data_dir_is_empty(data_dir) }) != NULL)
+    if (deletion_refusal(&(struct deletion){ .is_worthless = data_dir_is_empty(data_dir) &&
+                                                             !mirrored_is_stand_in(data_dir) }) !=
+        NULL)
         return 0;
     rc = retired_set(data_dir);
     if (!dir_is_mount_point(data_dir))
@@ -212,6 +214,30 @@ static int keep_staged(struct background_job *bg, const char *volume)
     return 1;
 }
 
+void names_add_stand_in(struct background_job *bg, const char *volume)
+{
+    const struct copy *c = copy_of(bg);
+    const struct removed_name name = removed_name_of(volume, &c->id);
+    const struct path data_dir = copy_data_dir(c, name.text);
+    const struct errmsg cause = bg->errmsg;
+
+    if (data_dir_is_empty(data_dir.text) && mirrored_set_stand_in(data_dir.text, c->id.text) == 0)
+        IGNORE(create_expiring(bg, name.text)); /* the next sweep tries again */
+    bg->errmsg = cause;
+}
+
+void names_remove_stand_in(struct background_job *bg, const char *volume)
+{
+    const struct copy *c = copy_of(bg);
+    struct removed_name name = removed_name_of(volume, &c->id);
+    const struct path data_dir = copy_data_dir(c, name.text);
+
+    if (!mirrored_is_stand_in(data_dir.text))
+        return;
+    mirrored_clear_stand_in(data_dir.text);
+    IGNORE(remove_if_empty(bg, name.text)); /* an empty volume does no harm */
+}
+
 /* Saves the files of a removed mirrored volume as a new volume that expires in a day. The files
  * must already have been copied out of the disk image. */
 static int keep_removed(struct background_job *bg, const char *volume)
@@ -219,15 +245,21 @@ static int keep_removed(struct background_job *bg, const char *volume)
     const struct copy *c = copy_of(bg);
     const struct removed_name name = removed_name_of(volume, &c->id);
     const struct path data_dir = copy_data_dir(c, name.text);
+    const bool was_stand_in = mirrored_is_stand_in(data_dir.text);
     int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
 
-    if (rc == ERR_NOT_FOUND)
+    if (rc == ERR_NOT_FOUND) {
+        names_remove_stand_in(bg, volume);
         return 0;
+    }
     if (rc != 0 && (rc = create_expiring(bg, name.text)) == 0)
         rc = staging_install(c->dir.text, data_dir.text, bg);
     if (rc < 0)
         return rc;
-    IGNORE(retired_set(data_dir.text)); /* on failure, the volume does not expire */
+    mirrored_clear_stand_in(data_dir.text);
+    if (was_stand_in)
+        IGNORE(create_expiring(bg, name.text)); /* it exists; this renews the managers' list */
+    IGNORE(retired_set(data_dir.text));         /* on failure, the volume does not expire */
     log_info("volumes", "volume %s is removed; its data is set aside as volume %s", volume,
              name.text);
     return 0;

@@ -161,7 +161,7 @@ struct awaited_volume {
     struct invocation *in;
     const char *volume, *aside;
     mono_ns deadline;
-    bool is_missing;
+    bool is_missing, is_in_image;
 };
 
 /* The data of the removed volume a->volume is kept for a while as another volume, a->aside. This
@@ -180,6 +180,8 @@ static int look_for_aside(struct waiter *w)
     a->is_missing = true;
     EACH_ITEM (row, rows) {
         a->is_missing = a->is_missing && !text_is(row.value, "Name", a->aside);
+        if (text_is(row.value, "Name", a->aside))
+            a->is_in_image = json_is_true(at(row.value, "InImage"));
         has_claim = has_claim || (text_is(row.value, "Name", a->volume) &&
                                   text_is(row.value, "State", "abandoned"));
     }
@@ -188,7 +190,7 @@ static int look_for_aside(struct waiter *w)
 
 static void tell_of_aside(struct invocation *in, const char *volume, const char *aside)
 {
-    struct awaited_volume a = { in, volume, aside, clock_mono() + SET_ASIDE_WAIT_NS, false };
+    struct awaited_volume a = { in, volume, aside, clock_mono() + SET_ASIDE_WAIT_NS, false, false };
 
     (void)fflush(stdout);
     /* The removal has succeeded, even if this wait fails. */
@@ -198,7 +200,12 @@ static void tell_of_aside(struct invocation *in, const char *volume, const char 
                      "runs low. To get the data back, run `shoal volume adopt %s`. To delete it "
                      "now, run `shoal volume rm %s`\n",
                      volume, a.is_missing ? "being " : "", aside, aside);
-    if (a.is_missing)
+    if (a.is_in_image)
+        (void)fputs("shoal: the data is still in the volume's disk image, and can be adopted once "
+                    "the node has copied the files out. If the node's disk is too full, copying "
+                    "waits for free space\n",
+                    stderr);
+    else if (a.is_missing)
         (void)fputs("shoal: the node must copy the volume's files before `shoal volume ls "
                     "--cluster` lists the set-aside data. If the node's disk is too full, copying "
                     "waits for free space. An empty volume will not appear in that list\n",

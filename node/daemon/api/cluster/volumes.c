@@ -89,6 +89,15 @@ static json_t *with_users(json_t *claim, const struct volume *v)
     return rc == 0 ? claim : NULL;
 }
 
+/* Takes `unclaimed`, and returns it; NULL: out of memory. */
+static json_t *with_image(json_t *unclaimed, const struct node_volume *v)
+{
+    if (!v->is_in_image || json_object_set_new(unclaimed, "InImage", json_true()) == 0)
+        return unclaimed;
+    json_decref(unclaimed);
+    return NULL;
+}
+
 static void add_unclaimed(const struct store *s, const struct node *n, size_t max, json_t **list)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
@@ -99,7 +108,8 @@ static void add_unclaimed(const struct store *s, const struct node *n, size_t ma
         const char *state = own->has_options ? "mounted" : v == NULL ? "local" : "copy";
 
         if (!own->is_removed && (v == NULL || !id_equal(&v->node_id, &n->id)))
-            list_json_add(list, row(own->name, &n->id, node_name(n), state, own->size));
+            list_json_add(list,
+                          with_image(row(own->name, &n->id, node_name(n), state, own->size), own));
     }
 }
 

@@ -127,6 +127,12 @@ int adopt_request(struct plan *p, const char *source, const struct node *on, con
 
     if (n == NULL || check_adoption(p, name, n, why) < 0 || check_unused(p, source, n, why) < 0)
         return ERR_CONFLICT;
+    /* The node would refuse too, but only after the claim's tasks had been stopped. */
+    if (node_copy(n, source)->is_in_image)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its files are still in the disk image of the removed volume; free some "
+                          "space on %s, which then copies them out, and try again",
+                          node_name(n));
     v = seen == NULL ? volume_create(p, name, n) : plan_edit_volume(p, &seen->id);
     if (v == NULL)
         return -ENOMEM;

@@ -247,8 +247,11 @@ static void add_removed_data(const struct node *n, const struct node_volume *kep
     finding_add_with(out, FINDING_REMOVED_DATA, &n->id, PARTICULARS(kept->name, kept->name),
                      "node %s has set aside the data of a removed volume under the "
                      "name %s. The data will be deleted at %s, or sooner if disk "
-                     "space runs low",
-                     node_name(n), kept->name, until);
+                     "space runs low%s",
+                     node_name(n), kept->name, until,
+                     kept->is_in_image ? ". The files are still in the volume's disk image, and "
+                                         "can be adopted once the node has room to copy them out"
+                                       : "");
 }
 
 static void check_pending_copies(const struct store *s, const struct node *n,

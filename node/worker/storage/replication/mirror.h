@@ -53,8 +53,9 @@ bool mirror_is_removed(const struct copy *c);
  * wants it back. Copies the files from the disk image to `c->dir`. Also creates the marker file
  * MIRROR_REMOVED there, so that the files later become the volume NAME.removed-ID.
  *
- * If copying fails, the disk image normally stays for another attempt. But if the day is over, or
- * the node's free space is down to its reserve, the disk image is deleted. */
+ * If copying fails, the disk image stays for another attempt, and a stand-in lists it under that
+ * name. The disk image is deleted when a user removes the stand-in, when the day is over, or when
+ * the node's free space is down to its reserve. */
 NODISCARD int mirror_extract_removed(struct copy *c);
 
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */

@@ -592,6 +592,9 @@ int mirror_extract(struct copy *c, bool is_orphan)
                           "delete its directory",
                           dir.text, volume);
     rc = stage_files(c, volume);
+    /* A user may have removed the image's stand-in during the copy. */
+    if (rc == 0 && is_orphan && mirrored_is_dismissed(dir.text))
+        rc = staging_discard(c->dir.text, &c->job.errmsg);
     return rc < 0 ? rc : mirror_discard(c);
 }
 
@@ -608,21 +611,41 @@ static bool has_removal_expired(const struct copy *c)
            (uint64_t)mark.st_mtime + SET_ASIDE_S <= (uint64_t)clock_wall_exact() / NS_PER_S;
 }
 
+/* The stand-in goes first, so that it never outlasts its image. */
+static int discard_removed(struct copy *c, const char *volume)
+{
+    int rc = mirror_release(c);
+
+    if (rc < 0)
+        return rc;
+    names_remove_stand_in(&c->job, volume);
+    return mirror_discard(c);
+}
+
 int mirror_extract_removed(struct copy *c)
 {
-    int rc = dir_make(c->dir.text, 0700);
+    const struct path dir = mirror_dir(c), name = staging_name(dir.text);
+    const char *volume = str_or(name.text, "unnamed");
+    int rc;
 
+    if (mirrored_is_dismissed(dir.text))
+        return discard_removed(c, volume);
+    rc = dir_make(c->dir.text, 0700);
     if (rc == 0)
         rc = file_replace(path_of("%s/" MIRROR_REMOVED, c->dir.text).text, slice_of("", 0), 0600,
                           FILE_SYNCED);
     if (rc == 0)
         rc = mirror_extract(c, /*is_orphan=*/true);
-    if (rc == 0 || c->job.is_cancelled ||
-        (!has_removal_expired(c) &&
-         reserve_has_room(mirror_dir(c).text, 1, &c->copier->cfg.min_free)))
+    if (rc == 0 || c->job.is_cancelled)
         return rc;
+    if (mirrored_is_dismissed(dir.text))
+        return discard_removed(c, volume);
+    if (!has_removal_expired(c) && reserve_has_room(dir.text, 1, &c->copier->cfg.min_free)) {
+        names_add_stand_in(&c->job, volume);
+        return rc;
+    }
     log_warn("volumes",
              "deleting the data of the removed volume %s, because it cannot be set aside: %s",
-             staging_name(mirror_dir(c).text).text, str_or(c->job.errmsg.text, err_text(rc)));
-    return mirror_discard(c);
+             volume, str_or(c->job.errmsg.text, err_text(rc)));
+    return discard_removed(c, volume);
 }

@@ -167,7 +167,7 @@ static const struct own_route {
     { "POST /cluster/volumes/{id}/points/copy", "Make the new volume `as` of its files at `time`", "204", "time! as!", .in.more = NULL },
     { "GET /cluster/volumes/{id}", "The claim of a volume, with its moves, copies and backups", .out.type = &volume_type },
     { "GET /cluster/volumes", "List the named volumes of all nodes",
-      .out = { .more = "Name NodeID Node State Size:integer BackedUpAt Trial:object Mirror:object Services:array KeepsPoints:boolean", .is_list = true } },
+      .out = { .more = "Name NodeID Node State Size:integer BackedUpAt Trial:object Mirror:object Services:array KeepsPoints:boolean InImage:boolean", .is_list = true } },
 };
 /* clang-format on */
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # lib_fetch.sh debian12|debian13|oldest: unpacks that kernel from this machine's Debian mirror, unless the cache
-# has it, and prints its folder. apt checks the signatures; it keeps its lists apart, and installs nothing.
+# has it, and prints its folder.
 set -euo pipefail
+. "$(dirname "$0")/../support/lib_apt.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/shoal-kernel
 case $1 in
 debian12) suite=bookworm choose='tail' ;;
@@ -16,13 +17,7 @@ if [ ! -d "$cache/$1" ]; then
     work=$(mktemp -d "$cache/download.XXXXXX")
     trap 'rm -rf "$work"' EXIT
     cd "$work"
-    mkdir -p lists/partial
-    # shellcheck disable=SC2016 # apt expands
-    site=$(apt-get indextargets --format '$(SITE)' 'Label: Debian' | sed -n 1p)
-    echo "deb [arch=amd64 signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${site:?apt has no Debian mirror} $suite main" >sources.list
-    apt=(-qq -o "Dir::State::lists=$work/lists" -o "Dir::Cache=$work" -o "Dir::Etc::sourcelist=$work/sources.list"
-        -o Dir::Etc::sourceparts=- -o Dir::State::status=/dev/null -o Acquire::Languages=none -o APT::Sandbox::User=root)
-    apt-get "${apt[@]}" update --error-on=any >&2
+    apt_of_suite "$suite" amd64
     package=$(apt-cache "${apt[@]}" pkgnames linux-image- | grep -E '^linux-image-[0-9].*-cloud-amd64$' | sort -V | $choose -n 1)
     apt-get "${apt[@]}" download "$package" >&2
     dpkg-deb -x ./*.deb files

@@ -3,7 +3,9 @@
 # which is less than the encrypted path and plain VXLAN do.
 # shellcheck shell=bash
 PEER_SYSTEMS="veth wireguard-go nebula tinc"
-PEER_PACKAGES="wireguard-go wireguard-tools nebula tinc liblzo2-2"
+. "$SHOAL_SOURCE/tests/support/lib_apt.sh"
+PEER_PACKAGES="wireguard-tools tinc liblzo2-2"
+NEWER_PACKAGES="wireguard-go nebula" # Debian 13's, which are much faster and also run on Debian 12
 PEER_MADE_RUN_DIR=
 
 peer_address() { # SYSTEM: of host b
@@ -35,7 +37,8 @@ has_link() { ip -n "$LAB$1" link show "$2"; }
 unpack_peers() {
     command -v apt-get >/dev/null && command -v dpkg-deb >/dev/null || fail "--peers takes Debian's packages"
     # shellcheck disable=SC2086
-    (cd "$PEER_DIR" && { apt-get update -qq && apt-get download -qq $PEER_PACKAGES; } >apt.log 2>&1) ||
+    (cd "$PEER_DIR" && { apt-get update -qq && apt-get download -qq $PEER_PACKAGES &&
+        apt_of_suite trixie "$(dpkg --print-architecture)" && apt-get "${apt[@]}" download $NEWER_PACKAGES; } >apt.log 2>&1) ||
         fail "no packages of peers: $(tail -n 1 "$PEER_DIR/apt.log")"
     for deb in "$PEER_DIR"/*.deb; do dpkg-deb -x "$deb" "$PEER_DIR"; done
 }

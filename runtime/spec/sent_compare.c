@@ -156,6 +156,19 @@ static enum sent_verdict compare_versions(const struct sent_entry *e)
     return e->project.text[0] == '\0' ? SENT_DELETE : SENT_WRITE;
 }
 
+/* A database's file is unchanged while its last commits are in the journal, which fits no other version. */
+static bool has_own_journal(const struct sent_entries *list, const struct sent_entry *e)
+{
+    const size_t len = strlen(e->path);
+
+    for (const struct sent_entry *o = e + 1;
+         o < list->items + list->count && strncmp(o->path, e->path, len) == 0; o++)
+        if (is_among(o->path + len, strlen(o->path + len), " -wal -journal .wal ") &&
+            o->volume.text[0] != '\0' && differ(&o->volume, &o->sent))
+            return true;
+    return false;
+}
+
 /* The sets are objects of which only the keys matter. */
 struct signs {
     enum sent_caution caution;
@@ -251,8 +264,12 @@ int sent_compare(struct sent_entries *list, enum sent_caution caution)
     if (list->count > 1)
         qsort(list->items, list->count, sizeof(*list->items), compare_entries);
     for (size_t i = 0; i < list->count; i++) {
-        list->items[i].verdict = compare_versions(&list->items[i]);
-        note_signs(&s, &list->items[i]);
+        struct sent_entry *e = &list->items[i];
+
+        e->verdict = compare_versions(e);
+        if (e->verdict != SENT_LEAVE && has_own_journal(list, e))
+            e->verdict = SENT_CONFLICT;
+        note_signs(&s, e);
     }
     for (size_t i = 0; caution != SENT_TRUSTED && i < list->count; i++) {
         struct sent_entry *e = &list->items[i];

@@ -27,6 +27,8 @@ TEST(test_a_change_is_in_doubt_by_its_name_and_its_neighbours)
         enum sent_verdict verdict;
     } rows[] = {
         { SENT_TRUSTED, { "/db 121b" }, SENT_WRITE },
+        { SENT_TRUSTED, { "/db 121b", "/db-wal --1" }, SENT_CONFLICT },
+        { SENT_TRUSTED, { "/db 121b", "/db-wal 111" }, SENT_WRITE },
         { SENT_PLAIN, { "/db 121b" }, SENT_DOUBT },
         { SENT_PLAIN, { "/db-wal -1-" }, SENT_DOUBT },
         { SENT_PLAIN, { "/logo.png 121b" }, SENT_WRITE },
@@ -80,7 +82,7 @@ static bool is_carried_out(const struct sent_entry *e)
 }
 
 static void check_file(const struct sent_entry *e, size_t i, enum sent_caution caution,
-                       bool has_run)
+                       bool has_run, bool has_journal)
 {
     const char sent = e->sent.text[0], project = e->project.text[0], volume = e->volume.text[0];
     const bool is_wanted = project != sent && project != volume;
@@ -88,7 +90,7 @@ static void check_file(const struct sent_entry *e, size_t i, enum sent_caution c
     /* No change is dropped in silence, and nothing else is named. */
     assert_int_equal(e->verdict != SENT_LEAVE, is_wanted);
     /* The application's work is never undone. */
-    assert_int_equal(e->verdict == SENT_CONFLICT, is_wanted && volume != sent);
+    assert_int_equal(e->verdict == SENT_CONFLICT, is_wanted && (volume != sent || has_journal));
     if (is_carried_out(e))
         assert_int_equal(e->verdict == SENT_DELETE, project == '\0');
     /* Nothing of a database that has run in the project arrives. */
@@ -128,7 +130,9 @@ TEST(test_random_versions_keep_the_rules)
             for (size_t i = 0; i < ARRAY_LEN(files); i++) {
                 const struct sent_entry *e = sent_entries_find(&list, files[i].path);
 
-                check_file(e, i, caution, has_run);
+                check_file(e, i, caution, has_run,
+                           strcmp(e->path, "/db") == 0 && versions[i + 1][2] != '-' &&
+                               versions[i + 1][2] != versions[i + 1][0]);
                 /* More caution never lets more pass. */
                 assert_true(e->verdict == SENT_DOUBT || !was_doubted[i]);
                 was_doubted[i] = e->verdict == SENT_DOUBT;

@@ -376,6 +376,7 @@ int service_take_spec(struct admit *a, const struct service_spec *spec, struct s
     if (rc < 0)
         return rc;
     s->skips_run = a->skips_run;
+    s->is_suspended = false;
     move_networks(&s->spec);
     rc = complete_mode(&s->spec.mode);
     if (rc == 0)

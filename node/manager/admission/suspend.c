@@ -22,6 +22,6 @@ int admit_service_suspend(struct admit *a, const struct service *s, bool suspend
                       "service %s cannot be stopped while it has canaries; run `shoal service "
                       "promote` or `shoal service rollback` first",
                       s->spec.name);
-    next.skips_run = suspends;
+    next.skips_run = next.is_suspended = suspends;
     return transaction_update(a->out, OBJECT_SERVICE, service_object(&next));
 }

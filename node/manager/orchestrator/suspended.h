@@ -2,7 +2,7 @@
  * suspended. Pure.
  *
  * To suspend a service sets `skips_run`, which a rollback also sets for work that must not be repeated.
- * It never does so for a service that is always restarted. */
+ * It never does so for a service that is always restarted, which helps if a manager before 0.16.0 has dropped `is_suspended`. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_SUSPENDED_H
 #define NODE_MANAGER_ORCHESTRATOR_SUSPENDED_H
 
@@ -11,7 +11,8 @@
 static inline bool service_is_suspended(const struct service *s)
 {
     return s->skips_run && !service_is_job(&s->spec) &&
-           (s->spec.task.restart == NULL || s->spec.task.restart->condition == RESTART_ANY);
+           (s->is_suspended || s->spec.task.restart == NULL ||
+            s->spec.task.restart->condition == RESTART_ANY);
 }
 
 #endif /* NODE_MANAGER_ORCHESTRATOR_SUSPENDED_H */

@@ -147,7 +147,8 @@ FIELDS_STRUCT(canary_status, CANARY_STATUS_FIELDS);
     X(S, 52, ID, ANY, checks, NULL, OPTIONAL) /* a job: the canaries of that service */        \
     X(S, 53, BOOL, ANY, skips_run, NULL,                                                       \
       OPTIONAL) /* a stack's rollback has restored it: no task starts */                       \
-    X(S, 54, OPT, follow_status, follow, "FollowStatus", OPTIONAL)
+    X(S, 54, OPT, follow_status, follow, "FollowStatus", OPTIONAL)                             \
+    X(S, 55, BOOL, ANY, is_suspended, NULL, OPTIONAL) /* the cause of `skips_run` is a request */
 FIELDS_STRUCT(service, SERVICE_FIELDS);
 
 static inline bool service_is_job(const struct service_spec *spec)

@@ -71,7 +71,6 @@ services:
   app:
     image: web:1
     command: [sh, -c, 'trap "sleep 1; echo last >>/data/rows; exit" TERM; echo started >>/data/rows; while :; do sleep 0.1; done']
-    restart: always
     volumes: ["$WORK/2/srv:/data"]
     deploy: {update_config: {monitor: 100ms}, placement: {constraints: ["node.hostname!=${2:-none}"]}}
 YAML

@@ -175,6 +175,8 @@ static int undo(struct run *r)
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     if (rc == 0)
         rc = deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
+    if (rc == 0)
+        rc = deploy_include_converted(r);
     /* `removals` now lists the services that were added since the last successful revision. Keep
      * them if the failed deploy was an automatic image update. Such an update never adds services,
      * so a user must have added them. */

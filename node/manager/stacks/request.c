@@ -12,7 +12,6 @@
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/audience.h"
-#include "node/shared/object/kept_mounts.h"
 #include "node/shared/oidc/issuer.h"
 
 FIELDS_DEFINE(stack_request, STACK_REQUEST_FIELDS);
@@ -226,21 +225,6 @@ int admit_stack_deploy(struct admit *a, const char *name, const struct stack_req
                        uint64_t *out_revision)
 {
     return request_begin(a, name, r, NULL, out_revision);
-}
-
-int stack_keep_mounts(const struct store *s, const char *name, struct stack_request *r,
-                      struct errmsg *why)
-{
-    int rc = 0;
-
-    for (size_t i = 0; rc >= 0 && r->rollback_to != NULL && i < r->services.count; i++) {
-        const struct stack_service *wanted = &r->services.items[i];
-        const struct service *live = service_named(s, wanted->name);
-
-        if (wanted->spec != NULL && live != NULL && is_of_stack(&live->spec.labels, name))
-            rc = kept_mounts_carry(&live->spec, wanted->spec, why);
-    }
-    return MIN(rc, 0);
 }
 
 int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r)

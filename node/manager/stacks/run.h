@@ -35,6 +35,14 @@ static inline bool protects(const struct run *r)
     return !restores(r) && !follows_tag(r);
 }
 
+/* --- converted.c. Once a task has run on a volume that a bind has become, undoing the deploy leaves all services on
+ * such volumes. */
+
+/* Adds the services that still have such a bind to the steps of an undoing. */
+NODISCARD int deploy_include_converted(struct run *r);
+/* Gives those volumes to a `spec` that is about to be sent. */
+NODISCARD int deploy_keep_converted(const struct run *r, struct service_spec *spec);
+
 /* --- ending.c */
 
 NODISCARD int deploy_end(struct run *r);

@@ -128,6 +128,8 @@ static int put_service(struct run *r, const struct service *live, const struct s
     /* A rollback's old spec may refer to networks, secrets or configs that have since been removed.
      * The store keeps hidden copies of those for this purpose. Let a rollback use them. */
     r->a->sees_removed = restores(r);
+    if (rc == 0)
+        rc = deploy_keep_converted(r, &spec);
     if (rc == 0 && is_image)
         rc = take_image(wanted, &spec);
     else if (rc == 0 && (live == NULL || wanted != &live->spec))

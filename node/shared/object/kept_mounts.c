@@ -176,3 +176,32 @@ int kept_mounts_carry(const struct service_spec *present, struct service_spec *e
                          str_map_get(&present->labels, LABEL_STACK_READING));
     return rc < 0 ? rc : c.count;
 }
+
+/* A path of the project is relative to a folder that is not known here. */
+static bool is_path_of(const char *path, const char *source)
+{
+    const char *end = path + strspn(path, "~./");
+
+    if (path[0] == '/')
+        return is_same_target(path, source);
+    return strlen(source) > strlen(end) && strcmp(source + strlen(source) - strlen(end), end) == 0;
+}
+
+bool kept_mounts_has_folder_of(const struct service_spec *present,
+                               const struct service_spec *earlier)
+{
+    struct project_file_list files;
+    bool has = false;
+
+    if (present->task.container == NULL || earlier->task.container == NULL)
+        return false;
+    if (project_files_read(present->task.container, &files, &(struct errmsg){ "" }) == 0)
+        for (size_t i = 0; i < files.count; i++) {
+            const struct mount *m = mount_at(earlier->task.container, files.items[i].target);
+
+            has = has || (m != NULL && m->type == MOUNT_BIND &&
+                          is_path_of(str_or_empty(files.items[i].path), str_or_empty(m->source)));
+        }
+    project_files_clear(&files);
+    return has;
+}

@@ -17,4 +17,8 @@
 NODISCARD int kept_mounts_carry(const struct service_spec *present, struct service_spec *earlier,
                                 struct errmsg *why);
 
+/* Whether `present` has a volume for a folder that the main container of `earlier` binds at the same target. */
+bool kept_mounts_has_folder_of(const struct service_spec *present,
+                               const struct service_spec *earlier);
+
 #endif /* NODE_SHARED_OBJECT_KEPT_MOUNTS_H */

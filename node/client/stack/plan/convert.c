@@ -61,9 +61,10 @@ static bool check_volume_is_new(struct stack_api *api, const json_t *root)
     return status == HTTP_NOT_FOUND ||
            (stack_api_check(api, status, name) &&
             stack_report("volume %s already exists, but the files of %s can be copied only into a "
-                         "new volume. To remove the existing volume, run `shoal container prune` "
-                         "on its node, and then `shoal volume rm %s`",
-                         name, text_at(root, "Path"), name));
+                         "new volume. It may have newer data than the folder: save that with "
+                         "`shoal volume extract %s / -o FILE.tar`. "
+                         "Then run `shoal container prune` on its node, and `shoal volume rm %s`",
+                         name, text_at(root, "Path"), name, name));
 }
 
 bool stack_convert_check(struct stack_api *api, const json_t *wanted, const json_t *writers,

@@ -12,11 +12,12 @@
 /* A holder takes a point once in each interval, unless it lacks the space. */
 #define PATIENCE_NS (2 * POINTS_INTERVAL_NS + SETTLE_NS)
 
-/* Returns whether the service mounts the volume, and sets *out_path if that stands for a path of the
- * project. The caller owns *out_path. A name with a template stands for all that begin as it does. */
-static bool mounts_volume(const json_t *spec, const char *volume, json_t **out_path)
+/* Returns whether the service mounts the volume, and adds the project's paths in it to the keys of
+ * `paths`. A name with a template stands for all that begin as it does. */
+static bool mounts_volume(const json_t *spec, const char *volume, json_t *paths)
 {
     json_auto_t *containers = stack_containers(spec);
+    bool is_mounted = false;
 
     EACH_FIELD (c, containers) {
         json_auto_t *entries = json_loads(stack_label(c.value, LABEL_FILES), 0, NULL);
@@ -29,13 +30,13 @@ static bool mounts_volume(const json_t *spec, const char *volume, json_t **out_p
                 strncmp(source, volume, source[len] == '\0' ? len + 1 : len) != 0)
                 continue;
             EACH_ITEM (e, entries) {
-                if (*out_path == NULL && text_is(e.value, "Target", text_at(m.value, "Target")))
-                    *out_path = json_string(text_at(e.value, "Path"));
+                if (text_is(e.value, "Target", text_at(m.value, "Target")))
+                    (void)json_object_set_new(paths, text_at(e.value, "Path"), json_true());
             }
-            return true;
+            is_mounted = true;
         }
     }
-    return false;
+    return is_mounted;
 }
 
 void way_out_print_volumes(struct stack_api *api, const json_t *services)
@@ -49,20 +50,20 @@ void way_out_print_volumes(struct stack_api *api, const json_t *services)
     (void)fflush(stdout);
     for (size_t i = 0; i < all.list.count; i++) {
         const struct volume_row *v = &all.list.items[i];
-        json_auto_t *path = NULL;
+        json_auto_t *paths = json_object();
         bool is_mounted = false;
 
         EACH_FIELD (s, services)
-            is_mounted = mounts_volume(s.value, v->name, &path) || is_mounted;
-        if (!is_mounted || str_is_empty(v->node))
+            is_mounted = mounts_volume(s.value, v->name, paths) || is_mounted;
+        if (!is_mounted || str_is_empty(v->node) || strcmp(str_or_empty(v->state), "copy") == 0)
             continue;
         has_points = has_points || v->keeps_points;
-        if (path == NULL)
+        if (json_object_size(paths) == 0)
             (void)stack_report("note: volume %s keeps its data, on %s", v->name, v->node);
-        else
+        EACH_FIELD (path, paths)
             (void)stack_report("note: volume %s keeps the data of %s, on %s; your own copy lacks "
                                "what the application has written",
-                               v->name, text_at(path, ""), v->node);
+                               v->name, path.key, v->node);
     }
     if (has_points)
         (void)stack_report("note: `shoal volume extract VOLUME / -o FILE.tar` fetches all files of "
@@ -85,9 +86,10 @@ struct awaited {
 
 static enum usage usage_by(const json_t *task, const char *volume)
 {
-    json_auto_t *spec = json_pack("{s:O}", "TaskTemplate", at(task, "Spec")), *path = NULL;
+    json_auto_t *spec = json_pack("{s:O}", "TaskTemplate", at(task, "Spec")),
+                *paths = json_object();
 
-    if (!stack_task_may_write(task) || !mounts_volume(spec, volume, &path))
+    if (!stack_task_may_write(task) || !mounts_volume(spec, volume, paths))
         return USAGE_NONE;
     return text_is(task, "DesiredState", "shutdown") || text_is(task, "DesiredState", "remove")
                ? USAGE_ENDING

@@ -165,7 +165,8 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
                                                        PATH_BYTES_MAX, stack_path_follow });
     spec_put(wanted, "OtherStacks", NULL);
     writers = stack_paths_find_writers(wanted, services, roots);
-    if (roots == NULL || !stack_convert_check(api, wanted, writers, converts, roots))
+    if (roots == NULL || !stack_paths_check_former_binds(wanted, roots) ||
+        !stack_convert_check(api, wanted, writers, converts, roots))
         return false;
     EACH_FIELD (root, roots) {
         print_new_path(root.value);

@@ -13,6 +13,7 @@
 #include "node/client/stack/build/path_changes.h"
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/build/request.h"
+#include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/progress.h"
 
@@ -210,6 +211,24 @@ static void warn_of_unsent(const struct sending *s, const json_t *changes)
             names_of(s, at(changes, "Doubted")).text, s->path, s->path);
 }
 
+/* The user may have moved the data into a subfolder, which the volume has not seen. */
+static bool check_new_parts(const struct sending *s, const json_t *changes)
+{
+    EACH_ITEM (part, at(s->root, "NewParts")) {
+        EACH_ITEM (file, at(changes, "Doubted")) {
+            if (paths_below(text_at(file.value, ""), text_at(part.value, "")) != NULL)
+                return stack_report(
+                    "a service now mounts %s%s, where your copy has files of data that are not "
+                    "sent, "
+                    "such as %s%s; nothing was changed. If you have moved them there, move them in "
+                    "the volume too, with `shoal exec`. Then add `paths: {\"%s\": data}` to "
+                    "x-shoal",
+                    s->path, text_at(part.value, ""), s->path, text_at(file.value, ""), s->path);
+        }
+    }
+    return true;
+}
+
 /* --- Comparing */
 
 /* Without the list of the sent files, only a whole version can be sent. */
@@ -262,6 +281,8 @@ static bool send_compared(const struct sending *s, const json_t *sent)
     v.ignored = ignored = checkout_ignored(s->source, lacking);
     if ((changes = path_changes_decide(&v)) == NULL)
         return stack_report("out of memory");
+    if (!check_new_parts(s, changes))
+        return false;
     warn_of_unsent(s, changes);
     if (at(changes, "Differs") == NULL)
         return true;

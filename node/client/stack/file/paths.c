@@ -419,7 +419,8 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
 
 static void keep_volume(const json_t *held, json_t *root)
 {
-    static const char *const members[] = { "Use", "Volume", "Name", "Image", "Bytes", "HasFiles" };
+    static const char *const members[] = { "Use",   "Volume",   "Name",    "Image",
+                                           "Bytes", "HasFiles", "NewParts" };
 
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         spec_put(root, members[i], json_deep_copy(at(held, members[i])));
@@ -700,20 +701,41 @@ static void list_hollows(const struct planner *p)
     }
 }
 
-json_t *stack_paths_decide(const struct path_planner *in)
+static bool remains(const json_t *stack, const json_t *held, const char *member)
+{
+    return at(held, member) == NULL || stack_get(stack, "Remains", text_at(held, member)) != NULL;
+}
+
+/* After `stack rm`, a path is new again if its volume or its image is gone. It keeps the volume's name. */
+static void forget_removed(const struct planner *p, const char *member)
+{
+    EACH_FIELD (held, p->record) {
+        if (remains(p->in->stack, held.value, member))
+            continue;
+        (void)json_object_set(p->former, held.key, held.value);
+        (void)json_object_del(p->record, held.key);
+    }
+}
+
+static json_t *decide(const struct path_planner *in, bool was_removed)
 {
     json_auto_t *record = json_object(), *binds = json_object(), *roots = json_object(),
                 *former = json_object(), *links = NULL;
     struct planner p = { in, text_at(in->stack, "Dir"), record, binds, roots, false, former };
 
     paths_read_record(record, in->services);
-    paths_read_record(former, at(in->stack, "Former"));
+    if (was_removed)
+        forget_removed(&p, "Volume");
+    else
+        paths_read_record(former, at(in->stack, "Pruned"));
     read_binds(&p);
     links = follow_links(&p);
     EACH_FIELD (held, record)
         spec_put(held.value, "Source", source_of(&p, held.key));
     if (!paths_follow_moves(in, binds, record))
         return NULL;
+    if (was_removed)
+        forget_removed(&p, "Image");
     add_recorded_roots(&p);
     add_shared_roots(&p);
     EACH_FIELD (b, binds) {
@@ -727,7 +749,17 @@ json_t *stack_paths_decide(const struct path_planner *in)
     }
     list_hollows(&p);
     note_links(&p, links);
-    return p.has_failed ? NULL : json_incref(roots);
+    return p.has_failed || !paths_check_left(in, record, roots) ? NULL : json_incref(roots);
+}
+
+json_t *stack_paths_decide(const struct path_planner *in)
+{
+    struct path_planner as_before = *in;
+
+    if (json_object_size(in->services) > 0)
+        return decide(in, /*was_removed=*/false);
+    as_before.services = at(in->stack, "Former");
+    return decide(&as_before, /*was_removed=*/true);
 }
 
 json_t *stack_paths_describe(const json_t *root)

@@ -20,6 +20,7 @@
  *   - "Image": the image in which the cluster has the root's files, if any.
  *   - "Bytes", "HasFiles": the root's approximate size when it got its volume, and whether it had
  *     files when last sent.
+ *   - "NewParts": subfolders such as "/a" that a writer now mounts in place of another part of the root.
  *   - "SharedWith": the stack whose volume this deploy takes for the root.
  *   - "IsNew": true if the cluster does not have this root yet.
  *   - "SeenAt": one place where the root is mounted, as "SERVICE:TARGET". */
@@ -99,6 +100,10 @@ void stack_paths_record_folder(json_t *stack, const json_t *services, const json
  * "Target". "IsSamePath" is true if the Compose files name that source too, and "IsWhole" if the
  * service's main container has all of the root there. */
 json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, json_t *roots);
+
+/* A removed stack has no task through which the files of its binds could be fetched. Returns false after printing
+ * an error, if one of them would become an empty volume. */
+bool stack_paths_check_former_binds(const json_t *stack, const json_t *roots);
 
 /* Decides where the files of a root with "Binds" come from. `places` maps each writer to the "NodeID",
  * "Node" and "Task" that have its files. Unless those are the local files of this `host`, the root

@@ -15,7 +15,15 @@ void paths_read_record(json_t *record, const json_t *services);
 /* Returns owned: a recorded path of a project in `dir`, made absolute. NULL: it begins with "~". */
 json_t *paths_absolute(const char *dir, const char *path);
 
-/* paths_shared.c. Returns owned: the roots of other stacks that `binds` overlap, and that this stack is to mount.
+/* Returns an owned map of all containers of `services`, by their names. */
+json_t *paths_containers_of(const json_t *services);
+
+/* paths_left.c. `record` is as below, after the moves. Returns false after printing an error. */
+bool paths_check_left(const struct path_planner *in, const json_t *record, const json_t *roots);
+
+/* paths_shared.c. Returns the folder of the project that `stack` was first deployed from, or "". */
+const char *paths_folder_of(const json_t *services, const char *stack);
+/* Returns owned: the roots of other stacks that `binds` overlap, and that this stack is to mount.
  * `own` has its roots with a volume. All three have absolute paths as keys. */
 json_t *paths_find_shared(const struct path_planner *in, const json_t *binds, const json_t *own);
 

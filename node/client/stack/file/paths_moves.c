@@ -38,8 +38,7 @@ static const json_t *find_target(const json_t *list, const json_t *like)
     return NULL;
 }
 
-/* Returns an owned map of all containers of `services`, by their names. */
-static json_t *containers_of(const json_t *services)
+json_t *paths_containers_of(const json_t *services)
 {
     json_t *all = json_object();
 
@@ -48,8 +47,17 @@ static json_t *containers_of(const json_t *services)
     return all;
 }
 
+static struct slice without_tag(const char *image)
+{
+    size_t len = strcspn(image, "@"), end = len;
+
+    while (end > 0 && image[end - 1] != '/' && image[end - 1] != ':')
+        end--;
+    return slice_of(image, end > 0 && image[end - 1] == ':' ? end - 1 : len);
+}
+
 /* Returns the deployed container whose mounts the container `name` takes over. For a new name, that
- * is the only one that has left the files with the same image and a mount at the target of `mount`. */
+ * is the only one that has left the files with a version of the same image and a mount at the target of `mount`. */
 static const json_t *find_former(const json_t *held, const json_t *wanted, const json_t *inactive,
                                  const char *name, const json_t *mount)
 {
@@ -63,8 +71,7 @@ static const json_t *find_former(const json_t *held, const json_t *wanted, const
 
         if (json_object_get(wanted, c.key) != NULL || json_object_get(inactive, c.key) != NULL ||
             find_target(at(c.value, "Mounts"), mount) == NULL ||
-            !slice_equal(slice_of(image, strcspn(image, "@")),
-                         slice_of(other, strcspn(other, "@"))))
+            !slice_equal(without_tag(image), without_tag(other)))
             continue;
         if (found != NULL)
             return NULL;
@@ -140,6 +147,12 @@ static bool follow_mount(const struct search *s, const json_t *before, const cha
     if (at(old, "Volume") == NULL || held == NULL || *path == '\0')
         return true;
     root = without_end(path, is_file ? "" : text_at(held, "VolumeOptions.Subpath"));
+    if (!is_file &&
+        !text_is(held, "VolumeOptions.Subpath", str_or_empty(paths_below(source, old_source))) &&
+        !json_is_true(at(mount, "ReadOnly")) && text_is(old, "Use", "data") &&
+        !str_is_empty(paths_below(source, old_source)))
+        (void)json_array_append_new(spec_array(json_object_get(s->record, old_path), "NewParts"),
+                                    json_sprintf("/%s", paths_below(source, old_source)));
     /* A path with a volume keeps it, and so does a wider or narrower mount of the same folder. */
     if (at(json_object_get(s->record, path), "Volume") != NULL ||
         at(json_object_get(s->record, text_at(root, "")), "Volume") != NULL ||
@@ -180,8 +193,8 @@ static bool follow_mount(const struct search *s, const json_t *before, const cha
 bool paths_follow_moves(const struct path_planner *in, const json_t *binds, json_t *record)
 {
     const struct search s = { in, binds, record };
-    json_auto_t *held = containers_of(in->services), *before = json_copy(record),
-                *wanted = containers_of(at(in->stack, "services"));
+    json_auto_t *held = paths_containers_of(in->services), *before = json_copy(record),
+                *wanted = paths_containers_of(at(in->stack, "services"));
 
     EACH_FIELD (c, wanted) {
         EACH_ITEM (m, at(c.value, "Mounts")) {

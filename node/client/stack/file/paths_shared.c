@@ -17,7 +17,7 @@ static json_t *folder_label(const char *stack)
     return json_sprintf(COMPOSE_FOLDER_LABEL "%s", stack);
 }
 
-static const char *folder_of(const json_t *services, const char *stack)
+const char *paths_folder_of(const json_t *services, const char *stack)
 {
     json_auto_t *key = folder_label(stack);
 
@@ -33,9 +33,12 @@ static const char *folder_of(const json_t *services, const char *stack)
 void stack_paths_record_folder(json_t *stack, const json_t *services, const json_t *roots)
 {
     json_auto_t *key = folder_label(text_at(stack, "Name"));
-    const char *held = folder_of(services, text_at(stack, "Name"));
-    bool is_wanted = *held != '\0' || json_object_size(services) == 0;
+    const char *held = paths_folder_of(services, text_at(stack, "Name"));
+    json_auto_t *deployed = json_object();
+    bool is_wanted;
 
+    paths_read_record(deployed, services);
+    is_wanted = *held != '\0' || json_object_size(deployed) == 0;
     EACH_FIELD (root, roots)
         is_wanted = is_wanted || paths_below(root.key, text_at(stack, "Dir")) == NULL;
     EACH_FIELD (s, is_wanted ? at(stack, "services") : NULL) {
@@ -59,7 +62,7 @@ static bool is_named_after(const char *volume, const char *stack)
  * project's is assumed, and the entries have "IsAssumed". */
 static json_t *roots_of(const struct path_planner *in, const char *stack, const json_t *services)
 {
-    const char *dir = text_at(in->stack, "Dir"), *recorded = folder_of(services, stack);
+    const char *dir = text_at(in->stack, "Dir"), *recorded = paths_folder_of(services, stack);
     json_auto_t *record = json_object(), *up = json_sprintf("../%s", stack),
                 *usual = paths_absolute(dir, text_at(up, ""));
     const char *folder = str_or(recorded, text_at(usual, ""));
@@ -112,7 +115,7 @@ static void warn_of_copy(const json_t *bind, const json_t *theirs, const char *c
 static bool is_of_sibling(const struct path_planner *in, const char *volume)
 {
     EACH_FIELD (stack, at(in->stack, "OtherStacks")) {
-        if (text_is(in->stack, "Dir", folder_of(stack.value, stack.key)) &&
+        if (text_is(in->stack, "Dir", paths_folder_of(stack.value, stack.key)) &&
             mounts_volume(stack.value, volume))
             return true;
     }

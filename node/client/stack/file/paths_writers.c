@@ -63,6 +63,30 @@ json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, js
     return writers;
 }
 
+bool stack_paths_check_former_binds(const json_t *stack, const json_t *roots)
+{
+    json_auto_t *marked = json_deep_copy(roots);
+
+    json_decref(stack_paths_find_writers(stack, at(stack, "Former"), marked));
+    EACH_FIELD (root, marked) {
+        const json_t *bind = json_array_get(at(root.value, "Binds"), 0);
+
+        if (bind != NULL && json_is_true(at(root.value, "HasFiles")))
+            (void)stack_report(
+                "warning: the volume of %s gets the files of this computer. Before its "
+                "removal, service %s wrote to %s on its node",
+                text_at(root.value, "Path"), text_at(bind, "Service"), text_at(bind, "Source"));
+        else if (bind != NULL)
+            return stack_report(
+                "%s would become an empty volume, but before its removal service %s kept its files "
+                "in %s on its node; nothing was changed. Deploy once with `paths: {\"%s\": bind}` "
+                "in x-shoal. The next deploy can then copy the files",
+                text_at(root.value, "Path"), text_at(bind, "Service"), text_at(bind, "Source"),
+                text_at(bind, "Source"));
+    }
+    return true;
+}
+
 /* Returns where the tasks of the service of `bind` have run, or NULL if it has none. */
 static const json_t *place_of(const json_t *places, const json_t *bind)
 {

@@ -13,6 +13,8 @@
  *       "DeclaredVolumes": { NAME: true },
  *       "VolumesFrom": { SERVICE: { SERVICE: is read-only } },
  *       "Former": { SERVICE: SPEC },                   only from files, for a stack that was removed
+ *       "Remains": { VOLUME or IMAGE: true },          those of their paths that the cluster still has
+ *       "Pruned": { SERVICE: SPEC },                   new services that an earlier revision had
  *       "ImageVolumes": { SERVICE: [ PATH ] },         only from an import, which knows what its images declare
  *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
  *

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/former.h"
 #include "node/client/stack/plan/warnings.h"
 
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
@@ -147,19 +148,6 @@ static json_t *choose_with_override(struct stack_api *api, const struct compose_
     return json_incref(services);
 }
 
-/* Gives `stack` the services that it had before it was removed. A manager may keep none. */
-static void add_former(struct stack_api *api, json_t *stack)
-{
-    json_auto_t *content = NULL;
-
-    (void)stack_api_try(api, "GET", "stacks", text_at(stack, "Name"), "/revisions/former", NULL,
-                        &content);
-    EACH_ITEM (s, at(content, "Services")) {
-        (void)json_object_set(spec_object(stack, "Former"), text_at(s.value, "Name"),
-                              spec_at(s.value, "Spec"));
-    }
-}
-
 json_t *stack_reading_read(struct stack_api *api, const struct compose_host *host,
                            struct compose_request *request, bool converts, json_t **out_services)
 {
@@ -170,7 +158,9 @@ json_t *stack_reading_read(struct stack_api *api, const struct compose_host *hos
 
     *out_services = choose_with_override(api, &remembering, request, converts);
     stack = *out_services == NULL ? NULL : stack_read_counting_warnings(&remembering, request);
-    if (at(stack, "Dir") != NULL && json_object_size(*out_services) == 0)
-        add_former(api, stack);
+    if (at(stack, "Dir") != NULL && !stack_add_former(api, *out_services, stack)) {
+        json_decref(stack);
+        return NULL;
+    }
     return stack;
 }

@@ -304,12 +304,12 @@ static struct last_reading last_reading_of(const struct store *s, const struct s
     return (struct last_reading){ 0 };
 }
 
-/* Whether a new stack from the same files would be read in the other way. */
-static bool has_unusual_reading(const struct store *s, const struct states *all)
+/* Whether a new stack from the same files needs the last specs: to be read in the same way, or to find its data. */
+static bool is_needed_by_successor(const struct store *s, const struct states *all)
 {
     const struct last_reading last = last_reading_of(s, all);
 
-    return last.is_compose != last.survives;
+    return last.is_compose || last.survives;
 }
 
 const char *stack_former_reading(const struct store *s, const char *name)
@@ -439,7 +439,7 @@ int past_keep(struct admit *a, const struct stack *st)
     add_revisions(a->store, st, &all);
     add_state(&all, a->wall, &present);
     if (rc == 0 &&
-        (has_points_until(a->store, &all, INT64_MAX) || has_unusual_reading(a->store, &all)))
+        (has_points_until(a->store, &all, INT64_MAX) || is_needed_by_successor(a->store, &all)))
         rc = store_record(a, st, &present);
     fields_deinit(&stack_content_type, &present);
     return rc;
@@ -457,7 +457,7 @@ int past_sweep(struct admit *a)
             continue;
         add_record(a->store, record, &all);
         successor = stack_named(a->store, record->removed_stack);
-        if ((successor == NULL || successor->good == 0) && has_unusual_reading(a->store, &all))
+        if ((successor == NULL || successor->good == 0) && is_needed_by_successor(a->store, &all))
             continue;
         /* Otherwise the saved specs are useful only while its volumes have a rewind point
          * to clone from. If a new stack has the same name, only points from before the removal

@@ -2,6 +2,7 @@
 #include "node/client/stack/import/host_names.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "node/client/stack/file/stack.h"
 
@@ -37,9 +38,9 @@ void import_add_host_names(const json_t *container, json_t *names)
 
         if (is_site_label(label.key))
             add_words(value, strlen(value), names);
-        while (strncmp(label.key, "traefik.", 8) == 0 && (value = strstr(value, "Host(")) != NULL) {
-            value += strlen("Host(");
-            add_words(value, strcspn(value, ")"), names);
+        while (strncmp(label.key, "traefik.", 8) == 0 && (value = strchr(value, '(')) != NULL) {
+            if (++value - text_at(label.value, "") >= 5 && strncasecmp(value - 5, "Host(", 5) == 0)
+                add_words(value, strcspn(value, ")"), names);
         }
     }
     EACH_ITEM (variable, at(container, "Config.Env")) {

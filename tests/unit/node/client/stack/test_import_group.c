@@ -77,7 +77,7 @@ TEST(test_host_names_are_read_from_the_settings_of_three_proxies)
         names = json_object(),
        *container =
            parse("{'Config':{'Env':['VIRTUAL_HOST=e.test,*.test,f.test','OTHER=no.test'],'Labels':{"
-                 "'traefik.http.routers.r.rule':'Host(`a.test`, `b.test`) && PathPrefix(`/x`) || "
+                 "'traefik.http.routers.r.rule':'host(`a.test`, `b.test`) && PathPrefix(`/x`) || "
                  "HostRegexp(`no.test`)',"
                  "'caddy_0':'https://c.test:8443 "
                  "d.test','caddy.reverse_proxy':'no.test','other':'Host(`no.test`)'}}}");

@@ -160,7 +160,8 @@ static void attach(struct stack_reader *r, const struct compose_value *service,
 
     v->is_used = true;
     reader_rows(r, v, rows, target);
-    if (strcmp(name, "host") != 0)
+    if (strcmp(name, "host") != 0 &&
+        strlen(service->key) <= OBJECT_NAME_LEN_MAX) /* DNS cannot ask for a longer name */
         (void)json_array_append_new(spec_array(target, "Aliases"), json_string(service->key));
     (void)json_array_append_new(list, target);
     if (at(network, "Labels") != NULL) /* it is not external; only networks in use are created */

@@ -50,6 +50,8 @@ struct slice stack_mount_target(const json_t *mount)
 
 void stack_add_alias(json_t *network, const char *alias)
 {
+    if (strcspn(alias, ".") > OBJECT_NAME_LEN_MAX) /* DNS could not ask for it */
+        return;
     EACH_ITEM (held, at(network, "Aliases")) {
         if (text_is(held.value, "", alias))
             return;

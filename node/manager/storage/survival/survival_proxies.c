@@ -22,6 +22,13 @@ static bool is_http(uint32_t port)
     return port == 80 || port == 443;
 }
 
+/* Such a one may lack ports, behind a tunnel. */
+static bool is_known_proxy(const struct task_container *c)
+{
+    return c != NULL && (strstr(c->image, "traefik") != NULL || strstr(c->image, "caddy") != NULL ||
+                         strstr(c->image, "nginx-proxy") != NULL);
+}
+
 bool proxy_is_one(const struct service *s)
 {
     const struct port_list *ports = &s->endpoint.ports;
@@ -31,7 +38,8 @@ bool proxy_is_one(const struct service *s)
     for (size_t i = 0; i < ports->count; i++)
         if (is_http(ports->items[i].published_port))
             return true;
-    return ports->count > 0 && (view_is_wanted(&s->spec.task) || api_access_is_used(&s->spec.task));
+    return (ports->count > 0 || is_known_proxy(s->spec.task.container)) &&
+           (view_is_wanted(&s->spec.task) || api_access_is_used(&s->spec.task));
 }
 
 static bool has_proxy_label(const struct str_map *labels)
@@ -66,24 +74,31 @@ static bool is_to_be_found(const struct service *s)
     return is;
 }
 
-/* Returns the service of the proxy's stack that mounts docker.sock, or NULL. It may be a socket proxy. */
+/* Returns the service through which the proxy reads docker.sock, or NULL. A socket proxy may be in another stack; unlike a
+ * viewer of logs, it has neither a route nor a port. */
 static const struct service *find_viewer(const struct store *store, const struct service *proxy)
 {
     const char *stack = stack_of(&proxy->spec);
+    const struct service *outside = NULL;
     struct store_iter it;
 
     if (view_is_wanted(&proxy->spec.task))
         return proxy;
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
-        if (stack[0] != '\0' && strcmp(stack_of(&s->spec), stack) == 0 &&
-            allow_share_network(&s->spec.task, &proxy->spec.task) && view_is_wanted(&s->spec.task))
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+        if (!allow_share_network(&s->spec.task, &proxy->spec.task) ||
+            !view_is_wanted(&s->spec.task))
+            continue;
+        if (stack[0] != '\0' && strcmp(stack_of(&s->spec), stack) == 0)
             return s;
-    return NULL;
+        if (s->endpoint.ports.count == 0 && !is_to_be_found(s))
+            outside = s;
+    }
+    return outside;
 }
 
 struct front {
     const struct service *proxy, *viewer;
-    const struct stack_survival *row;
+    const struct stack_survival *row, *row_of_viewer;
 };
 
 static void check_discovery(struct plan *p, const struct front *f, const struct service *s,
@@ -148,6 +163,11 @@ static void follow_proxy(struct plan *p, const struct front *f, struct survival 
             continue;
         for (size_t i = 0; i < f->row->losses.count && p->err == 0; i++)
             p->err = share_loss(f, &f->row->losses.items[i], stack);
+        if (is_to_be_found(s) && f->row_of_viewer != NULL && f->row_of_viewer != f->row &&
+            f->row_of_viewer != stack)
+            for (size_t i = 0; i < f->row_of_viewer->losses.count && p->err == 0; i++)
+                p->err = share_loss(&(struct front){ .proxy = f->viewer },
+                                    &f->row_of_viewer->losses.items[i], stack);
         if (f->row->unknown.count > 0)
             survival_note_unknown(p, stack, "it is behind the proxy %s: %s", f->proxy->spec.name,
                                   f->row->unknown.items[0]);
@@ -160,8 +180,14 @@ void proxies_follow(struct plan *p, struct survival *all)
 
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         const struct stack_survival *row = survival_row_of(all, s);
+        const struct service *viewer;
 
-        if (row != NULL && proxy_is_one(s))
-            follow_proxy(p, &(struct front){ s, find_viewer(p->store, s), row }, all);
+        if (row == NULL || !proxy_is_one(s))
+            continue;
+        viewer = find_viewer(p->store, s);
+        follow_proxy(
+            p,
+            &(struct front){ s, viewer, row, viewer == NULL ? NULL : survival_row_of(all, viewer) },
+            all);
     }
 }

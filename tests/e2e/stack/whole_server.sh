@@ -53,6 +53,14 @@ sed -i 's/, placement: {constraints: \[node.hostname==h2\]}//' "$WORK/edge.yaml"
 expect_exit 0 deploy edge
 expect_match_within 60 "^gallery survives" shoal 1 survival gallery
 
+say "-- so does it depend on a socket proxy in a stack of its own"
+write guard <<END
+  socket: {$IDLE, volumes: ["/var/run/docker.sock:/var/run/docker.sock"], deploy: {$QUICK, placement: {constraints: [node.hostname==h3]}}}
+END
+sed -i 's|, volumes: [^]]*\]||' "$WORK/edge.yaml"
+for stack in guard edge; do expect_exit 0 deploy $stack; done
+expect_match_within 60 '^\["depends","h3","it is behind the proxy guard_socket: ' verdict
+
 say "-- a program behind another's network restarts alone, unless it keeps exiting"
 write media <<END
   vpn: {$IDLE, deploy: {$QUICK}}
@@ -88,6 +96,33 @@ expect_success '^no changes' deploy_project fetcher
 expect_errors ''
 expect_exit 0 deploy_project fetcher staging
 expect_prints old shoal 1 exec staging_app.1 sh -c 'cat /downloads/films/*'
+
+say "-- a project keeps its own files beside a browser of all, and hears who sends a folder of its own"
+mkdir -p "$WORK/all/"{browser,wiki/conf,edge/rules,editor}
+echo 1 >"$WORK/all/edge/rules/a.yaml"
+project all/edge ./rules:/rules:ro
+project all/editor ../edge/rules:/rules
+expect_exit 0 deploy_project all/editor editor
+expect_success 'shared with stack editor' deploy_project all/edge edge2
+expect_success 'sends no changes of ./rules; those of stack editor do' deploy_project all/edge edge2
+project all/browser ..:/srv
+expect_exit 0 deploy_project all/browser browser
+echo mine >"$WORK/all/wiki/conf/a.yaml"
+project all/wiki ./conf:/conf:ro
+expect_success 'only as a part of a folder around this project' deploy_project all/wiki wiki2
+expect_prints mine shoal 1 exec wiki2_app.1 cat /conf/a.yaml
+
+say "-- two files of one folder share, and a bind beside their volume is named"
+project all/wiki ./media:/media
+expect_exit 0 deploy_project all/wiki wiki2
+sed 's/^  app:/  other:/' "$WORK/all/wiki/compose.yaml" >"$WORK/all/wiki/other.yaml"
+expect_success 'shared with stack wiki2' shoal 1 stack deploy -c "$WORK/all/wiki/other.yaml" other
+project player "$WORK/all/wiki/media:/films"
+expect_success "stack wiki2 keeps $WORK/all/wiki/media in a volume" shoal 1 stack diff -c "$WORK/player/compose.yaml" third
+
+say "-- a long name on a stack's own network"
+printf 'x-shoal: {survive: true}\nservices: {%s: {%s, deploy: {%s}}}\n' "$(printf 'long%.0s' {1..16})" "$IDLE" "$QUICK" >"$WORK/long.yaml"
+expect_exit 0 shoal 1 stack deploy -c "$WORK/long.yaml" own
 
 say "-- a device that no node allows is named at once"
 write tunnel <<END

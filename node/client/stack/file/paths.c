@@ -749,6 +749,7 @@ static json_t *decide(const struct path_planner *in, bool was_removed)
     }
     list_hollows(&p);
     note_links(&p, links);
+    paths_warn_of_unshared(in, roots);
     return p.has_failed || !paths_check_left(in, record, roots) ? NULL : json_incref(roots);
 }
 

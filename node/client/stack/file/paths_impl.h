@@ -23,6 +23,10 @@ bool paths_check_left(const struct path_planner *in, const json_t *record, const
 
 /* paths_shared.c. Returns the folder of the project that `stack` was first deployed from, or "". */
 const char *paths_folder_of(const json_t *services, const char *stack);
+/* Counts the services of `stack` that the stack `other` has too, among its deployed `services`. */
+size_t paths_count_common(const json_t *stack, const char *other, const json_t *services);
+/* Warns where one stack's writes to a folder do not reach another. `roots` are final. */
+void paths_warn_of_unshared(const struct path_planner *in, const json_t *roots);
 /* Returns owned: the roots of other stacks that `binds` overlap, and that this stack is to mount.
  * `own` has its roots with a volume. All three have absolute paths as keys. */
 json_t *paths_find_shared(const struct path_planner *in, const json_t *binds, const json_t *own);

@@ -81,18 +81,6 @@ static bool check_left(const struct path_planner *in, const json_t *roots, const
 
 /* --- A project's folder that was renamed. The stack's name comes from it. */
 
-static bool has_same_services(const json_t *stack, const char *other, const json_t *services)
-{
-    EACH_FIELD (s, at(stack, "services")) {
-        json_auto_t *name = stack_scoped_name(
-            other, s.key + MIN(strlen(s.key), strlen(text_at(stack, "Name")) + 1));
-
-        if (json_object_get(services, text_at(name, "")) == NULL)
-            return false;
-    }
-    return true;
-}
-
 static bool check_renamed_project(const struct path_planner *in, const json_t *roots,
                                   const char *other, const json_t *services)
 {
@@ -102,7 +90,8 @@ static bool check_renamed_project(const struct path_planner *in, const json_t *r
 
     if (slash == NULL || strcasecmp(slash + 1, text_at(in->stack, "Name")) != 0 ||
         strncmp(folder, dir, (size_t)(slash + 1 - dir)) != 0 ||
-        !has_same_services(in->stack, other, services) ||
+        paths_count_common(in->stack, other, services) <
+            json_object_size(at(in->stack, "services")) ||
         in->examine(folder, NULL).kind != PATH_MISSING)
         return true;
     paths_read_record(record, services);

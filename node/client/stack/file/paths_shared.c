@@ -1,8 +1,8 @@
 /* Keeps a folder that two projects mount one folder: the later stack mounts the volume of the earlier.
  *
  * A service records the folder of its project, so the paths of other stacks can be made absolute. A path that is
- * taken over is recorded as data that this stack never sends. Stacks of one project's folder share nothing: they
- * are its copies, such as one for staging.
+ * taken over is recorded as data that this stack never sends. Stacks with the same folder and services share nothing: they
+ * are copies of one project, such as one for staging.
  *
  * Invariant: a path that has a volume keeps it. Copies that are apart already are only named. */
 #include <string.h>
@@ -53,6 +53,25 @@ void stack_paths_record_folder(json_t *stack, const json_t *services, const json
 
 /* --- The roots of other stacks */
 
+size_t paths_count_common(const json_t *stack, const char *other, const json_t *services)
+{
+    const size_t prefix = strlen(text_at(stack, "Name")) + 1;
+    size_t count = 0;
+
+    EACH_FIELD (s, at(stack, "services")) {
+        json_auto_t *name = stack_scoped_name(other, s.key + MIN(strlen(s.key), prefix));
+
+        count += json_object_get(services, text_at(name, "")) != NULL;
+    }
+    return count;
+}
+
+static bool is_sibling(const struct path_planner *in, const char *stack, const json_t *services)
+{
+    return text_is(in->stack, "Dir", paths_folder_of(services, stack)) &&
+           paths_count_common(in->stack, stack, services) > 0;
+}
+
 static bool is_named_after(const char *volume, const char *stack)
 {
     return strncmp(volume, stack, strlen(stack)) == 0 && volume[strlen(stack)] == '_';
@@ -68,7 +87,7 @@ static json_t *roots_of(const struct path_planner *in, const char *stack, const 
     const char *folder = str_or(recorded, text_at(usual, ""));
     json_t *roots = json_object();
 
-    if (strcmp(folder, dir) != 0)
+    if (*recorded == '\0' ? strcmp(folder, dir) != 0 : !is_sibling(in, stack, services))
         paths_read_record(record, services);
     EACH_FIELD (held, record) {
         json_auto_t *source = paths_absolute(folder, held.key);
@@ -115,8 +134,7 @@ static void warn_of_copy(const json_t *bind, const json_t *theirs, const char *c
 static bool is_of_sibling(const struct path_planner *in, const char *volume)
 {
     EACH_FIELD (stack, at(in->stack, "OtherStacks")) {
-        if (text_is(in->stack, "Dir", paths_folder_of(stack.value, stack.key)) &&
-            mounts_volume(stack.value, volume))
+        if (is_sibling(in, stack.key, stack.value) && mounts_volume(stack.value, volume))
             return true;
     }
     return false;
@@ -139,6 +157,16 @@ static void share(const struct sharing *s, const json_t *bind, const char *sourc
     }
 }
 
+/* A project's own files cannot come from another project that mounts a folder around it, such as a file browser. */
+static bool is_around_project(const struct path_planner *in, const char *source, const char *theirs,
+                              const json_t *services, const char *stack)
+{
+    const char *dir = text_at(in->stack, "Dir");
+
+    return paths_below(source, dir) != NULL && paths_below(dir, theirs) != NULL &&
+           strcmp(paths_folder_of(services, stack), dir) != 0;
+}
+
 static void compare(const struct sharing *s, const char *source, const json_t *bind,
                     const json_t *roots, const json_t *services)
 {
@@ -157,6 +185,9 @@ static void compare(const struct sharing *s, const char *source, const json_t *b
                                    text_at(theirs.value, "Stack"), text_at(bind, "Path"));
         } else if (!is_inside && (nearest == NULL || strcmp(nearest, theirs.key) != 0)) {
             continue;
+        } else if (own == NULL && is_around_project(s->in, source, theirs.key, services,
+                                                    text_at(theirs.value, "Stack"))) {
+            warn_of_copy(bind, theirs.value, "only as a part of a folder around this project");
         } else if (own == NULL) {
             share(s, bind, theirs.key, theirs.value);
         } else if (!mounts_volume(services, text_at(own, "Volume")) &&
@@ -182,4 +213,77 @@ json_t *paths_find_shared(const struct path_planner *in, const json_t *binds, co
             (void)json_object_del(s.shared, root.key);
     }
     return s.shared;
+}
+
+/* --- What stays apart */
+
+/* Returns the first service that keeps a bind mount in or around `path`, or NULL. */
+static const char *find_binder(const json_t *services, const json_t *roots, const char *path)
+{
+    EACH_FIELD (s, services) {
+        EACH_ITEM (m, at(s.value, STACK_CONTAINER ".Mounts")) {
+            const char *source = text_at(m.value, "Source");
+
+            if (text_is(m.value, "Type", "bind") && strcmp(source, "/") != 0 &&
+                paths_root_of(roots, source) == NULL && paths_overlap(source, path))
+                return s.key;
+        }
+    }
+    return NULL;
+}
+
+static void warn_of_bind(const char *service, const char *path, const char *stack)
+{
+    if (service != NULL)
+        (void)stack_report(
+            "warning: stack %s keeps %s in a volume, but service %s mounts the node's own folder, "
+            "so neither sees the other's "
+            "changes. To share them, list the path as `data` under `paths` in both files",
+            stack, path, service);
+}
+
+/* Another project has mounted a path inside this project first. */
+static void note_sender(const struct path_planner *in, const json_t *root)
+{
+    const char *path = text_at(root, "Path");
+
+    EACH_FIELD (stack, at(in->stack, "OtherStacks")) {
+        if (is_named_after(text_at(root, "Volume"), stack.key)) {
+            (void)stack_report("note: this deploy sends no changes of %s; those of stack %s do",
+                               path, stack.key);
+            return;
+        }
+    }
+    (void)stack_report("warning: no change of %s is sent, because its volume is that of a stack "
+                       "that is gone. To send "
+                       "your changes, add `paths: {\"%s\": settings}` to x-shoal",
+                       path, path);
+}
+
+void paths_warn_of_unshared(const struct path_planner *in, const json_t *roots)
+{
+    const char *name = text_at(in->stack, "Name");
+
+    EACH_FIELD (stack, at(in->stack, "OtherStacks")) {
+        json_auto_t *theirs = roots_of(in, stack.key, stack.value);
+
+        EACH_FIELD (root, theirs) {
+            if (at(root.value, "Volume") != NULL && !json_is_true(at(root.value, "IsAssumed")))
+                warn_of_bind(find_binder(at(in->stack, "services"), roots, root.key), root.key,
+                             stack.key);
+        }
+        EACH_FIELD (root, roots) {
+            if (at(root.value, "Volume") != NULL)
+                warn_of_bind(find_binder(stack.value, NULL, root.key), root.key, name);
+        }
+    }
+    EACH_FIELD (root, roots) {
+        if (at(root.value, "Volume") != NULL &&
+            !is_named_after(text_at(root.value, "Volume"), name) &&
+            json_is_true(at(root.value, "IsSentOnce")) && at(root.value, "Image") == NULL &&
+            at(root.value, "SharedWith") == NULL &&
+            paths_below(root.key, text_at(in->stack, "Dir")) != NULL &&
+            stack_get(in->stack, "PathSettings", root.key) == NULL)
+            note_sender(in, root.value);
+    }
 }

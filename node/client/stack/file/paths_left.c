@@ -71,7 +71,8 @@ static bool check_left(const struct path_planner *in, const json_t *roots, const
                     "mount that path, and the new path %s lacks what the service has written; "
                     "nothing was changed. To keep the data, rename only the folder in one deploy, "
                     "and change the rest in the next; or fetch the files with `shoal cp %s:%s`. To "
-                    "go on with the files that the new path has, list it under `paths` in x-shoal",
+                    "continue with the files that the new path has, list it under `paths` in "
+                    "x-shoal",
                     c.key, text_at(old, "Path"), text_at(old, "Volume"), path, c.key,
                     text_at(m.value, "Target"));
         }

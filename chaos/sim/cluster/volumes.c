@@ -235,6 +235,8 @@ const char *volumes_unsettled(const struct store *s)
 
 /* --- runtime.h */
 
+#define NOWHERE "/dev/null/volume/_data" /* no file can be there */
+
 struct listing {
     uv_work_t req;
     struct sim_volume volumes[VOLUMES_MAX];
@@ -256,13 +258,16 @@ static void on_listed(uv_work_t *req, UNUSED int status)
         const char name[] = { 'v', (char)('0' + i), '\0' };
 
         if (exists(&l->volumes[i]))
-            l->each(l->owner,
-                    &(struct volume_info){ .name = name, .created = l->volumes[i].made_at });
+            l->each(l->owner, &(struct volume_info){ .name = name,
+                                                     .mountpoint = NOWHERE,
+                                                     .created = l->volumes[i].made_at });
     }
     for (const struct omap_node *n = omap_first(&l->computer->kept); n != NULL; n = omap_next(n)) {
         const struct sim_kept *kept = omap_value(n);
 
-        l->each(l->owner, &(struct volume_info){ .name = kept->name, .created = kept->made_at });
+        l->each(l->owner, &(struct volume_info){ .name = kept->name,
+                                                 .mountpoint = NOWHERE,
+                                                 .created = kept->made_at });
     }
     l->done(l->owner, 0, "");
     free(l);

@@ -157,6 +157,8 @@ struct past_exchange {
     bool is_sending;
     bool is_displaced; /* the mirror has taken the only sender from the spare */
     mono_ns granted_at;
+    unsigned doublings;  /* of a portion */
+    mono_ns plain_round; /* how long the last portion without any took */
     struct point sent;
 
     enum { CHECK_NONE, CHECK_RUNNING, CHECK_ANSWERED } check;

@@ -22,6 +22,9 @@
  * length. While the application uses the volume, a portion is only as large as one such write, so
  * that it does not delay the application's flushes. */
 #define PORTION_WRITES 4
+/* Each portion costs a round trip. So portions grow between distant nodes, while that makes a round no longer. */
+#define DISTANT_NS    (20 * NS_PER_MS)
+#define DOUBLINGS_MAX 6
 
 bool past_is_exchanged(const struct replica *r, const struct session *s)
 {
@@ -125,9 +128,23 @@ static void answer(struct replica *r, struct session *s, enum point_answer how)
                                    slice_of(data, how == POINT_SENT ? sizeof(data) : 0) });
 }
 
+/* A round must stay below SILENCE_NS, or take_sender() would take the transfer for dead. */
+static void adapt_portion(struct past_exchange *x, mono_ns round)
+{
+    const mono_ns usual = x->plain_round;
+
+    if (x->doublings == 0)
+        x->plain_round = round;
+    if (MIN(usual, round) >= DISTANT_NS && round <= usual + usual / 4 && round < SILENCE_NS / 2)
+        x->doublings = MIN(x->doublings + 1, DOUBLINGS_MAX);
+    else if (x->doublings > 0)
+        x->doublings--;
+}
+
 static void grant_portion(struct replica *r, struct session *s)
 {
-    s->past.credit = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
+    s->past.credit = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max
+                     << s->past.doublings;
     s->past.granted_at = r->now;
 }
 
@@ -281,6 +298,7 @@ bool past_receive(struct replica *r, struct session *s, const struct message *m)
     case MESSAGE_ANSWER:
         return receive_answer(r, s, m);
     case MESSAGE_MORE:
+        adapt_portion(x, r->now - x->granted_at);
         grant_portion(r, s);
         return m->at == x->answered && x->is_sending;
     default:

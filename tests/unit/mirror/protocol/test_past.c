@@ -136,6 +136,34 @@ TEST(test_a_point_is_sent_in_portions_that_are_small_while_the_volume_is_in_use)
     assert_false(pair.holder.is_connected);
 }
 
+/* Returns the number of records in the portion that follows a round of `ms`. */
+static size_t portion_after(unsigned ms)
+{
+    pair_run(ms);
+    pair_forget_costs();
+    deliver(&pair.holder, MESSAGE_MORE, 7, 0, 0);
+    return pair.holder.costs.sent[MESSAGE_RECORD];
+}
+
+TEST(test_portions_grow_while_distance_and_not_their_size_sets_the_time_of_a_round)
+{
+    size_t usual;
+
+    begin(128);
+    (void)pair_write(0, 128, 2);
+    take();
+    HOLDER_REPLICA->cfg.write_len_max = SECTOR_LEN;
+    pair_run(1000); /* the volume is no longer in use */
+    ask_holder();
+    usual = portion_after(0);
+    assert_int_equal(portion_after(0), usual);
+    assert_int_equal(portion_after(100), usual);
+    assert_int_equal(portion_after(100), 2 * usual);
+    assert_int_equal(portion_after(100), 4 * usual);
+    assert_int_equal(portion_after(200), 2 * usual);
+    assert_int_equal(portion_after(200), usual);
+}
+
 TEST(test_more_is_asked_for_once_and_only_when_the_records_are_synced)
 {
     struct side *s = &pair.mirror;
@@ -671,6 +699,9 @@ int main(void)
                                   pair_end),
         cmocka_unit_test_teardown(
             test_a_point_is_sent_in_portions_that_are_small_while_the_volume_is_in_use, pair_end),
+        cmocka_unit_test_teardown(
+            test_portions_grow_while_distance_and_not_their_size_sets_the_time_of_a_round,
+            pair_end),
         cmocka_unit_test_teardown(test_more_is_asked_for_once_and_only_when_the_records_are_synced,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_mirror_may_lack_points_until_it_has_caught_up, pair_end),

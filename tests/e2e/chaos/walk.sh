@@ -8,7 +8,7 @@ for tool in python3 restic rsync; do
 done
 
 python3 -B "$SHOAL_SOURCE/tests/soak/walk/test_model.py"
-said=$(python3 -B "$SHOAL_SOURCE/tests/soak/walk" --strict \
+said=$(python3 -B "$SHOAL_SOURCE/tests/soak/walk" \
     change-setting rollback undo typo-key other-checkout rename-service nothing+power:all@0) || fail "$said"
 echo "$said"
 ! grep -q '^missed' <<<"$said" || fail "a step has done nothing"

@@ -12,7 +12,6 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 
 from client import Client
-from known import known_fault
 from lab import Lab
 from model import Broken
 from owner import VERBS, Owner
@@ -29,7 +28,6 @@ def parse_arguments():
     parser.add_argument("--minutes", type=float, default=30, help="of random steps (30)")
     parser.add_argument("--seed", type=int, default=1, help="fixes the choices, but not the timing (1)")
     parser.add_argument("--program", type=Path, help="another shoal, for the nodes and the commands")
-    parser.add_argument("--strict", action="store_true", help="fail for known faults too")
     arguments = parser.parse_args()
     try:
         arguments.steps = [parse_step(text) for text in arguments.steps]
@@ -103,10 +101,9 @@ class Run:
         try:
             walk.take(step)
         except Broken as broken:
-            fault = None if self.arguments.strict else known_fault(broken, step)
             finding = f"step {self.step_count}, {step}, exit statuses {walk.owner.statuses}: {broken}"
-            self.findings.append(f"known: {finding} [{fault}]" if fault else f"BROKEN: {finding}")
-            self.has_failed |= fault is None
+            self.findings.append(f"BROKEN: {finding}")
+            self.has_failed = True
             say("    " + self.findings[-1])
             return False
         misses = "; ".join(walk.owner.misses)

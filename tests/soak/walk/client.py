@@ -3,7 +3,7 @@ import http.client
 import itertools
 import threading
 import time
-from contextlib import closing, contextmanager
+from contextlib import closing
 
 from lab import PUBLIC_ADDRESS, wait_for
 from model import History
@@ -19,9 +19,7 @@ class Unanswered(Exception):
 class Client:
     def __init__(self):
         self.history = History()
-        self.is_kept_away = False
         self.last_error = None
-        self._may_write = threading.Lock()
         self._ends = threading.Event()
         self._thread = threading.Thread(target=self._keep_writing)
         self._thread.start()
@@ -29,15 +27,6 @@ class Client:
     def close(self):
         self._ends.set()
         self._thread.join()
-
-    @contextmanager
-    def kept_away(self):
-        with self._may_write:
-            self.is_kept_away = True
-            try:
-                yield
-            finally:
-                self.is_kept_away = False
 
     def ask(self, query, limit):
         try:
@@ -69,5 +58,4 @@ class Client:
     def _keep_writing(self):
         numbers = itertools.count(1)
         while not self._ends.wait(PAUSE_S):
-            with self._may_write:
-                self._write(next(numbers))
+            self._write(next(numbers))

@@ -37,6 +37,8 @@ def moment_of(text):
 
 def printed_moments(result):
     times = dict(re.findall(r"volume (\S+) (?:gets the data|is restored .*, as) of (.*? UTC)", result.output))
+    for whole in re.findall(r"stack \S+ is restored, as of (.*? UTC)", result.output):
+        times = dict.fromkeys(VOLUMES.values(), whole)
     moments = {store: moment_of(times[volume]) for store, volume in VOLUMES.items() if volume in times}
     return {store: Moment(m.earliest - 2, m.latest) for store, m in moments.items()}  # a point's name may be rounded up
 
@@ -93,7 +95,7 @@ class Owner:
         self.project = right
         return promise
 
-    def go_back(self, *words, named=None, stores=STORES, release=None):
+    def go_back(self, *words, named=None, release=None):
         """Without `named`, the command promises the time that it prints."""
         began = time.time()
         result = self.run(*words)
@@ -101,7 +103,7 @@ class Owner:
         if result.status == 0:
             self.last_replacement = Moment(began, time.time())
         elif not moments:  # it may have lost its manager before it could print them
-            moments = dict.fromkeys(stores, Moment(0, began))
+            moments = dict.fromkeys(STORES, Moment(0, began))
         return self.promise(result, named or Promise(moments, release))
 
     def listed_points(self, period=None):
@@ -213,16 +215,7 @@ def backup(owner):
 
 @verb(weight=2, seconds=8)
 def restore(owner):
-    """As the manual has it for a running stack: one volume after the other."""
-    began, moments = time.time(), {}
-    with owner.client.kept_away():
-        for store, volume in VOLUMES.items():
-            promise = owner.go_back("volume", "restore", "--replace", volume, stores=[store])
-            moments |= promise.moments
-            if owner.statuses[-1] != 0:
-                break
-    owner.last_replacement = Moment(began, time.time())
-    return replace(promise, moments=moments)
+    return owner.go_back("stack", "restore", "--replace", STACK)
 
 
 # --- Machines and copies

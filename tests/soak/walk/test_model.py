@@ -2,7 +2,6 @@
 import unittest
 from types import SimpleNamespace
 
-from known import known_fault
 from lab import Result
 from model import STORES, Broken, History, Moment, Promise
 from owner import VERBS, Owner
@@ -49,11 +48,6 @@ class Rules(unittest.TestCase):
 
 
 class Excuses(unittest.TestCase):
-    def test_a_known_fault_excuses_only_its_own_symptom(self):
-        for step in "rewind", "rollback", "restore":
-            self.assertTrue(known_fault(Broken("named", "compared with the named moment, the rows lack 2 writes"), step))
-            self.assertIsNone(known_fault(Broken("named", "the rows have not gone back"), step))
-
     @staticmethod
     def rewind_without_points(status, has_fault):
         owner = Owner(SimpleNamespace(shoal=lambda *_, **__: Result(status, "")), None, None, None)

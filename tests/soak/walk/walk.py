@@ -94,7 +94,7 @@ class Walk:
             time.sleep(fault.seconds)
             return
         self._end_drains()  # as an owner would who is now short of machines
-        if not self.client.is_served(FAILOVER_LIMIT_S) and not self.client.is_kept_away:
+        if not self.client.is_served(FAILOVER_LIMIT_S):
             self.log_cluster()
             raise Broken("survives", f"nothing is served {FAILOVER_LIMIT_S} s after the loss of {victim}")
 

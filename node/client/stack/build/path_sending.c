@@ -278,7 +278,8 @@ static bool send_compared(const struct sending *s, const json_t *sent)
                              s->path, why.text, s->path);
     v.local = local;
     lacking = path_changes_lacking(&v);
-    v.ignored = ignored = checkout_ignored(s->source, lacking);
+    ignored = checkout_ignored(s->source, lacking);
+    v.ignored = ignored;
     if ((changes = path_changes_decide(&v)) == NULL)
         return stack_report("out of memory");
     if (!check_new_parts(s, changes))

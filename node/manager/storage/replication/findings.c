@@ -210,6 +210,16 @@ static void check_points(const struct store *s, const struct volume *v, struct c
                          points->oldest == 0 ? "" : oldest);
 }
 
+/* Such a mirror still takes over, until its successor is filled. */
+static bool is_only_drained(const struct store *s, const struct volume_mirror *m)
+{
+    const struct node *n = store_node(s, &m->set.mirror.node_id);
+
+    return n != NULL && node_is_drained(n) && !node_is_down(n) && m->set.is_in_sync &&
+           !m->is_misplaced && str_is_empty(m->obstacle) && str_is_empty(m->of_mirror.error) &&
+           !mirror_is_in_doubt(m);
+}
+
 void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct volume_mirror *m = v->mirror;
@@ -230,7 +240,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
                          "volume %s is not mounted: %.600s", v->name, m->of_holder.error);
-    if (m->phase == MIRROR_OFF || m->size == 0 || volume_mirror_works(v))
+    if (m->phase == MIRROR_OFF || m->size == 0 || volume_mirror_works(v) || is_only_drained(s, m))
         return;
     describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
     if (mirror_is_in_doubt(m) && worker != NULL && node_is_down(worker))

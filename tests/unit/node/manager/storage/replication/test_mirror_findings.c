@@ -84,6 +84,7 @@ TEST(test_a_volume_without_a_working_mirror_says_why)
         SILENT(ALONE "v1.mirror.size=0"),
         SILENT(ALONE "v1.set.epoch=0"),
         SILENT(ALONE "h1.state=down"),
+        SILENT("h2.spec.availability=drain v1.unfit_since=1"),
         SAYS("v1.mirror.obstacle=a h2.spec.role=manager", MIRROR_BEHIND, "cannot fail over: a"),
         SAYS("h2.spec.role=manager", MIRROR_ON_QUORUM, "while h2 is down"),
         SILENT("-h2"),

@@ -77,6 +77,9 @@ class Owner:
         edited.save()
         result = self.run("stack", "deploy", "--timeout", "150s", *options, folder=edited.folder)
         self.before_deploy = None
+        if "are deployed, but its data is not protected" in result.output and self.has_fault:
+            self.project = edited
+            return Promise(release=edited.release)
         if result.status == 0:
             self.project = edited
         return self.promise(result, Promise(release=edited.release))

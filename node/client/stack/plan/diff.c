@@ -260,15 +260,15 @@ static bool leaves_data(const json_t *old, const json_t *m, const json_t *contai
 }
 
 static void compare_mounts(const char *service, const json_t *before, const json_t *after,
-                           json_t *notes)
+                           json_t *warnings)
 {
     EACH_ITEM (old, at(before, "ContainerSpec.Mounts")) {
         EACH_ITEM (m, at(after, "ContainerSpec.Mounts")) {
             if (!leaves_data(old.value, m.value, at(after, "ContainerSpec")))
                 continue;
             (void)json_array_append_new(
-                notes,
-                json_sprintf("note: %s: %s changes from the %s %s to the %s %s, so new tasks "
+                warnings,
+                json_sprintf("%s: %s changes from the %s %s to the %s %s, so new tasks "
                              "will not see its present files; nothing is copied or deleted",
                              service, text_at(m.value, "Target"), kind_of_data(old.value),
                              text_at(old.value, "Source"), kind_of_data(m.value),
@@ -279,20 +279,20 @@ static void compare_mounts(const char *service, const json_t *before, const json
 
 json_t *stack_diff_left_data(const json_t *before, const json_t *after)
 {
-    json_t *notes = json_array();
+    json_t *warnings = json_array();
 
     EACH_FIELD (s, at(after, "services")) {
         const json_t *held = stack_get(before, "services", s.key);
         json_auto_t *sidecars = stack_get_sidecars(s.value),
                     *held_sidecars = stack_get_sidecars(held);
 
-        compare_mounts(s.key, at(held, "TaskTemplate"), at(s.value, "TaskTemplate"), notes);
+        compare_mounts(s.key, at(held, "TaskTemplate"), at(s.value, "TaskTemplate"), warnings);
         EACH_ITEM (sidecar, sidecars) {
             EACH_ITEM (other, held_sidecars) {
                 if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
-                    compare_mounts(s.key, other.value, sidecar.value, notes);
+                    compare_mounts(s.key, other.value, sidecar.value, warnings);
             }
         }
     }
-    return notes;
+    return warnings;
 }

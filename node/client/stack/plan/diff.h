@@ -12,7 +12,7 @@ json_t *stack_diff_service(const json_t *before, const json_t *after);
  * other. */
 json_t *stack_diff_shares(const json_t *before, const json_t *after);
 
-/* An owned array of notes, one for each mount that the user gives another volume or bind, so that its data
+/* An owned array of warnings, one for each mount that the user gives another volume or bind, so that its data
  * stays behind. */
 json_t *stack_diff_left_data(const json_t *before, const json_t *after);
 

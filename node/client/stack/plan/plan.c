@@ -338,7 +338,7 @@ static void note_mounts(const struct stack_plan *plan)
     json_auto_t *warnings = stack_diff_shares(plan->current, plan->wanted),
                 *left = stack_diff_left_data(plan->current, plan->wanted);
 
-    (void)json_array_extend(plan->notes, left);
+    (void)json_array_extend(warnings, left);
     EACH_ITEM (warning, warnings)
         (void)stack_report("warning: %s", text_at(warning.value, ""));
 }

@@ -41,7 +41,7 @@ expect_success "gets the files of $WORK/shop/data on node h1" on_machine 2 stack
 cp compose.yaml ../copy/shop
 (cd ../copy/shop && expect_success "gets the files of $WORK/shop/data on node h1" on_machine 1 stack diff --as-compose)
 expect_success '^\+ path \./data is treated as application data' on_machine 1 stack diff --as-compose
-expect_absent 'nothing is copied' echo "$OUT$ERR"
+expect_absent 'nothing is copied|its removal' echo "$OUT$ERR"
 expect_running 1 shop_db 1
 
 say "-- without a task, nothing shows which machine has the files"

@@ -164,9 +164,10 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
     roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_examine,
                                                        PATH_BYTES_MAX, stack_path_follow });
     spec_put(wanted, "OtherStacks", NULL);
+    if (roots == NULL || !stack_paths_check_former_binds(wanted, roots))
+        return false;
     writers = stack_paths_find_writers(wanted, services, roots);
-    if (roots == NULL || !stack_paths_check_former_binds(wanted, roots) ||
-        !stack_convert_check(api, wanted, writers, converts, roots))
+    if (!stack_convert_check(api, wanted, writers, converts, roots))
         return false;
     EACH_FIELD (root, roots) {
         print_new_path(root.value);

@@ -102,7 +102,7 @@ void stack_paths_record_folder(json_t *stack, const json_t *services, const json
 json_t *stack_paths_find_writers(const json_t *stack, const json_t *services, json_t *roots);
 
 /* A removed stack has no task through which the files of its binds could be fetched. Returns false after printing
- * an error, if one of them would become an empty volume. */
+ * an error, if one of them would become an empty volume. `roots` must have no "Binds" yet. */
 bool stack_paths_check_former_binds(const json_t *stack, const json_t *roots);
 
 /* Decides where the files of a root with "Binds" come from. `places` maps each writer to the "NodeID",

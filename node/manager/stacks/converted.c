@@ -4,6 +4,8 @@
 #include "node/manager/stacks/stacks.h"
 #include "node/shared/object/kept_mounts.h"
 
+#define START_NS ((wall_ns)(5 * NS_PER_S)) /* as Swarm's default for watching an updated task */
+
 /* --- A rollback */
 
 /* Returns the service of the stack that the rollback removes, and that is `earlier` under a later name; or NULL. */
@@ -69,28 +71,53 @@ static int count_converted(const struct service_spec *later, const struct servic
     return rc;
 }
 
-/* Returns a positive number if a task may have written to such a volume.
- * If none has, the volumes may be why the deploy has failed. */
+/* Whether the task has been running for long enough to serve anybody. */
+static bool has_come_up(const struct run *r, const struct task *t)
+{
+    const wall_ns until =
+        task_state_is_terminal(t->status.state) ? t->status.timestamp : r->a->wall;
+
+    return t->running_since != 0 && until - t->running_since >= START_NS;
+}
+
+/* Returns a positive number if the service may have stored data in such a volume. That is not so if it
+ * has failed the deploy by crashing at each start: the volumes may be the cause, and nobody was served. */
+static int has_used_volumes(const struct run *r, const struct service *live,
+                            const struct service_spec *good)
+{
+    const struct service_spec *failed = failed_spec(r, good->name);
+    bool has_started = false, has_crashed = false;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, r->a->store, &live->id, t) {
+        struct service_spec ran;
+        int count;
+
+        if (failed == NULL || t->status.state < TASK_STARTING || t->status.container == NULL ||
+            str_is_empty(t->status.container->container_id))
+            continue;
+        ran = *failed; /* borrows */
+        ran.task = t->spec;
+        count = count_converted(&ran, good);
+        if (count < 0 || (count > 0 && has_come_up(r, t)))
+            return count;
+        has_started = has_started || count > 0;
+        has_crashed = has_crashed || (count > 0 && task_has_failed(&t->status));
+    }
+    return has_started &&
+           !(has_crashed && strcmp(good->name, str_or_empty(r->st.deploy.failed_service)) == 0);
+}
+
 static int has_written(const struct run *r)
 {
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < r->wanted->services.count; i++) {
         const struct stack_service *good = &r->wanted->services.items[i];
-        const struct service_spec *failed = failed_spec(r, good->name);
         const struct service *live = service_named(r->a->store, good->name);
-        struct store_iter it;
 
-        if (live == NULL || failed == NULL)
-            continue;
-        STORE_EACH_OF_SERVICE (&it, r->a->store, &live->id, t) {
-            struct service_spec ran = *failed; /* borrows */
-
-            ran.task = t->spec;
-            if (rc == 0 && t->status.state >= TASK_STARTING && t->status.container != NULL &&
-                !str_is_empty(t->status.container->container_id))
-                rc = count_converted(&ran, good->spec);
-        }
+        if (live != NULL && good->spec != NULL)
+            rc = has_used_volumes(r, live, good->spec);
     }
     return rc;
 }

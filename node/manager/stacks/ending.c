@@ -196,7 +196,10 @@ int deploy_fail(struct run *r, struct stack_step *s, const char *text)
      * the first failure. */
     if (rc < 0 || restores(r) || (stack_is_being_restored(&r->st) && !stack_is_trial(&r->st)))
         return rc;
-    return may_undo(d, s) ? undo(r) : end_failed(r, d->failure);
+    if (!may_undo(d, s))
+        return end_failed(r, d->failure);
+    rc = set_text(&d->failed_service, s->name, OBJECT_NAME_LEN_MAX);
+    return rc < 0 ? rc : undo(r);
 }
 
 int deploy_fail_refused(struct run *r, struct stack_step *s, int err)

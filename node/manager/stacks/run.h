@@ -35,7 +35,7 @@ static inline bool protects(const struct run *r)
     return !restores(r) && !follows_tag(r);
 }
 
-/* --- converted.c. Once a task has run on a volume that a bind has become, undoing the deploy leaves all services on
+/* --- converted.c. Once a service has come up on a volume that a bind has become, undoing the deploy leaves all services on
  * such volumes. */
 
 /* Adds the services that still have such a bind to the steps of an undoing. */

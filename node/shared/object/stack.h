@@ -152,16 +152,17 @@ FIELDS_ENUM(data_phase, DATA_PHASE_LIST);
     X(S, 8, BOOL, ANY, has_egress, NULL, OPTIONAL) /* if set, a clone may reach outside hosts */
 FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
 
-#define STACK_DEPLOY_FIELDS(X, S)                                                               \
-    X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)                               \
-    X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS)                   \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), removals, "Removals",                          \
-      OPTIONAL) /* before the steps */                                                          \
-    X(S, 4, BOOL, ANY, is_undoing, "RollingBack", OPTIONAL)                                     \
-    X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)                       \
-    X(S, 6, U64, ANY, least_to_protect, NULL, OPTIONAL) /* a new low is progress */             \
-    X(S, 8, TIME, ANY, point_at, NULL, OPTIONAL)        /* no spec is sent before this point */ \
-    X(S, 60, STRUCT, stack_data, data, "Data", OPTIONAL)                                        \
+#define STACK_DEPLOY_FIELDS(X, S)                                                                \
+    X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)                                \
+    X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS)                    \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), removals, "Removals",                           \
+      OPTIONAL) /* before the steps */                                                           \
+    X(S, 4, BOOL, ANY, is_undoing, "RollingBack", OPTIONAL)                                      \
+    X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)                        \
+    X(S, 6, U64, ANY, least_to_protect, NULL, OPTIONAL) /* a new low is progress */              \
+    X(S, 8, TIME, ANY, point_at, NULL, OPTIONAL)        /* no spec is sent before this point */  \
+    X(S, 9, STR, LEN(OBJECT_NAME_LEN_MAX), failed_service, NULL, OPTIONAL) /* if it is undone */ \
+    X(S, 60, STRUCT, stack_data, data, "Data", OPTIONAL)                                         \
     X(S, 7, TIME, ANY, protection_progressed_at, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
 

@@ -73,6 +73,14 @@ PATHS="$WORK/srv: data" expect_exit 0 deploy "$(service store "$WORK/srv:/data")
 expect_exit 0 shoal 1 stack rollback --to 1 meals
 expect_rows meals_db
 
+say "-- the only writer fails its conversion after it has served"
+begin diary
+mv data "$WORK/diary"
+expect_exit 0 deploy "$(service db "$WORK/diary:/data")"
+late="sh, -c, 'busybox grep -q second /data/rows.db || echo second >>/data/rows.db; sleep 7; exit 1'"
+PATHS="$WORK/diary: data" expect_exit 1 deploy "$(MONITOR=60s service db "$WORK/diary:/data" "$late")" --timeout 30s
+expect_rows diary_db
+
 say "-- a removed stack's bind does not become an empty volume"
 begin notes
 mkdir "$WORK/notes"

@@ -39,9 +39,18 @@ gcc -w -fsanitize=address,undefined -static-libasan -static-libubsan -o "$work/b
 expect 1 "a use after free that the test ignores" sh -c "$work/bug; true"
 cat >"$work/bug.c" <<'C'
 #include <pthread.h>
-static int count;
-static void *add(void *unused) { count++; return 0; }
-int main(void) { pthread_t t; pthread_create(&t, 0, add, 0); add(0); return pthread_join(t, 0); }
+/* The sanitizer can miss writes at the same instant. A relaxed flag parts them, and leaves the race. */
+static long count, done;
+static void *add(void *unused) { count++; __atomic_store_n(&done, 1, __ATOMIC_RELAXED); return 0; }
+int main(void)
+{
+    pthread_t t;
+
+    pthread_create(&t, 0, add, 0);
+    while (!__atomic_load_n(&done, __ATOMIC_RELAXED)) {}
+    count++;
+    return pthread_join(t, 0);
+}
 C
 gcc -w -fsanitize=thread -o "$work/bug" "$work/bug.c"
 expect 1 "a data race" "$work/bug"

@@ -1,5 +1,6 @@
 /* Keeps services on the volumes that their binds have become, when a deploy goes back to specs from
  * before that. The folders lack all later writes. */
+#include "node/manager/orchestrator/service.h"
 #include "node/manager/stacks/run.h"
 #include "node/manager/stacks/stacks.h"
 #include "node/shared/object/kept_mounts.h"
@@ -71,41 +72,40 @@ static int count_converted(const struct service_spec *later, const struct servic
     return rc;
 }
 
-/* Whether the task has been running for long enough to serve anybody. */
-static bool has_come_up(const struct run *r, const struct task *t)
+/* Whether the task has been running for long enough to serve anybody. `running_since` comes from the
+ * node's clock, which may be ahead. */
+static bool has_come_up(const struct task *t, wall_ns now)
 {
-    const wall_ns until =
-        task_state_is_terminal(t->status.state) ? t->status.timestamp : r->a->wall;
-
-    return t->running_since != 0 && until - t->running_since >= START_NS;
+    if (task_state_is_terminal(t->status.state))
+        return task_run_time(t) >= START_NS;
+    return t->running_since != 0 && now - MIN(t->running_since, t->updated_at) >= START_NS;
 }
 
-/* Returns a positive number if the service may have stored data in such a volume. That is not so if it
- * has failed the deploy by crashing at each start: the volumes may be the cause, and nobody was served. */
-static int has_used_volumes(const struct run *r, const struct service *live,
-                            const struct service_spec *good)
+int conversion_is_in_use(const struct store *s, const struct conversion *c, wall_ns now)
 {
-    const struct service_spec *failed = failed_spec(r, good->name);
+    const struct service *live = service_named(s, c->good->name);
     bool has_started = false, has_crashed = false;
     struct store_iter it;
 
-    STORE_EACH_OF_SERVICE (&it, r->a->store, &live->id, t) {
-        struct service_spec ran;
+    if (live == NULL)
+        return 0;
+    STORE_EACH_OF_SERVICE (&it, s, &live->id, t) {
+        struct service_spec ran = *c->failed; /* borrows */
         int count;
 
-        if (failed == NULL || t->status.state < TASK_STARTING || t->status.container == NULL ||
+        if (t->status.state < TASK_STARTING || t->status.container == NULL ||
             str_is_empty(t->status.container->container_id))
             continue;
-        ran = *failed; /* borrows */
         ran.task = t->spec;
-        count = count_converted(&ran, good);
-        if (count < 0 || (count > 0 && has_come_up(r, t)))
+        count = count_converted(&ran, c->good);
+        if (count == 0)
+            continue;
+        if (count < 0 || has_come_up(t, now))
             return count;
-        has_started = has_started || count > 0;
-        has_crashed = has_crashed || (count > 0 && task_has_failed(&t->status));
+        has_started = true;
+        has_crashed = has_crashed || task_has_failed(&t->status);
     }
-    return has_started &&
-           !(has_crashed && strcmp(good->name, str_or_empty(r->st.deploy.failed_service)) == 0);
+    return has_started && !(has_crashed && strcmp(c->good->name, str_or_empty(c->blamed)) == 0);
 }
 
 static int has_written(const struct run *r)
@@ -114,10 +114,12 @@ static int has_written(const struct run *r)
 
     for (size_t i = 0; rc == 0 && i < r->wanted->services.count; i++) {
         const struct stack_service *good = &r->wanted->services.items[i];
-        const struct service *live = service_named(r->a->store, good->name);
+        const struct conversion c = { .good = good->spec,
+                                      .failed = failed_spec(r, good->name),
+                                      .blamed = r->st.deploy.failed_service };
 
-        if (live != NULL && good->spec != NULL)
-            rc = has_used_volumes(r, live, good->spec);
+        if (c.good != NULL && c.failed != NULL)
+            rc = conversion_is_in_use(r->a->store, &c, r->a->wall);
     }
     return rc;
 }

@@ -38,6 +38,14 @@ static inline bool protects(const struct run *r)
 /* --- converted.c. Once a service has come up on a volume that a bind has become, undoing the deploy leaves all services on
  * such volumes. */
 
+struct conversion {
+    const struct service_spec *good, *failed; /* one service, before and in the failed deploy */
+    const char *blamed;                       /* the service that has failed the deploy, or NULL */
+};
+
+/* Returns a positive number if the service may have stored data in such a volume. That is not so if it
+ * has failed the deploy by crashing at each start: the volumes may be the cause, and nobody was served. */
+NODISCARD int conversion_is_in_use(const struct store *s, const struct conversion *c, wall_ns now);
 /* Adds the services that still have such a bind to the steps of an undoing. */
 NODISCARD int deploy_include_converted(struct run *r);
 /* Gives those volumes to a `spec` that is about to be sent. */

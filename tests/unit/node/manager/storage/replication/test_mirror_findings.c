@@ -66,6 +66,7 @@ TEST(test_a_volume_without_a_working_mirror_says_why)
 {
 #define CUT       ALONE "v1.of_holder.is_connected= "
 #define CANCELLED " v1.failure='it was cancelled' "
+#define DRAINED   " h2.spec.availability=drain v1.unfit_since=1 "
     static const struct row rows[] = {
         SILENT(""),
         SAYS("v1.failure=a", MIRROR_FAILED, "stays as it was: a"),
@@ -84,7 +85,13 @@ TEST(test_a_volume_without_a_working_mirror_says_why)
         SILENT(ALONE "v1.mirror.size=0"),
         SILENT(ALONE "v1.set.epoch=0"),
         SILENT(ALONE "h1.state=down"),
-        SILENT("h2.spec.availability=drain v1.unfit_since=1"),
+        SILENT(DRAINED),
+        SAYS(DRAINED "h2.state=down", MIRROR_BEHIND, "takes no tasks"),
+        SAYS(DRAINED "v1.is_misplaced", MIRROR_BEHIND, "cannot fail over"),
+        SAYS(DRAINED "v1.mirror.obstacle=a", MIRROR_BEHIND, "cannot fail over: a"),
+        SAYS(DRAINED "v1.of_mirror.error=a", MIRROR_BEHIND, "cannot fail over: a"),
+        SAYS(DRAINED ALONE, MIRROR_BEHIND, "only one copy"),
+        SAYS(DRAINED IN_DOUBT, MIRROR_STOPPED, "which copy is newer"),
         SAYS("v1.mirror.obstacle=a h2.spec.role=manager", MIRROR_BEHIND, "cannot fail over: a"),
         SAYS("h2.spec.role=manager", MIRROR_ON_QUORUM, "while h2 is down"),
         SILENT("-h2"),

@@ -210,15 +210,17 @@ static bool was_just_refused(const struct member *m, const struct id *node)
 
 /* Makes the manager of a two-node cluster dial the other node. That node may have started its own
  * cluster with `shoal recover --take-over`. It would then never dial the manager again, so the
- * manager must dial to find out. */
+ * manager must dial to find out. A node that is still joining has nothing to take over. */
 static void dial_only_peer(struct member *m)
 {
     if (m->manager == NULL || member_list_count_others(&m->members, &m->identity.cert.node) != 1)
         return;
     for (const struct omap_node *n = omap_first(&m->members.rows); n != NULL; n = omap_next(n)) {
         const struct id id = omap_key_id(n);
+        const struct node *node = store_node(manager_store(m->manager), &id);
+        const bool is_joining = node != NULL && node->status.state == NODE_UNKNOWN;
 
-        if (!link_is_up(m->links, &id) && !was_just_refused(m, &id))
+        if (!is_joining && !link_is_up(m->links, &id) && !was_just_refused(m, &id))
             link_wish(m->links, &id);
     }
 }

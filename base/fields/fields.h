@@ -276,6 +276,7 @@ static inline struct slice bytes_slice(const struct bytes *b)
 }
 
 NODISCARD int str_list_append(struct str_list *list, const char *text);
+bool str_list_has(const struct str_list *list, const char *text);
 void str_list_clear(struct str_list *list);
 
 /* The value, borrowed, or NULL. Keys are found by binary search. */

@@ -102,6 +102,14 @@ int str_list_append(struct str_list *list, const char *text)
     return 0;
 }
 
+bool str_list_has(const struct str_list *list, const char *text)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->items[i], text) == 0)
+            return true;
+    return false;
+}
+
 void str_list_clear(struct str_list *list)
 {
     for (size_t i = 0; i < list->count; i++)

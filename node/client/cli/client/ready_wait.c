@@ -122,14 +122,6 @@ void ready_await_updated(struct invocation *in, const char *service)
         warn_of_unknown();
 }
 
-static bool has_name(const struct str_list *names, const char *name)
-{
-    for (size_t i = 0; i < names->count; i++)
-        if (strcmp(names->items[i], name) == 0)
-            return true;
-    return false;
-}
-
 /* A mount's name may be a template, so the claims tell more. But a volume that a restore has just
  * created has no users yet. */
 static bool is_user(const struct service_spec *spec, const struct volume_rows *claims,
@@ -138,11 +130,11 @@ static bool is_user(const struct service_spec *spec, const struct volume_rows *c
     const struct task_container *c = spec->task.container;
 
     for (size_t i = 0; i < claims->list.count; i++)
-        if (has_name(volumes, claims->list.items[i].name) &&
-            has_name(&claims->list.items[i].services, spec->name))
+        if (str_list_has(volumes, claims->list.items[i].name) &&
+            str_list_has(&claims->list.items[i].services, spec->name))
             return true;
     for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
-        if (has_name(volumes, str_or_empty(c->mounts.items[i].source)))
+        if (str_list_has(volumes, str_or_empty(c->mounts.items[i].source)))
             return true;
     return false;
 }

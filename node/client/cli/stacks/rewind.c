@@ -145,14 +145,6 @@ static bool leave_out(struct rewind_plan *plan, size_t index, const char *reason
     return true;
 }
 
-static bool has_name(const struct str_list *names, const char *name)
-{
-    for (size_t i = 0; i < names->count; i++)
-        if (strcmp(names->items[i], name) == 0)
-            return true;
-    return false;
-}
-
 /* Returns whether a service of the stack uses the volume, and warns if other services do too. */
 static bool is_of_stack(const struct volume_row *row, const struct str_list *services)
 {
@@ -160,7 +152,7 @@ static bool is_of_stack(const struct volume_row *row, const struct str_list *ser
     bool is_used = false;
 
     for (size_t i = 0; i < row->services.count; i++) {
-        if (has_name(services, row->services.items[i]))
+        if (str_list_has(services, row->services.items[i]))
             is_used = true;
         else
             other = row->services.items[i];

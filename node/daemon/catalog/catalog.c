@@ -30,6 +30,7 @@ static void job_free(struct catalog_job *j)
     fields_deinit(&stack_manifest_type, &j->manifest);
     fields_deinit(&catalog_answer_type, &j->answer);
     fields_deinit(&stack_backups_type, &j->record);
+    str_list_clear(&j->unfinished);
     str_clear(&j->author);
     str_clear(&j->repository);
     free(j);

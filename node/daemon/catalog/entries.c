@@ -234,13 +234,14 @@ void entries_expire_images(struct backup_history *catalog, const struct id *clus
  * for a stack backup are affected. Each has a tag that names its backup, and expires with that
  * backup.
  *
- * A snapshot S may name a backup that the catalog does not list. There are two cases:
+ * A snapshot S may name a backup that the catalog does not list. There are three cases:
+ *   - That backup is unfinished, which happens if two stacks share the volume. S is kept.
  *   - An older snapshot belongs to a listed backup. Then the catalog already existed when S was
  *     made, so the backup of S has presumably failed or been removed. S expires.
  *   - No older snapshot belongs to a listed backup. S is kept, because it may belong to a good
  *     backup from an earlier catalog that was lost. */
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
-                          const struct id *cluster)
+                          const struct id *cluster, const struct str_list *unfinished)
 {
     bool has_seen_known = false;
 
@@ -250,6 +251,7 @@ void entries_expire_parts(struct backup_history *volume, const struct backup_his
 
         has_seen_known = has_seen_known || entries_find(catalog, TAG_BACKUP, backup) != NULL;
         s->is_expired = has_seen_known && has_tag(s, TAG_PART, cluster->text) &&
-                        !is_needed(catalog, TAG_BACKUP, backup);
+                        !is_needed(catalog, TAG_BACKUP, backup) &&
+                        !str_list_has(unfinished, backup);
     }
 }

@@ -53,9 +53,9 @@ NODISCARD int entries_check_newest(const struct backup_history *catalog,
                                    const struct catalog_row *chosen, struct errmsg *why);
 
 /* These two functions mark a snapshot as expired if `cluster` made it and no remaining backup
- * needs it. */
+ * needs it. `unfinished` has the IDs of the backups that the catalog may yet get. */
 void entries_expire_images(struct backup_history *catalog, const struct id *cluster);
 void entries_expire_parts(struct backup_history *volume, const struct backup_history *catalog,
-                          const struct id *cluster);
+                          const struct id *cluster, const struct str_list *unfinished);
 
 #endif /* NODE_DAEMON_CATALOG_ENTRIES_H */

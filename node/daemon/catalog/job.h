@@ -39,6 +39,7 @@ struct catalog_job {
     enum catalog_work work;
     char *repository;            /* for the event loop; the thread has its own in `request` */
     struct stack_backups record; /* the stack's backup state when the job started */
+    struct str_list unfinished;  /* the IDs of all stacks' backups that are under way */
     char snapshot[65];           /* the ID of the backup that the job has saved */
     struct errmsg shortfall;     /* what is missing from the saved backup, or "" */
     struct errmsg left_out;      /* the images that it may lack, and does */

@@ -230,7 +230,7 @@ static int remove_old(struct catalog_job *j, struct backup_history *catalog,
 
     entries_expire_images(catalog, &j->cluster);
     for (size_t i = 0; i < volumes->count; i++) {
-        entries_expire_parts(&volumes->items[i], catalog, &j->cluster);
+        entries_expire_parts(&volumes->items[i], catalog, &j->cluster, &j->unfinished);
         history_spare_shrinks(&volumes->items[i], &j->cluster);
     }
     if (rc == 0)
@@ -277,6 +277,18 @@ static int conclude(struct catalog_job *j, struct backup_history *catalog,
                : remove_old(j, catalog, volumes, saved->time);
 }
 
+static int list_unfinished(struct admit *a, void *job)
+{
+    struct catalog_job *j = job;
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_STACK, struct stack, st)
+        if (st->backups.saving.phase != SAVING_NONE &&
+            str_list_append(&j->unfinished, st->backups.saving.id.text) < 0)
+            return -ENOMEM;
+    return 0;
+}
+
 int catalog_save(struct catalog_job *j)
 {
     struct backup_history catalog = { 0 }, *h;
@@ -293,6 +305,10 @@ int catalog_save(struct catalog_job *j)
         rc = (h = LIST_ADD(&volumes.members)) == NULL
                  ? -ENOMEM
                  : find_part(j, &j->manifest.volumes.items[i], h);
+    /* After the parts are listed, and before the catalog is: the backup of each part is then
+     * unfinished, in the catalog, or gone for good. */
+    if (rc == 0)
+        rc = job_propose(j, list_unfinished, j);
     if (rc == 0)
         rc = record(j, &catalog);
     if (rc == 0)

@@ -129,10 +129,12 @@ TEST(test_only_our_parts_that_no_backup_needs_expire)
     add(&volume, "x-expired", "part-us", "backup-1");
     add(&volume, "x-failed", "part-us", "backup-2");
     add(&volume, "kept", "part-us", "backup-3");
+    add(&volume, "of-another-stack", "part-us", "backup-5");
     add(&volume, "foreign", "part-them", "backup-4");
     add(&volume, "of-the-volume-alone", "cluster-us", "job-1");
     entries_expire_images(&catalog, &ours);
-    entries_expire_parts(&volume, &catalog, &ours);
+    entries_expire_parts(&volume, &catalog, &ours,
+                         &(struct str_list){ (char *[]){ (char[]){ "5" } }, 1 });
     assert_expired(&catalog);
     assert_expired(&volume);
 }

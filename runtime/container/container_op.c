@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <stdlib.h>
 
+#include "base/attr.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "runtime/container/container.h"
@@ -223,6 +224,11 @@ static bool is_stopping(const struct container *c)
     return c->busy && head != NULL && CONTAINER_OF(head, struct op, link)->kind == OP_STOP;
 }
 
+/* The removal that follows reports what has gone wrong. */
+static void on_killed_to_remove(UNUSED void *owner, UNUSED int err, UNUSED const char *message)
+{
+}
+
 void runtime_container_remove(struct runtime *rt, const char *id, enum container_remove how,
                               runtime_done done, void *owner)
 {
@@ -239,6 +245,8 @@ void runtime_container_remove(struct runtime *rt, const char *id, enum container
     /* A stop in progress need not wait for its grace period any more. */
     if (how >= REMOVE_FORCE && container_is_running(c) && is_stopping(c) && !container_is_paused(c))
         container_force(c);
+    if (how >= REMOVE_FORCE && container_is_paused(c)) /* this thaws it too */
+        runtime_container_kill(rt, id, SIGKILL, on_killed_to_remove, NULL);
     container_enqueue(c, op);
 }
 

@@ -100,6 +100,7 @@ struct container_info {
 
     int stop_signal;     /* the spec's, or else the image's, or SIGTERM */
     bool is_restart_due; /* see runtime_container_stop_to_restart() */
+    bool is_pause_brief; /* its last pause came from runtime_container_pause_briefly() */
     bool is_removing;    /* its removal has been accepted, and is not over */
     bool was_shut_down;  /* it exited during runtime_shut_down() */
 
@@ -213,6 +214,9 @@ void runtime_container_stop_to_restart(struct runtime *rt, const char *id, int s
 void runtime_container_kill(struct runtime *rt, const char *id, int signal, runtime_done done,
                             void *owner);
 void runtime_container_pause(struct runtime *rt, const char *id, runtime_done done, void *owner);
+/* A pause that the caller soon ends. runtime_exec() waits for that end, and is not refused. */
+void runtime_container_pause_briefly(struct runtime *rt, const char *id, runtime_done done,
+                                     void *owner);
 void runtime_container_unpause(struct runtime *rt, const char *id, runtime_done done, void *owner);
 
 /* Before the host shuts down. Refuses new starts (ERR_UNAVAILABLE) and stops all containers in

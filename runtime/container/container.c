@@ -26,6 +26,7 @@ int container_new(struct runtime *rt, struct container **out)
     list_init(&c->ops);
     list_init(&c->waiters);
     list_init(&c->attaches);
+    list_init(&c->execs);
     list_init(&c->attaching);
     *out = c;
     return 0;

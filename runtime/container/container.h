@@ -7,6 +7,7 @@
 
 bool container_is_running(const struct container *c); /* or paused */
 bool container_is_paused(const struct container *c);
+bool container_is_paused_briefly(const struct container *c); /* or about to be */
 
 /* Appends the operation to the queue; takes it. */
 void container_enqueue(struct container *c, struct op *op);

@@ -208,6 +208,18 @@ void runtime_container_pause(struct runtime *rt, const char *id, runtime_done do
         container_enqueue(c, op);
 }
 
+void runtime_container_pause_briefly(struct runtime *rt, const char *id, runtime_done done,
+                                     void *owner)
+{
+    struct container *c;
+    struct op *op = new_op(rt, id, OP_PAUSE, done, owner, &c);
+
+    if (op == NULL)
+        return;
+    op->is_brief = true;
+    container_enqueue(c, op);
+}
+
 void runtime_container_unpause(struct runtime *rt, const char *id, runtime_done done, void *owner)
 {
     struct container *c;

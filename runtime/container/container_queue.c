@@ -109,6 +109,7 @@ static void forget(struct container *c)
     container_unlist(c);
     container_abort_ops(c);
     attach_forget(c);
+    stream_begin_waiting(c);
     runtime_logs_poke(c); /* followers wait for a start that will not come */
 }
 
@@ -287,6 +288,15 @@ bool container_is_paused(const struct container *c)
     return container_is_running(c) && c->state.paused;
 }
 
+bool container_is_paused_briefly(const struct container *c)
+{
+    struct list *head = list_first(&c->ops);
+    const bool is_pausing =
+        c->busy && head != NULL && CONTAINER_OF(head, struct op, link)->kind == OP_PAUSE;
+
+    return c->info.is_pause_brief && (is_pausing || container_is_paused(c));
+}
+
 static bool begin_steps(struct op *op)
 {
     int rc = op->steps->begin(op);
@@ -335,6 +345,7 @@ static bool begin_op(struct op *op)
                    container_is_running(c) ? "is already paused" : "is not running");
             return true;
         }
+        c->info.is_pause_brief = op->is_brief;
         submit(op);
         return false;
     case OP_UNPAUSE:
@@ -365,6 +376,8 @@ static bool begin_op(struct op *op)
 /* Runs the next operation: called whenever an operation or a collection has finished. */
 void container_pump(struct container *c)
 {
+    if (!container_is_paused_briefly(c))
+        stream_begin_waiting(c);
     for (;;) {
         struct list *head = list_first(&c->ops);
         struct op *op;

@@ -141,6 +141,7 @@ struct op {
     int signal;        /* STOP */
     uint64_t grace_ns; /* STOP */
     bool to_restart;   /* STOP */
+    bool is_brief;     /* PAUSE */
     enum container_remove how;
     const struct op_steps *steps;
     runtime_done done;
@@ -197,6 +198,7 @@ struct container {
     struct list waiters;
     struct list attaches;  /* struct runtime_stream, waiting: for the next start */
     struct list attaching; /* for the start under way; the thread's, while on_thread */
+    struct list execs;     /* struct runtime_stream, waiting: for the end of a brief pause */
     struct work collect_work;
     int conmon_fd, init_fd; /* process descriptors while it runs, else -1 */
     uv_poll_t monitor;      /* of conmon_fd */
@@ -264,6 +266,9 @@ void attach_before_start(struct container *c);         /* loop, before the threa
 void attach_created(struct container *c);              /* thread, between create and start */
 void attach_after_start(struct container *c, int err); /* loop */
 void attach_forget(struct container *c);               /* loop: it was removed */
+
+/* stream/stream.c: begins or refuses the commands that have waited for a brief pause. */
+void stream_begin_waiting(struct container *c);
 
 /* logs.c, stream/end.c: when the runtime closes */
 void runtime_logs_close_all(struct runtime *rt);

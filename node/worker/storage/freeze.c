@@ -132,7 +132,7 @@ static void begin(struct background_job *bg, void *arg)
     z->is_awaited = true;
     z->pending = z->ids.count + 1;
     for (size_t i = 0; i < z->ids.count; i++)
-        runtime_container_pause(z->request->runtime, z->ids.items[i], on_paused, z);
+        runtime_container_pause_briefly(z->request->runtime, z->ids.items[i], on_paused, z);
     step_done(z);
 }
 

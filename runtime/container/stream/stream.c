@@ -16,6 +16,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "runtime/container/container.h"
 
 #define DRAIN_MS 500 /* for output of what the command left running */
 #define POLL_MS  5   /* interval between checks of whether a command has started */
@@ -385,6 +386,7 @@ struct runtime_stream *runtime_exec(struct runtime *rt, const char *id,
                                     const struct stream_callbacks *callbacks)
 {
     struct runtime_stream *s = stream_new(rt, id, KIND_EXEC, callbacks);
+    struct container *c = runtime_find_id(rt, id);
     int rc = copy_exec(s, spec);
 
     if (rc < 0)
@@ -396,8 +398,19 @@ struct runtime_stream *runtime_exec(struct runtime *rt, const char *id,
             &s->errmsg, ERR_FULL,
             "exec in container %s: this node runs %d commands already; wait until one has finished",
             id, EXEC_COUNT_MAX);
-    stream_begin(s, runtime_find_id(rt, id), rc);
+    if (rc == 0 && c != NULL && !atomic_load(&rt->closing) && container_is_paused_briefly(c))
+        list_push_back(&c->execs, &s->waiting);
+    else
+        stream_begin(s, c, rc);
     return s;
+}
+
+void stream_begin_waiting(struct container *c)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(&c->execs)) != NULL)
+        stream_begin(CONTAINER_OF(link, struct runtime_stream, waiting), c, 0);
 }
 
 void runtime_stream_resize(struct runtime_stream *s, uint16_t rows, uint16_t columns)

@@ -12,7 +12,7 @@ enum stream_state { STREAM_STARTING, STREAM_OPEN, STREAM_CLOSING };
 
 struct runtime_stream {
     struct list link;    /* of rt->streams */
-    struct list waiting; /* of its container's attaches or attaching */
+    struct list waiting; /* of its container's attaches, attaching or execs */
     struct work work;    /* opening, later tidying up */
     struct work kill_work;
     struct later later;
@@ -79,7 +79,7 @@ void stream_set_size(int terminal_fd, uint16_t rows, uint16_t columns);
 struct runtime_stream *stream_exec(struct container *c, const struct exec_spec *spec,
                                    uint64_t timeout_ms, const struct stream_callbacks *callbacks);
 
-/* attach.c: stops waiting for a start. */
+/* attach.c: stops waiting for a start, or for the end of a brief pause. */
 void attach_leave(struct runtime_stream *s);
 
 #endif /* RUNTIME_CONTAINER_STREAM_STREAM_H */

@@ -82,6 +82,59 @@ TEST(test_exec_with_a_terminal)
     assert_int_equal(t.exit_code, 4);
 }
 
+static void change(void (*call)(struct runtime *, const char *, runtime_done, void *))
+{
+    struct waited w = { .fixture = &fx };
+
+    call(fx.rt, "brief", on_waited, &w);
+    if (wait_call(&w) < 0)
+        fail_msg("%s", w.message);
+}
+
+static void begin_echo(struct typed *t)
+{
+    const char *argv[] = { "echo", "hi", NULL };
+
+    *t = (struct typed){ .waited.fixture = &fx };
+    t->stream =
+        runtime_exec(fx.rt, "brief", &(struct exec_spec){ .argv = argv },
+                     &(struct stream_callbacks){
+                         .owner = t, .on_output = on_typed_output, .on_end = on_typed_end });
+}
+
+TEST(test_exec_waits_for_a_brief_pause_and_for_no_other)
+{
+    static struct typed early, late, closed;
+    struct waited paused = { .fixture = &fx };
+
+    NEED_CONTAINERS();
+    start_forever(&fx, "brief");
+    runtime_container_pause_briefly(fx.rt, "brief", on_waited, &paused);
+    begin_echo(&early);
+    assert_int_equal(wait_call(&paused), 0);
+    begin_echo(&late);
+    begin_echo(&closed);
+    runtime_stream_close(closed.stream);
+    assert_int_equal(wait_call(&closed.waited), 0);
+    assert_false(early.waited.done || late.waited.done);
+    change(runtime_container_unpause);
+    assert_int_equal(wait_call(&early.waited), 0);
+    assert_int_equal(wait_call(&late.waited), 0);
+    assert_string_equal(early.out, "hi\n");
+    assert_string_equal(late.out, "hi\n");
+    assert_string_equal(closed.out, "");
+
+    change(runtime_container_pause);
+    begin_echo(&late);
+    assert_int_equal(wait_call(&late.waited), ERR_CONFLICT);
+    change(runtime_container_unpause);
+
+    change(runtime_container_pause_briefly);
+    begin_echo(&late);
+    remove_container(&fx, "brief", REMOVE_FORCE);
+    assert_int_equal(wait_call(&late.waited), ERR_CONFLICT);
+}
+
 /* The OCI runtime has exited without sending a terminal, and its errors are still being read. */
 TEST(test_input_for_a_terminal_that_never_came_is_refused)
 {
@@ -248,6 +301,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         CASE(exec_runs_beside_and_hands_on_its_exit_code),
         CASE(exec_with_a_terminal),
+        CASE(exec_waits_for_a_brief_pause_and_for_no_other),
         CASE(input_for_a_terminal_that_never_came_is_refused),
         CASE(output_of_a_command_that_is_gone_is_read),
         CASE(output_on_a_terminal_of_a_command_that_is_gone_is_read),

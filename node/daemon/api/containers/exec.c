@@ -334,14 +334,14 @@ static struct exec *new_exec(struct api *api, const struct target *at, struct ex
 static bool is_running(const struct target *at)
 {
     return at->local != NULL
-               ? at->local->state == CONTAINER_RUNNING
+               ? at->local->state == CONTAINER_RUNNING || at->local->state == CONTAINER_PAUSED
                : at->task->status.state == TASK_RUNNING || at->task->status.state == TASK_STARTING;
 }
 
 /* True: answered. `info` may be NULL. */
 static bool refuse_paused(struct request *r, const struct container_info *info, const char *name)
 {
-    if (info == NULL || info->state != CONTAINER_PAUSED)
+    if (info == NULL || info->state != CONTAINER_PAUSED || info->is_pause_brief)
         return false;
     reply_status(r, MHD_HTTP_CONFLICT, "Container %s is paused, unpause the container before exec",
                  name);

@@ -15,6 +15,7 @@
  *   - A take-back is a rewind that is returning and has no undo. It only writes, and ends only with its target. */
 #include <errno.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/invariant.h"
 #include "base/time/time_text.h"
@@ -158,8 +159,11 @@ bool rewind_may_take_back(const struct plan *p, const struct volume *v)
 void rewind_take_back(struct plan *p, struct volume *v)
 {
     struct volume_points *points = &v->mirror->points;
-    const wall_ns target = marks_holder_time(points, find_point_before(points)->time);
+    const struct point_mark *before = find_point_before(points);
+    wall_ns target;
 
+    CHECK(before != NULL); /* rewind_may_take_back() has found it */
+    target = marks_holder_time(points, before->time);
     points->earlier_rewind = points_last_good_rewind(points);
     points->is_mirror_mixed = true;
     fields_deinit(&volume_rewind_type, &points->rewind);

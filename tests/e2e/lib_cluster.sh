@@ -171,6 +171,13 @@ leader() { # the host that leads, as MANAGER sees it
 # These two do without jq too. Both commands also print their answer when they exit with an error.
 finds() { prints_match "\"Code\": *\"$2\"" shoal "$1" doctor --format json; }                 # MANAGER CODE
 survives() { prints_match '"Verdict": *"survives"' shoal "$1" survival --format json "$2"; } # MANAGER STACK
+# make_room MANAGER COMMAND...: the command frees the only full disk. A node measures its disk at intervals, so
+# this waits until the manager has heard of both states: a late "full" would change the next placement.
+make_room() {
+    expect_match_within 30 '"DiskFull": *true' api "$1" GET /nodes
+    "${@:2}"
+    expect_within 30 prints_no '"DiskFull": *true' api "$1" GET /nodes
+}
 # runs_command HOST WORDS: a process in a container of that host has them on its command line
 runs_command() {
     group_pids "/$GROUP/h$1/*" | sed 's|.*|/proc/&/cmdline|' | xargs -r cat 2>/dev/null |

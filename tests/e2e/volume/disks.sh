@@ -72,7 +72,7 @@ expect_within 30 has_no_copies 1
 fallocate -l "$(($(free_mb) - 50))M" "$WORK/1/state/filler"
 expect_error 'no space left' shoal 1 volume backup data
 expect_error 'no space left' shoal 1 volume restore --replace data
-rm "$WORK/1/state/filler"
+make_room 1 rm "$WORK/1/state/filler"
 
 say "-- a move from the mount point"
 expect_exit 0 shoal 1 volume move data h2

@@ -50,7 +50,7 @@ expect_within 60 test ! -e "$oldest"
 expect_prints 3 in_db 'cat /db/table'
 
 say "-- a copy of a point stops short of the reserve"
-leave_free 500
+make_room 1 leave_free 500
 for days in 4 5; do
     expect_within 60 in_db 'busybox dd if=/dev/urandom of=/db/large bs=1M count=30 conv=notrunc,fsync'
     expect_within 60 has_points blog_db

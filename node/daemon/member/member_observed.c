@@ -279,7 +279,7 @@ static void follow_sources(struct member *m)
         const struct watched_source *s = omap_value(n);
 
         next = omap_next(n);
-        if (!sources_have(&m->record.sources, s->name))
+        if (!str_list_has(&m->record.sources, s->name))
             forget_source(m, omap_key(n));
     }
     for (size_t i = 0; i < m->record.sources.count; i++) {

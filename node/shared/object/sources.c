@@ -130,14 +130,6 @@ int sources_each(const struct task_spec *spec, void (*each)(void *ctx, const str
     return rc == -ENOMEM ? rc : 0;
 }
 
-bool sources_have(const struct str_list *names, const char *name)
-{
-    for (size_t i = 0; i < names->count; i++)
-        if (strcmp(names->items[i], name) == 0)
-            return true;
-    return false;
-}
-
 struct naming {
     struct str_list *names;
     int err;
@@ -148,7 +140,7 @@ static void add_name(void *naming, const struct source *source)
     struct naming *n = naming;
 
     if (n->err == 0 && source->kind != SOURCE_IS_OTHER && n->names->count < SOURCES_MAX &&
-        !sources_have(n->names, source->name))
+        !str_list_has(n->names, source->name))
         n->err = str_list_append(n->names, source->name);
 }
 

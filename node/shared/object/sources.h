@@ -43,7 +43,6 @@ NODISCARD int sources_each(const struct task_spec *spec,
  * skipped if it is already listed, if the list is full, or if nodes cannot check it
  * (SOURCE_IS_OTHER). Returns 0 or -ENOMEM. */
 NODISCARD int sources_add_names(const struct task_spec *spec, struct str_list *names);
-bool sources_have(const struct str_list *names, const char *name);
 /* Returns whether sources_add_names() gives different lists for the two specs. A different order
  * counts as a difference. Either spec may be NULL. Also returns true if allocation fails. */
 bool sources_differ(const struct task_spec *a, const struct task_spec *b);

@@ -62,8 +62,8 @@ TEST(test_each_name_of_all_containers_is_listed_once)
                      0);
     assert_int_equal(sources_add_names(&spec, &names), 0);
     assert_int_equal(names.count, 4);
-    assert_true(sources_have(&names, "/a") && sources_have(&names, "/b") &&
-                sources_have(&names, "/dev/x") && sources_have(&names, "vendor.com/gpu=0"));
+    assert_true(str_list_has(&names, "/a") && str_list_has(&names, "/b") &&
+                str_list_has(&names, "/dev/x") && str_list_has(&names, "vendor.com/gpu=0"));
     assert_false(sources_differ(&spec, &spec));
     assert_true(sources_differ(NULL, &spec));
     assert_false(sources_differ(&(struct task_spec){ .container = &plain }, NULL));

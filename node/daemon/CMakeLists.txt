@@ -11,7 +11,7 @@ shoal_library(node_api_buildkit DIR api/buildkit USES base base_sys runtime_host
   node_api_http node_api_images LIBS buildkit_messages PkgConfig::NGHTTP2)
 shoal_library(node_api_containers DIR api/containers USES base base_sys runtime_spec runtime runtime_volume node_object
   node_local node_api_json node_api_http node_api_images node_peer node_remote node_logs manager_plan manager_storage
-  manager_orchestrator)
+  manager_orchestrator manager_admission)
 shoal_library(node_api_cluster DIR api/cluster USES base base_sys overlaynet_address node_object node_store
   node_identity node_oidc node_backup node_link node_local node_api_json node_api_http node_api_images
   node_api_containers node_https node_peer node_package_cache manager_plan manager_storage manager_allocator

@@ -220,6 +220,13 @@ static void explain_dead(struct explainer *e, struct why_reason *r, const struct
 {
     struct restart again = restart_decide(&e->p, e->s, of->task);
 
+    if (of->task->order == TASK_ORDER_STOP) {
+        r->code = WHY_GIVEN_UP;
+        explain_text(e, &r->message, "%s",
+                     "a program has stopped it through docker.sock, and not started it again; "
+                     "deploy the stack to start it");
+        return;
+    }
     if (!task_state_is_terminal(of->task->status.state)) {
         if (!explain_tied(e, r, of->task))
             explain_lost(e, r, again);

@@ -13,6 +13,7 @@
  *   - The back-off never shortens the configured delay.
  *   - An interrupted task uses no attempt and causes no back-off, because its program is not at
  *     fault.
+ *   - A task's `order` overrides the policy, also if its node is lost.
  *   - The failures of one spec do not delay the first task of another spec. */
 #include "base/time/backoff.h"
 #include "node/manager/orchestrator/service.h"
@@ -107,6 +108,8 @@ bool restart_is_allowed(const struct service *s, const struct task *ended)
     const struct restart_policy *policy = s->spec.task.restart;
     const uint64_t max = restart_attempts_max(s);
 
+    if (ended->order != TASK_ORDER_NONE)
+        return ended->order == TASK_ORDER_RESTART;
     return condition_holds(policy == NULL ? RESTART_ANY : policy->condition, ended->status.state) &&
            (max == 0 || count_after(s, ended) <= max);
 }
@@ -118,6 +121,8 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
         counts && dead->status.state != TASK_COMPLETE && task_run_time(dead) < RAN_WELL;
     struct restart r = { .count = count_after(s, dead) };
 
+    if (dead->order != TASK_ORDER_NONE)
+        return (struct restart){ .allowed = restart_is_allowed(s, dead) };
     /* The task has not ended, so it counts as dead only because its node is lost. It is replaced at
      * once, whatever the policy, unless it may have begun a job that must not run twice. */
     if (!task_state_is_terminal(dead->status.state)) {

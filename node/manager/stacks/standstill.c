@@ -1,5 +1,5 @@
 /* Finds the services of a stack that will not run unless somebody acts: those that fit on no node,
- * those whose restart policy has given up, and those that were left suspended. */
+ * those whose restart policy has given up, and those that were left stopped or suspended. */
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/orchestrator/suspended.h"
 #include "node/manager/scheduler/reason.h"
@@ -39,7 +39,8 @@ bool stack_is_stuck(const struct store *s, const struct stack *st, wall_ns now)
 static bool is_given_up(const struct service *s, const struct task *t)
 {
     return !service_is_job(&s->spec) && task_is_live(t) &&
-           task_state_is_terminal(t->status.state) && t->status.state != TASK_COMPLETE &&
+           task_state_is_terminal(t->status.state) &&
+           (t->status.state != TASK_COMPLETE || t->order == TASK_ORDER_STOP) &&
            !restart_is_allowed(s, t);
 }
 

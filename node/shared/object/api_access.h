@@ -21,6 +21,7 @@
 struct task_client {
     const char *user, *from;
     struct id viewer, container;
+    bool is_order; /* in the last case: `container` is a task, which it may only stop or start */
 };
 
 bool api_access_is_used(const struct task_spec *spec);

@@ -92,6 +92,9 @@ enum capability {
     CAPABILITY_COUNT
 };
 
+/* It stores and obeys a task's `order`. Both came with the same release. */
+#define CAPABILITY_TASK_ORDERS CAPABILITY_SPARES
+
 const char *capability_name(enum capability c);
 
 /* Both add all capabilities of this version; a hello also needs those of its description.  -ENOMEM */

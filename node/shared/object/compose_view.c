@@ -6,6 +6,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
+#include "base/text/scan.h"
 #include "base/unconst.h"
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/host_access.h"
@@ -16,6 +18,7 @@
 #define TEXT_MAX      512
 
 FIELDS_DEFINE(view_endpoint, VIEW_ENDPOINT_FIELDS);
+FIELDS_DEFINE(view_mount, VIEW_MOUNT_FIELDS);
 FIELDS_DEFINE(view_container, VIEW_CONTAINER_FIELDS);
 FIELDS_DEFINE(compose_view, COMPOSE_VIEW_FIELDS);
 
@@ -183,6 +186,12 @@ enum view_access view_access_of(const struct task *viewer, bool is_on_manager,
     return is_confined(target) ? VIEW_CONTROL : VIEW_INSPECT;
 }
 
+/* An order is for all containers of a task, so a viewer would stop itself with its own. */
+bool view_takes_orders(const struct task *viewer, const struct task *target)
+{
+    return target->job_iteration == NULL && !id_equal(&viewer->id, &target->id);
+}
+
 /* --- Describing */
 
 /* The key of the task's service in its Compose file. */
@@ -335,6 +344,25 @@ static int describe_ports(const struct view_source *from, const char *key,
     return rc;
 }
 
+static int describe_mounts(const struct task_container *c, struct view_container *out)
+{
+    for (size_t i = 0; i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+        const struct view_mount borrowed = { .is_volume = m->type == MOUNT_VOLUME,
+                                             .source = m->source,
+                                             .target = m->target,
+                                             .read_only = m->read_only };
+        struct view_mount *added;
+
+        if (m->type != MOUNT_VOLUME && m->type != MOUNT_BIND)
+            continue;
+        added = LIST_ADD(&out->mounts);
+        if (added == NULL || fields_copy(&view_mount_type, &borrowed, added) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
 static int describe(const struct view_source *from, const struct task_container *c, const char *key,
                     struct view_container *out)
 {
@@ -345,6 +373,8 @@ static int describe(const struct view_source *from, const struct task_container 
     out->number = from->number;
     out->node_id = t->node_id;
     out->access = from->access;
+    out->takes_orders = from->takes_orders;
+    out->is_stopped = t->order == TASK_ORDER_STOP;
     out->tty = c->tty;
     describe_state(t, c, out);
     if (rc == 0)
@@ -355,6 +385,8 @@ static int describe(const struct view_source *from, const struct task_container 
         rc = describe_labels(t, c, key, out);
     for (size_t i = 0; rc == 0 && from->access >= VIEW_INSPECT && i < c->env.count; i++)
         rc = str_list_append(&out->env, c->env.items[i]);
+    if (rc == 0)
+        rc = describe_mounts(c, out);
     if (rc == 0)
         rc = describe_endpoints(from, out);
     return rc < 0 ? rc : describe_ports(from, key, out);
@@ -412,6 +444,25 @@ const struct view_container *view_find_id(const struct compose_view *v, const ch
             return c;
     }
     return NULL;
+}
+
+const struct view_container *view_find_former(const struct compose_view *v, const char *prefix)
+{
+    const size_t len = strlen(prefix);
+
+    for (size_t i = 0; len >= ID_PREFIX_MIN && i < v->former.count; i++)
+        if (strncmp(v->former.items[i].key, prefix, len) == 0)
+            return view_find_name(v, v->former.items[i].value);
+    return NULL;
+}
+
+bool view_has_image(const struct view_container *c, const char *reference)
+{
+    struct slice rest = slice_of_str(reference_familiar(c->image));
+
+    return slice_strip(&rest, reference_familiar(reference)) &&
+           (rest.len == 0 || rest.ptr[0] == '@' ||
+            (slice_strip(&rest, ":latest") && (rest.len == 0 || rest.ptr[0] == '@')));
 }
 
 /* A run that began and ended between two views still gets its events. */

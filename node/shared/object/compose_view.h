@@ -27,6 +27,7 @@
 
 #define VIEW_SOCKET_SUFFIX ".view" /* of the socket's file, after the container's ID */
 #define VIEW_LEN_MAX       (16 * MIB)
+#define VIEW_FORMER_MAX    4096
 #define VIEW_ACTIONS_MAX   5
 
 /* The ID of a viewer's command begins with so much of its container's long ID, which leads to its node. */
@@ -51,6 +52,14 @@ enum view_access {
     X(S, 5, LIST_STR, COUNT(64), aliases, NULL, OPTIONAL)
 FIELDS_STRUCT(view_endpoint, VIEW_ENDPOINT_FIELDS);
 
+/* Without the options of a volume, which may have a password. */
+#define VIEW_MOUNT_FIELDS(X, S)                                           \
+    X(S, 1, BOOL, ANY, is_volume, NULL, OPTIONAL) /* else a bind mount */ \
+    X(S, 2, STR, ANY, source, NULL, OPTIONAL)                             \
+    X(S, 3, STR, ANY, target, NULL, OPTIONAL)                             \
+    X(S, 4, BOOL, ANY, read_only, NULL, OPTIONAL)
+FIELDS_STRUCT(view_mount, VIEW_MOUNT_FIELDS);
+
 #define VIEW_CONTAINER_FIELDS(X, S)                                                              \
     X(S, 1, ID, ANY, task_id, NULL, REQUIRED)                                                    \
     X(S, 2, U32, RANGE(0, SIDECARS_MAX), number, NULL, OPTIONAL) /* in the task */               \
@@ -70,12 +79,17 @@ FIELDS_STRUCT(view_endpoint, VIEW_ENDPOINT_FIELDS);
     X(S, 16, TIME, ANY, finished, NULL, OPTIONAL)                                                \
     X(S, 17, LIST, OF(view_endpoint, OBJECT_LIST_MAX), endpoints, NULL, OPTIONAL)                \
     /* "80/tcp" -> the port at which it is published, or "" */                                   \
-    X(S, 18, MAP_STR, COUNT(65536), ports, NULL, OPTIONAL)
+    X(S, 18, MAP_STR, COUNT(65536), ports, NULL, OPTIONAL)                                       \
+    X(S, 19, LIST, OF(view_mount, OBJECT_LIST_MAX), mounts, NULL, OPTIONAL)                      \
+    X(S, 20, BOOL, ANY, takes_orders, NULL, OPTIONAL) /* from this viewer: enum task_order */    \
+    X(S, 21, BOOL, ANY, is_stopped, NULL, OPTIONAL)   /* by an order */
 FIELDS_STRUCT(view_container, VIEW_CONTAINER_FIELDS);
 
 #define COMPOSE_VIEW_FIELDS(X, S)                                                         \
     X(S, 1, U64, ANY, applied, NULL, OPTIONAL) /* the leader's store was at this index */ \
-    X(S, 2, LIST, OF(view_container, 65536), containers, NULL, OPTIONAL)
+    X(S, 2, LIST, OF(view_container, 65536), containers, NULL, OPTIONAL)                  \
+    /* the long ID that a container had before it was started again -> its name */        \
+    X(S, 3, MAP_STR, COUNT(VIEW_FORMER_MAX), former, NULL, OPTIONAL)
 FIELDS_STRUCT(compose_view, COMPOSE_VIEW_FIELDS);
 
 bool view_shows(const struct task *t);
@@ -101,10 +115,14 @@ bool view_is_granted(const struct task *t, const struct id *node);
 enum view_access view_access_of(const struct task *viewer, bool is_on_manager,
                                 const struct task *target);
 
+/* Whether the managers stop and start the target for the viewer. If not, only the target's node is asked. */
+bool view_takes_orders(const struct task *viewer, const struct task *target);
+
 struct view_source {
     const struct task *task;
     unsigned number; /* of the container in it */
     enum view_access access;
+    bool takes_orders;
     const char *long_id;
     const char *exposed;   /* by its image, as in struct container_status; may be NULL */
     const char *node_addr; /* shown for a task in its host's network; NULL: nothing is */
@@ -119,6 +137,11 @@ NODISCARD int view_describe(const struct view_source *from, struct view_containe
  * one that runs is preferred, and then the newest. A prefix of either ID needs 12 characters. */
 const struct view_container *view_find_name(const struct compose_view *v, const char *name);
 const struct view_container *view_find_id(const struct compose_view *v, const char *prefix);
+/* Docker keeps a container's ID when it starts again, so programs go on using it. */
+const struct view_container *view_find_former(const struct compose_view *v, const char *prefix);
+
+/* Whether `reference` names the container's image, with or without its digest. */
+bool view_has_image(const struct view_container *c, const char *reference);
 
 /* Lists Docker's events that lead from one state of a container to the next, and returns their number.
  * NULL: the view lacks it. The texts are static. */

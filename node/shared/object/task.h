@@ -115,6 +115,14 @@ FIELDS_STRUCT(succession, SUCCESSION_FIELDS);
     X(S, 5, LIST_STR, COUNT(64), aliases, "Aliases", OPTIONAL)
 FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
 
+/* What a program has asked for a task's container, in place of the restart policy. With either order, the node
+ * stops the task, which stays its slot's live task. Numbers on the wire. */
+enum task_order {
+    TASK_ORDER_NONE = 0,
+    TASK_ORDER_STOP = 1,    /* no task follows */
+    TASK_ORDER_RESTART = 2, /* a task follows at once */
+};
+
 #define TASK_FIELDS(X, S)                                                                     \
     OBJECT_HEAD_FIELDS(X, S)                                                                  \
     X(S, 5, STRUCT, task_spec, spec, "Spec", ALWAYS)                                          \
@@ -147,7 +155,8 @@ FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
     X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                  \
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
-    X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)
+    X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                     \
+    X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* enum task_order */
 FIELDS_STRUCT(task, TASK_FIELDS);
 
 /* A final state: the container does not run any more. */

@@ -25,7 +25,11 @@
 
 static enum task_state desired(const struct runner *tr)
 {
-    return tr->task == NULL ? TASK_REMOVE : tr->task->desired_state;
+    if (tr->task == NULL)
+        return TASK_REMOVE;
+    return tr->task->order != TASK_ORDER_NONE && tr->task->desired_state < TASK_SHUTDOWN
+               ? TASK_SHUTDOWN
+               : tr->task->desired_state;
 }
 
 static bool has_started(const struct runner *tr)

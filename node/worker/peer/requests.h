@@ -90,12 +90,13 @@ FIELDS_STRUCT(task_api_request, TASK_API_REQUEST_FIELDS);
 
 /* Of a task that mounts docker.sock: node/shared/object/compose_view.h. PEER_VIEW asks for its view. The other
  * two carry a connection, as PEER_TASK_API does: to a manager, and from there to the container's node. */
-#define VIEW_REQUEST_FIELDS(X, S)                                               \
-    X(S, 1, ID, ANY, viewer_id, NULL, REQUIRED) /* a task */                    \
-    X(S, 2, U64, ANY, applied, NULL,                                            \
-      OPTIONAL) /* of the view that it has; if that is current, none is sent */ \
-    X(S, 3, ID, ANY, task_id, NULL, OPTIONAL)                                   \
-    X(S, 4, U32, RANGE(0, 255), number, NULL, OPTIONAL) /* of the container in that task */
+#define VIEW_REQUEST_FIELDS(X, S)                                                           \
+    X(S, 1, ID, ANY, viewer_id, NULL, REQUIRED) /* a task */                                \
+    X(S, 2, U64, ANY, applied, NULL,                                                        \
+      OPTIONAL) /* of the view that it has; if that is current, none is sent */             \
+    X(S, 3, ID, ANY, task_id, NULL, OPTIONAL)                                               \
+    X(S, 4, U32, RANGE(0, 255), number, NULL, OPTIONAL) /* of the container in that task */ \
+    X(S, 5, BOOL, ANY, is_order, NULL, OPTIONAL) /* the manager itself stops or starts that task */
 FIELDS_STRUCT(view_request, VIEW_REQUEST_FIELDS);
 
 /* The answer to PEER_TASK_TOKENS, whose request is the same. */

@@ -58,6 +58,10 @@ static void close_client(struct client *c)
     if (c->counted_in == &s->forwarded_count)
         s->owner->forwarded_count--;
     --*c->counted_in;
+    if (c->request.is_order) {
+        s->order_count--;
+        s->needed = s->questions + 1;
+    }
     if (c->socket.is_open)
         peer_stream_abort(&c->socket.stream, ERR_CLOSED);
     uv_close((uv_handle_t *)&c->socket.poll, on_handle_closed);
@@ -187,10 +191,12 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-int task_client_open(struct task_socket *s, int fd, const struct view_container *target)
+int task_client_open(struct task_socket *s, int fd, const struct view_container *target,
+                     bool is_order)
 {
     static const struct socket_stream_ops ops = { .on_end = on_end };
     struct task_api *t = s->owner;
+    const struct id self = task_api_cluster_now(t).self;
     struct client *c = calloc(1, sizeof(*c));
     int rc = c == NULL ? -ENOMEM : uv_poll_init(t->cfg.loop, &c->socket.poll, fd);
 
@@ -205,11 +211,15 @@ int task_client_open(struct task_socket *s, int fd, const struct view_container 
     c->socket.awaits_greeting = true;
     c->socket.poll.data = c->timer.data = c;
     c->open_handles = 2;
-    c->access = target == NULL ? VIEW_CONTROL : MIN(target->access, (uint32_t)VIEW_CONTROL);
+    c->access = target == NULL || id_equal(&target->node_id, &self)
+                    ? VIEW_CONTROL
+                    : MIN(target->access, (uint32_t)VIEW_CONTROL);
     if (target != NULL)
         c->request = (struct view_request){ .viewer_id = s->task,
                                             .task_id = target->task_id,
-                                            .number = target->number };
+                                            .number = target->number,
+                                            .is_order = is_order };
+    s->order_count += c->request.is_order;
     c->deadline_ms = uv_now(t->cfg.loop) + MANAGER_WAIT_MS;
     list_push_back(&s->clients, &c->link);
     CHECK(uv_timer_init(t->cfg.loop, &c->timer) == 0);

@@ -41,7 +41,9 @@ struct task_socket {
     size_t arrival_count;
     uint64_t opened_ms;
     struct compose_view view;
-    bool was_answered;
+    uint64_t questions, answered; /* the numbers of the last one asked and answered; 0: none */
+    uint64_t needed;              /* the first question that was asked after the last order */
+    size_t order_count;           /* connections that carry one */
     struct peer_stream *question; /* for the next view; NULL: none */
     struct id asked;
 };
@@ -56,8 +58,10 @@ void task_socket_watch(struct task_socket *s); /* its counts have changed */
 NODISCARD int arrival_open(struct task_socket *s, int fd); /* takes it, also after an error */
 void arrivals_close(struct task_socket *s);
 
-/* forward.c. Takes `fd`, also after an error. `target` is borrowed; NULL: the API of a manager. */
-NODISCARD int task_client_open(struct task_socket *s, int fd, const struct view_container *target);
+/* forward.c. Takes `fd`, also after an error. `target` is borrowed; NULL: the API of a manager. With
+ * `is_order`, the manager answers in place of the target's node. */
+NODISCARD int task_client_open(struct task_socket *s, int fd, const struct view_container *target,
+                               bool is_order);
 void task_clients_close(struct task_socket *s);
 void refusal_send(int fd, int err, const char *why); /* `why` needs no escapes in JSON */
 

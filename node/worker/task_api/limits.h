@@ -12,10 +12,10 @@
 #define MANAGER_DESCRIPTORS_SHARE 8
 
 /* A viewer's connections to other nodes, such as one for each container's log, have only the node's limit. */
-#define ARRIVALS_MAX  256    /* of a viewer, that have not sent a request yet; the rest waits */
-#define SILENCE_MS    120000 /* until such a connection is closed */
-#define FIRST_VIEW_MS 3000   /* for which the requests to a new socket wait for its view */
-#define VIEW_MS       500    /* between questions for a view */
+#define ARRIVALS_MAX 256    /* of a viewer, that have not sent a request yet; the rest waits */
+#define SILENCE_MS   120000 /* until such a connection is closed */
+#define VIEW_WAIT_MS 3000   /* for which a request waits for a current view */
+#define VIEW_MS      500    /* between questions for a view */
 
 #define MANAGER_WAIT_MS \
     10000 /* until a client is told that none answers: longer than an election */

@@ -43,9 +43,12 @@ static enum request_subject read_line(const char *line, char name[REQUEST_NAME_M
     if (!skip(&at, "/containers/") || !take_name(&at, name))
         return SUBJECT_OTHER;
     if (skip(&line, "DELETE "))
-        return *at == '/' ? SUBJECT_OTHER : SUBJECT_CONTAINER;
+        return *at == '/' ? SUBJECT_OTHER : SUBJECT_REMOVAL;
     if (!skip(&at, "/") || strchr("? ", *at) != NULL)
         return SUBJECT_OTHER; /* such as /containers/json */
+    if (skip(&line, "POST "))
+        return skip(&at, "stop") || skip(&at, "start") || skip(&at, "restart") ? SUBJECT_ORDER
+                                                                               : SUBJECT_CONTAINER;
     return skip(&line, "GET ") && skip(&at, "json") ? SUBJECT_INSPECTION : SUBJECT_CONTAINER;
 }
 

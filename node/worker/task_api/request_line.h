@@ -12,11 +12,13 @@ enum request_subject {
     SUBJECT_UNDECIDED, /* more bytes are needed */
     SUBJECT_OTHER,
     SUBJECT_INSPECTION, /* GET /containers/NAME/json */
+    SUBJECT_ORDER,      /* POST /containers/NAME/stop, start or restart */
+    SUBJECT_REMOVAL,    /* DELETE /containers/NAME */
     SUBJECT_CONTAINER,  /* any other request about one container */
     SUBJECT_EXEC,       /* `name` is the command's ID */
 };
 
-/* `start` is what a client has sent so far. `name` is only valid for the last three subjects. */
+/* `start` is what a client has sent so far. `name` is not valid for the first two subjects. */
 enum request_subject request_line_read(struct slice start, char name[REQUEST_NAME_MAX]);
 
 #endif /* NODE_WORKER_TASK_API_REQUEST_LINE_H */

@@ -20,6 +20,8 @@ struct arrival {
     uv_timer_t timer;
     int open_handles;
     uint64_t since_ms;
+    uint64_t needed; /* the question whose answer its request waits for; 0: it has sent none */
+    uint64_t patient_until_ms;
 };
 
 static void on_handle_closed(uv_handle_t *handle)
@@ -64,6 +66,8 @@ static const struct view_container *find(const struct task_socket *s, enum reque
     if (own != NULL && strcmp(str_or_empty(own->spec->name), name) == 0)
         return NULL;
     named = view_find_name(&s->view, name);
+    if (named == NULL)
+        named = view_find_former(&s->view, name);
     return named != NULL || own != NULL ? named : view_find_id(&s->view, name);
 }
 
@@ -73,14 +77,17 @@ static void route(struct task_socket *s, int fd, enum request_subject subject,
     const struct task_api *t = s->owner;
     const struct view_container *c = find(s, subject, name);
     const struct id self = task_api_cluster_now(t).self;
+    const bool is_order =
+        c != NULL && c->takes_orders &&
+        (subject == SUBJECT_ORDER || (subject == SUBJECT_REMOVAL && c->is_stopped));
     char user[48];
     struct task_client client = { .user = user, .from = "", .viewer = s->container };
 
     if (c != NULL)
         client.container = task_container_id(&c->task_id, c->number);
-    if (c != NULL && subject != SUBJECT_INSPECTION && !id_equal(&c->node_id, &self) &&
-        runtime_container_inspect(t->cfg.runtime, client.container.text) == NULL) {
-        IGNORE(task_client_open(s, fd, c)); /* else the connection is closed */
+    if (is_order || (c != NULL && subject != SUBJECT_INSPECTION && !id_equal(&c->node_id, &self) &&
+                     runtime_container_inspect(t->cfg.runtime, client.container.text) == NULL)) {
+        IGNORE(task_client_open(s, fd, c, is_order)); /* else the connection is closed */
         return;
     }
     (void)snprintf(user, sizeof(user), "task:%s", s->task.text);
@@ -89,7 +96,26 @@ static void route(struct task_socket *s, int fd, enum request_subject subject,
 
 static void on_timer(uv_timer_t *timer);
 
-/* A new socket waits a moment for its first view, so that a proxy does not begin with half a list. */
+/* A request waits a moment for the socket's first view, so that a proxy does not begin with half a list. It also
+ * waits for one that shows the effect of earlier orders, whose answers come before their connections end. */
+static bool has_current_view(struct arrival *a, uint64_t now)
+{
+    struct task_socket *s = a->of;
+
+    if (a->needed == 0) {
+        a->needed = s->order_count > 0 ? s->questions + 1 : MAX(s->needed, UINT64_C(1));
+        a->patient_until_ms = (s->answered == 0 ? s->opened_ms : now) + VIEW_WAIT_MS;
+    }
+    if (s->answered >= a->needed)
+        return true;
+    if (now < a->patient_until_ms) {
+        view_refresh(s);
+        return false;
+    }
+    s->needed = 0; /* no manager answers: the last view stays */
+    return true;
+}
+
 static void look(struct arrival *a)
 {
     struct task_socket *s = a->of;
@@ -99,7 +125,7 @@ static void look(struct arrival *a)
     const enum request_subject subject =
         request_line_read(slice_of(start, n > 0 ? (size_t)n : 0), name);
 
-    if (subject != SUBJECT_UNDECIDED && (s->was_answered || now >= s->opened_ms + FIRST_VIEW_MS)) {
+    if (subject != SUBJECT_UNDECIDED && has_current_view(a, now)) {
         route(s, release(a), subject, name);
     } else if (n == 0 || (n < 0 && errno != EAGAIN) || now >= a->since_ms + SILENCE_MS) {
         (void)close(release(a)); /* nothing was written */
@@ -140,7 +166,7 @@ int arrival_open(struct task_socket *s, int fd)
     CHECK(uv_timer_init(loop, &a->timer) == 0);
     CHECK(uv_timer_start(&a->timer, on_timer, SILENCE_MS, 0) == 0);
     CHECK(uv_poll_start(&a->poll, UV_READABLE, on_readable) == 0);
-    if (!s->was_answered)
+    if (s->answered == 0)
         view_refresh(s);
     return 0;
 }

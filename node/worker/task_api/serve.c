@@ -67,6 +67,11 @@ static bool has_api_closed(const struct served_client *c)
     return n == 0 || (n < 0 && errno != EAGAIN);
 }
 
+static bool is_order(const struct caller *from)
+{
+    return from->kind == PEER_VIEW_RELAY && from->request.is_order;
+}
+
 /* The manager that relays a connection has checked it, and ends it when the access ends. */
 static int check_access(const struct store *store, const struct caller *from)
 {
@@ -84,6 +89,8 @@ static int check_access(const struct store *store, const struct caller *from)
     target = store_task(store, &from->request.task_id);
     if (target == NULL || !view_shows(target))
         return ERR_NOT_FOUND;
+    if (is_order(from) && id_equal(&target->node_id, &from->node))
+        return 0; /* a node controls its own containers in any case */
     return view_access_in(store, task, target) == VIEW_CONTROL ? 0 : ERR_FORBIDDEN;
 }
 
@@ -96,7 +103,8 @@ static void on_recheck(uv_timer_t *timer)
         struct served_client *c = CONTAINER_OF(it, struct served_client, link);
         int rc = check_access(store, &c->caller);
 
-        if (c->socket.is_open && rc < 0)
+        /* An order outlasts an election, and the task that it was for. */
+        if (c->socket.is_open && rc < 0 && (!is_order(&c->caller) || rc == ERR_FORBIDDEN))
             peer_stream_abort(&c->socket.stream, rc);
         else if (!c->socket.is_open && has_api_closed(c))
             release(c);
@@ -145,10 +153,12 @@ static int hand_on(struct task_api *t, const struct caller *from, int fd)
     struct task_client client = { .user = user, .from = node };
 
     (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* cannot fail for a new socket */
-    if (from->kind == PEER_VIEW_RELAY)
+    if (from->kind == PEER_VIEW_RELAY && !is_order(from))
         return view_relay_open(t, fd, &store_task(store, &asked->task_id)->node_id, asked);
-    if (from->kind == PEER_VIEW_CONTAINER) {
-        client.container = task_container_id(&asked->task_id, asked->number);
+    if (from->kind != PEER_TASK_API) {
+        client.is_order = is_order(from);
+        client.container =
+            task_container_id(&asked->task_id, client.is_order ? MAIN_CONTAINER : asked->number);
         (void)snprintf(user, sizeof(user), "task:%s", asked->viewer_id.text);
     } else {
         (void)snprintf(user, sizeof(user), "task:%.100s.%s",

@@ -43,7 +43,7 @@ static void on_client(uv_poll_t *poll, UNUSED int status, UNUSED int events)
     int fd = accept4(s->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     int rc = fd < 0        ? err_errno()
              : s->has_view ? arrival_open(s, fd)
-                           : task_client_open(s, fd, NULL);
+                           : task_client_open(s, fd, NULL, /*is_order=*/false);
 
     if (rc == 0 || rc == -EAGAIN || rc == -EINTR || rc == -ECONNABORTED) {
         task_socket_watch(s);

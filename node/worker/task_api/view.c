@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/unconst.h"
+#include "node/shared/object/capability.h"
 #include "node/shared/store/store.h"
 #include "node/worker/peer/requests.h"
 #include "node/worker/task_api/impl.h"
@@ -29,34 +30,58 @@ enum view_access view_access_in(const struct store *store, const struct task *vi
     return view_access_of(viewer, n != NULL && n->spec.role == ROLE_MANAGER, target);
 }
 
+static bool do_managers_take_orders(const struct store *store)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
+        if ((n->spec.role == ROLE_MANAGER || n->manager != NULL) &&
+            !node_has(&n->description, CAPABILITY_TASK_ORDERS))
+            return false;
+    return true;
+}
+
+static int add_container(const struct task *t, struct view_container *c, struct compose_view *out)
+{
+    struct view_container *added;
+
+    if (!task_is_live(t))
+        return out->former.count < VIEW_FORMER_MAX ? str_map_set(&out->former, c->long_id, c->name)
+                                                   : 0;
+    added = LIST_ADD(&out->containers);
+    if (added == NULL)
+        return -ENOMEM;
+    *added = *c;
+    *c = (struct view_container){ 0 };
+    return 0;
+}
+
 static int add_task(const struct store *store, const struct task *viewer, const struct task *t,
-                    struct compose_view *out)
+                    bool has_orders, struct compose_view *out)
 {
     const struct node *node = store_node(store, &t->node_id);
     char long_id[CONTAINER_LONG_ID_LEN + 1];
-    struct view_source from = { .task = t,
-                                .access = view_access_in(store, viewer, t),
-                                .long_id = long_id,
-                                .exposed = t->status.container == NULL
-                                               ? NULL
-                                               : t->status.container->exposed,
-                                .node_addr = node == NULL ? NULL : node->status.addr,
-                                .network = find_network,
-                                .ctx = unconst(store) };
+    struct view_source from = {
+        .task = t,
+        .access = view_access_in(store, viewer, t),
+        .takes_orders = has_orders && view_takes_orders(viewer, t) &&
+                        (node == NULL || node_has(&node->description, CAPABILITY_TASK_ORDERS)),
+        .long_id = long_id,
+        .exposed = t->status.container == NULL ? NULL : t->status.container->exposed,
+        .node_addr = node == NULL ? NULL : node->status.addr,
+        .network = find_network,
+        .ctx = unconst(store)
+    };
     int rc = 0;
 
     for (; rc == 0; from.number++, from.exposed = NULL) {
-        struct view_container c, *added;
+        struct view_container c;
 
         container_long_id(task_container_id(&t->id, from.number).text, long_id);
         rc = view_describe(&from, &c);
-        added = rc < 0 ? NULL : LIST_ADD(&out->containers);
-        if (added != NULL) {
-            *added = c;
-            continue;
-        }
+        if (rc == 0)
+            rc = add_container(t, &c, out);
         fields_deinit(&view_container_type, &c);
-        rc = rc < 0 ? rc : -ENOMEM;
     }
     return rc == ERR_NOT_FOUND ? 0 : rc;
 }
@@ -72,9 +97,12 @@ int view_serve(const struct store *store, const struct peer_call *call)
     if (!view_is_granted(viewer, call->from))
         return ERR_FORBIDDEN;
     if (asked->applied != view.applied) {
+        const bool has_orders = do_managers_take_orders(store);
+
         STORE_EACH (&it, store, OBJECT_TASK, struct task, t) {
-            if (rc == 0 && task_is_live(t) && !id_is_none(&t->node_id) && view_shows(t))
-                rc = add_task(store, viewer, t, &view);
+            if (rc == 0 && (task_is_live(t) || t->order != TASK_ORDER_NONE) &&
+                !id_is_none(&t->node_id) && view_shows(t))
+                rc = add_task(store, viewer, t, has_orders, &view);
         }
     }
     if (rc == 0)
@@ -99,30 +127,34 @@ static void report(const struct task_socket *s, const struct view_container *old
         cfg->on_view_event(cfg->ctx, &s->container, actions[i], c);
 }
 
-/* Without memory for the index, a container is reported as gone and new. */
+/* Without memory for an entry, its container is reported as gone or as new. */
+static void index_by_id(const struct compose_view *v, struct map *out)
+{
+    map_init(out, &(struct hash_seed){ 0 }, v->containers.count); /* the keys are digests */
+    for (size_t i = 0; i < v->containers.count; i++)
+        IGNORE(map_set(out, slice_of_str(v->containers.items[i].long_id), &v->containers.items[i]));
+}
+
+/* A container goes before its successor comes, since both have the same name. */
 static void report_changes(const struct task_socket *s, const struct compose_view *old)
 {
-    struct map gone;
+    struct map before, after;
 
-    map_init(&gone, &(struct hash_seed){ 0 }, old->containers.count); /* the keys are digests */
+    index_by_id(old, &before);
+    index_by_id(&s->view, &after);
     for (size_t i = 0; i < old->containers.count; i++) {
-        struct view_container *c = &old->containers.items[i];
+        const struct view_container *c = &old->containers.items[i];
 
-        if (map_set(&gone, slice_of_str(c->long_id), c) < 0)
+        if (map_get(&after, slice_of_str(c->long_id)) == NULL)
             report(s, c, NULL);
     }
     for (size_t i = 0; i < s->view.containers.count; i++) {
         const struct view_container *c = &s->view.containers.items[i];
 
-        report(s, map_remove(&gone, slice_of_str(c->long_id)), c);
+        report(s, map_get(&before, slice_of_str(c->long_id)), c);
     }
-    for (size_t i = 0; i < old->containers.count; i++) {
-        const struct view_container *c = &old->containers.items[i];
-
-        if (map_get(&gone, slice_of_str(c->long_id)) != NULL)
-            report(s, c, NULL);
-    }
-    map_deinit(&gone);
+    map_deinit(&before);
+    map_deinit(&after);
 }
 
 static void on_view(void *owner, UNUSED const struct id *node, int err, void *answer)
@@ -131,7 +163,8 @@ static void on_view(void *owner, UNUSED const struct id *node, int err, void *an
     struct compose_view old = s->view, *new = answer;
 
     s->question = NULL;
-    s->was_answered = s->was_answered || err == 0 || err == ERR_UNSUPPORTED;
+    if (err == 0 || err == ERR_UNSUPPORTED)
+        s->answered = s->questions;
     if (err == ERR_TOO_LARGE)
         log_warn_limited("view", "task-api", "task %s: the list of containers has over %zu MiB",
                          s->task.text, VIEW_LEN_MAX / MIB);
@@ -153,6 +186,7 @@ void view_refresh(struct task_socket *s)
     if (s->question != NULL || cluster.links == NULL || id_is_none(&cluster.leader))
         return;
     s->asked = cluster.leader;
+    s->questions++;
     IGNORE(peer_ask(cluster.links, &cluster.leader, PEER_VIEW,
                     &(struct view_request){ .viewer_id = s->task, .applied = s->view.applied },
                     on_view, s, &s->question)); /* else at the next time */

@@ -66,6 +66,25 @@ expect_json '.Name == "/shop-near-1" and (.NetworkSettings.Ports | keys) == ["80
 expect_success '"Name":"/solo"' from proxy /containers/solo/json
 expect_success solo:1 from proxy /images/json
 
+say "-- filters and networks know the containers of other nodes"
+expect_prints /edge-central-1 names proxy '?filters={"volume":["/var/run/docker.sock"],"name":["central|own"]}'
+expect_prints /edge-own-1 names proxy '?filters={"ancestor":["web:1"],"name":["own"]}'
+expect_prints '' names proxy '?filters={"ancestor":["solo:1"],"name":["own"]}'
+expect_prints /edge-own-1 names proxy '?filters={"since":["storefront"],"name":["own|behind"]}'
+expect_prints /storefront names proxy '?filters={"before":["edge-proxy-1"],"network":["proxy"],"publish":["8080"]}'
+expect_exit 0 from proxy /containers/edge-central-1/json
+expect_json '.Mounts | map([.Type, .Destination, .RW]) == [["bind", "/var/run/docker.sock", false]]'
+for viewer in proxy central; do
+    expect_exit 0 from $viewer /networks/proxy
+    expect_json '[.Containers[].Name] | sort == ["edge-central-1", "edge-granted-1", "edge-own-1", "edge-proxy-1", "shop-near-1", "storefront"]'
+    expect_json ".Containers[\"$web\"].IPv4Address | startswith(\"$address/\")"
+done
+
+say "-- a proxy finds its own container, as docker-gen and caddy-docker-proxy do"
+expect_exit 0 shoal 1 exec edge_proxy.1 cat /proc/1/cpuset /proc/self/cgroup /proc/self/mountinfo
+own=$(grep -oE '(docker-|containers/)[0-9a-f]{64}|/[0-9a-f]{64}/hostname' <<<"$OUT" | grep -oE -m 1 '[0-9a-f]{64}') || unexpected "has no ID"
+expect_success '"Name":"/edge-proxy-1"' from proxy "/containers/$own/json"
+
 say "-- one connection may ask about several nodes"
 expect_success '200200200' from granted /containers/solo/top -o /dev/null -o /dev/null -o /dev/null -w '%{http_code}' \
     http://docker/containers/storefront/top http://docker/_ping
@@ -73,7 +92,7 @@ expect_success '200200200' from granted /containers/solo/top -o /dev/null -o /de
 say "-- without a grant, a worker gets no variable, log or control of another stack elsewhere"
 expect_absent marker from proxy /containers/storefront/json
 expect_absent marker from proxy '/containers/json?all=1'
-for request in 'GET logs?stdout=1' 'GET archive?path=/' 'POST restart' 'POST exec'; do
+for request in 'GET logs?stdout=1' 'GET archive?path=/' 'POST stop' 'POST start' 'POST restart' 'POST exec'; do
     expect_prints 403 status_of proxy "/containers/storefront/${request#* }" -X "${request% *}"
 done
 expect_success 'shoal\.socket\.control: true' from proxy /containers/storefront/top
@@ -90,6 +109,9 @@ for viewer in granted central; do
     expect_prints $'marker\n0' run_in $viewer storefront 'echo $KEY'
     expect_success logged from $viewer '/containers/storefront/logs?stdout=1'
     expect_success cpu_stats from $viewer '/containers/shop-behind-1/stats?stream=0&one-shot=1'
+    # Dozzle follows a stream by the short ID.
+    expect_exit 0 shoal 1 exec edge_$viewer.1 sh -c "${CURL[*]} -N http://docker/containers/${web:0:12}/stats?stream=1 | head -n 2"
+    expect_json ".id == \"$web\" and .name == \"/storefront\" and .memory_stats.usage > 0"
 done
 expect_prints 200 status_of central /services
 

@@ -2,6 +2,7 @@
 #include "node/daemon/api/cluster/networks_tasks.h"
 
 #include "base/fields/json_builder.h"
+#include "node/daemon/api/http/viewer.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/allocator/allocate.h"
 #include "node/shared/object/text/template.h"
@@ -17,10 +18,24 @@ static const struct attachment *attachment_of(const struct task *t, const struct
 /* --- On this host */
 
 struct search {
+    const struct request *request;
     const struct api_backend *backend;
     const struct network *network;
     json_t *found;
 };
+
+static void add_endpoint(const struct search *s, const char *id, const char *name,
+                         const struct id *task, const char *addr, const char *addr6)
+{
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "Name", name);
+    json_put_text(&b, "EndpointID", task->text);
+    json_put_text(&b, "MacAddress", "");
+    json_put_text(&b, "IPv4Address", str_or_empty(addr));
+    json_put_text(&b, "IPv6Address", str_or_empty(addr6));
+    (void)json_object_set_new(s->found, id, json_built(&b));
+}
 
 /* Sidecars share the endpoint of the main container, which has the task's id. */
 static void add_container(void *owner, const struct container_info *info)
@@ -28,24 +43,41 @@ static void add_container(void *owner, const struct container_info *info)
     const struct search *s = owner;
     const struct task *t = s->backend->local_task(s->backend->ctx, info->spec->id);
     const struct attachment *a = t == NULL ? NULL : attachment_of(t, s->network);
-    struct json_builder b = { 0 };
+    struct view_container c;
 
     if (a == NULL || info->pid == 0 || strcmp(info->spec->id, t->id.text) != 0)
         return;
-    json_put_text(&b, "Name", info->spec->name);
-    json_put_text(&b, "EndpointID", t->id.text);
-    json_put_text(&b, "MacAddress", "");
-    json_put_text(&b, "IPv4Address", str_or_empty(a->addr));
-    json_put_text(&b, "IPv6Address", str_or_empty(a->addr6));
-    (void)json_object_set_new(s->found, info->spec->id, json_built(&b));
+    if (viewer_describe(s->request, info, &c))
+        add_endpoint(s, c.long_id, c.name, &t->id, a->addr, a->addr6);
+    else
+        add_endpoint(s, info->spec->id, info->spec->name, &t->id, a->addr, a->addr6);
+    fields_deinit(&view_container_type, &c);
+}
+
+static void add_viewed(const struct search *s, const struct view_container *c)
+{
+    if (c->number != MAIN_CONTAINER || c->state != VIEW_RUNNING ||
+        runtime_container_inspect(s->request->api->cfg.runtime, c->task_id.text) != NULL)
+        return;
+    for (size_t i = 0; i < c->endpoints.count; i++) {
+        const struct view_endpoint *e = &c->endpoints.items[i];
+
+        if (id_equal(&e->network_id, &s->network->id))
+            add_endpoint(s, c->long_id, c->name, &c->task_id, e->addr, e->addr6);
+    }
 }
 
 void networks_add_tasks(const struct request *r, const struct network *n, json_t *containers)
 {
-    struct search s = { .backend = &r->api->cfg.backend, .network = n, .found = containers };
+    struct search s = {
+        .request = r, .backend = &r->api->cfg.backend, .network = n, .found = containers
+    };
+    const struct compose_view *view = viewer_view(r);
 
     if (r->api->cfg.runtime != NULL && s.backend->local_task != NULL)
         runtime_container_list(r->api->cfg.runtime, add_container, &s);
+    for (size_t i = 0; view != NULL && i < view->containers.count; i++)
+        add_viewed(&s, &view->containers.items[i]);
 }
 
 static bool is_named(const struct api_backend *b, const struct id *id, const char *key)

@@ -1,6 +1,6 @@
 /* node/daemon/api/containers/containers.c - Serves the requests below /containers that list, inspect,
  * start, stop and remove the containers of this host. Those of tasks belong to the agent, which
- * replaces what is stopped or removed here. */
+ * replaces what is stopped or removed here. A viewer's orders for a task go to order.c. */
 #include "node/daemon/api/containers/containers.h"
 
 #include <signal.h>
@@ -18,6 +18,7 @@
 #include "node/daemon/api/containers/exec.h"
 #include "node/daemon/api/containers/json.h"
 #include "node/daemon/api/containers/networks.h"
+#include "node/daemon/api/containers/order.h"
 #include "node/daemon/api/containers/sent.h"
 #include "node/daemon/api/containers/shown.h"
 #include "node/daemon/api/containers/sizes.h"
@@ -98,16 +99,22 @@ static bool has_state(const struct listing *l, const struct container_info *info
            filters_exact(f, "health", healths[info->health]);
 }
 
-static bool is_wanted(const struct listing *l, const struct container_info *info)
+/* All filters but those for volumes and images. */
+static bool is_listed(const struct listing *l, const struct container_info *info)
 {
     const struct filters *f = &l->filters;
     const struct container_spec *s = info->spec;
     bool is_task = str_map_get(&s->labels, "com.docker.swarm.task.id") != NULL;
 
     return has_state(l, info) && info->created > l->after && info->created < l->before &&
-           filters_prefix(f, "id", s->id) && has_name(f, s) && has_volume(f, info) &&
-           (l->descendants == NULL || descendants_have(l->descendants, info->image_id)) &&
+           filters_prefix(f, "id", s->id) && has_name(f, s) &&
            filters_truth(f, "is-task", is_task) && filters_labels(f, "label", &s->labels);
+}
+
+static bool is_wanted(const struct listing *l, const struct container_info *info)
+{
+    return is_listed(l, info) && has_volume(&l->filters, info) &&
+           (l->descendants == NULL || descendants_have(l->descendants, info->image_id));
 }
 
 /* A viewer's filters may use either name, ID and set of labels. */
@@ -173,7 +180,7 @@ static int add_viewed(const struct listing *l, const struct view_container *c, j
 
     view_info_of(c, NULL, &spec, &info);
     if (runtime_container_inspect(l->rt, task_container_id(&c->task_id, c->number).text) != NULL ||
-        !is_wanted(l, &info))
+        !is_listed(l, &info) || !view_matches(&l->filters, c))
         return 0;
     summary = view_summary_json(c, l->now);
     if (summary == NULL)
@@ -212,16 +219,27 @@ static json_t *summaries(struct listing *l, size_t limit)
 static bool find_created(struct request *r, const struct filters *f, const char *key, wall_ns *out)
 {
     const char *name = filters_value(f, key, 0);
+    const struct compose_view *view = viewer_view(r);
+    const struct view_container *viewed = NULL;
     const struct container_info *info;
 
     if (name == NULL)
         return true;
+    if (view != NULL)
+        viewed = view_find_name(view, name);
+    if (view != NULL && viewed == NULL)
+        viewed = view_find_id(view, name);
     info = runtime_container_inspect(r->api->cfg.runtime, name);
+    if (info == NULL && viewed != NULL)
+        info = runtime_container_inspect(r->api->cfg.runtime,
+                                         task_container_id(&viewed->task_id, viewed->number).text);
     if (info != NULL)
         *out = info->created;
+    else if (viewed != NULL)
+        *out = viewed->created;
     else
         reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: %s", name);
-    return info != NULL;
+    return info != NULL || viewed != NULL;
 }
 
 /* False: answered. */
@@ -558,9 +576,21 @@ static void start(struct api *api, const char *id, runtime_done done, void *owne
         runtime_container_start(api->cfg.runtime, id, done, owner);
 }
 
+/* As request_container(), but serves the request if it is an order. NULL: it is taken care of. */
+static const struct container_info *container_or_order(struct request *r, enum order_verb verb)
+{
+    uint64_t grace_ns;
+
+    if (!r->is_order)
+        return request_container(r);
+    if (parse_grace(r, &grace_ns))
+        order_serve(r, verb, grace_ns);
+    return NULL;
+}
+
 void handle_container_stop(struct request *r)
 {
-    const struct container_info *info = request_container(r);
+    const struct container_info *info = container_or_order(r, ORDER_STOP);
     uint64_t grace_ns;
     int signal;
 
@@ -593,7 +623,7 @@ static void refuse_for_task(struct request *r)
 
 void handle_container_start(struct request *r)
 {
-    const struct container_info *info = request_container(r);
+    const struct container_info *info = container_or_order(r, ORDER_START);
 
     if (info == NULL)
         return;
@@ -691,7 +721,7 @@ static bool is_replaced(const struct api_backend *b, const struct container_info
 
 void handle_container_restart(struct request *r)
 {
-    const struct container_info *info = request_container(r);
+    const struct container_info *info = container_or_order(r, ORDER_RESTART);
     uint64_t grace_ns;
     int signal;
 
@@ -815,9 +845,11 @@ static void on_removed(void *owner, int err, const char *message)
         on_done(r, err, message);
 }
 
+/* A service replaces a container that is removed, also one that was stopped. Otherwise an updater, whose copy is
+ * refused, would leave it stopped for ever. */
 void handle_container_remove(struct request *r)
 {
-    const struct container_info *info = request_container(r);
+    const struct container_info *info = container_or_order(r, ORDER_RESTART);
     bool volumes = request_flag(r, "v");
     enum container_remove how = volumes ? REMOVE_STOPPED_VOLUMES : REMOVE_STOPPED;
 

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "node/daemon/api/containers/json.h"
-#include "node/daemon/api/http/server.h"
+#include "node/daemon/api/http/viewer.h"
 
 #define PERIOD_MS 1000
 
@@ -76,10 +76,25 @@ static void on_time(uv_timer_t *timer)
     ask(timer->data);
 }
 
+/* Returns owned; NULL: no memory. */
+static json_t *stats_json(const struct sampling *s, const struct container_info *info,
+                          const struct container_stats *now)
+{
+    json_t *json = container_stats_json(info, now, &s->before);
+    struct view_container c;
+
+    if (viewer_describe(s->request, info, &c)) {
+        (void)json_object_set_new(json, "id", json_string(c.long_id)); /* else its own */
+        (void)json_object_set_new(json, "name", json_sprintf("/%s", c.name));
+    }
+    fields_deinit(&view_container_type, &c);
+    return json;
+}
+
 static void tell(struct sampling *s, const struct container_stats *now)
 {
     const struct container_info *info = runtime_container_inspect(s->rt, s->id);
-    json_t *json = info == NULL ? NULL : container_stats_json(info, now, &s->before);
+    json_t *json = info == NULL ? NULL : stats_json(s, info, now);
 
     if (info == NULL)
         give_up(s, ERR_NOT_FOUND, "the container has been removed");

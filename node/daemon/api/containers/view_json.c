@@ -118,13 +118,45 @@ static json_t *change(const struct view_container *c, json_t *json)
     return json;
 }
 
+/* Where a volume's files are is only known to its node. */
+static json_t *with_mounts(const struct view_container *c, json_t *json)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < c->mounts.count; i++) {
+        const struct view_mount *m = &c->mounts.items[i];
+
+        list_json_add(&list, json_pack("{s:s,s:s*,s:s,s:s,s:s*,s:s,s:b,s:s}", "Type",
+                                       m->is_volume ? "volume" : "bind", "Name",
+                                       m->is_volume ? m->source : NULL, "Source",
+                                       m->is_volume ? "" : m->source, "Destination", m->target,
+                                       "Driver", m->is_volume ? "local" : NULL, "Mode", "", "RW",
+                                       !m->read_only, "Propagation", ""));
+    }
+    (void)json_object_set_new(json, "Mounts", list);
+    return json;
+}
+
+bool view_matches(const struct filters *f, const struct view_container *c)
+{
+    bool has_volume = !filters_has(f, "volume"), has_image = !filters_has(f, "ancestor");
+
+    for (size_t i = 0; i < c->mounts.count; i++)
+        has_volume = has_volume || filters_exact(f, "volume", c->mounts.items[i].source) ||
+                     filters_exact(f, "volume", c->mounts.items[i].target);
+    for (size_t i = 0; i < filters_count(f, "ancestor"); i++)
+        has_image = has_image || view_has_image(c, filters_value(f, "ancestor", i));
+    return has_volume && has_image;
+}
+
 json_t *view_summary_json(const struct view_container *c, wall_ns now)
 {
     struct container_spec spec;
     struct container_info info;
 
     view_info_of(c, NULL, &spec, &info);
-    return unset_add(change(c, container_summary_json(&info, now)), UNSET_OF_LISTED_CONTAINER);
+    return unset_add(with_mounts(c, change(c, container_summary_json(&info, now))),
+                     UNSET_OF_LISTED_CONTAINER);
 }
 
 json_t *view_details_json(const struct view_container *c)
@@ -135,7 +167,7 @@ json_t *view_details_json(const struct view_container *c)
     json_t *json;
 
     view_info_of(c, NULL, &spec, &info);
-    json = change(c, container_detail_json(&info, NULL));
+    json = with_mounts(c, change(c, container_detail_json(&info, NULL)));
     for (size_t i = 0; i < ARRAY_LEN(files); i++)
         (void)json_object_set_new(json, files[i], json_string(""));
     (void)json_object_set_new(json, "Path", json_string(""));

@@ -13,6 +13,9 @@ void view_info_of(const struct view_container *c, const struct container_info *o
 json_t *view_summary_json(const struct view_container *c, wall_ns now);
 json_t *view_details_json(const struct view_container *c);
 
+/* Applies the filters `volume` and `ancestor` to a container on another node. */
+bool view_matches(const struct filters *f, const struct view_container *c);
+
 /* Changes the summary or the details of a container on this node to what the client sees. */
 void view_change_own(const struct request *r, const struct container_info *info, json_t *json);
 

@@ -115,9 +115,11 @@ static int add_client(struct api *api, int fd, const struct remote_client *like)
 
 static int serve_named(struct api *api, int fd, enum access_role role, const struct task_client *as)
 {
-    struct remote_client c = {
-        .kind = CLIENT_NAMED, .role = role, .viewer = as->viewer, .container = as->container
-    };
+    struct remote_client c = { .kind = CLIENT_NAMED,
+                               .role = role,
+                               .viewer = as->viewer,
+                               .container = as->container,
+                               .is_order = as->is_order };
 
     (void)snprintf(c.user, sizeof(c.user), "%s", as->user);
     (void)snprintf(c.address, sizeof(c.address), "%s", as->from);

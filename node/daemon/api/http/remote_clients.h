@@ -47,6 +47,7 @@ struct remote_client {
     struct credential credential; /* that the connection has shown; of kind 0: none */
     struct lease lease;
     struct id viewer, container; /* as in struct task_client */
+    bool is_order;               /* the same */
 };
 
 struct remote_clients {

@@ -130,6 +130,7 @@ static void check_client(struct request *r)
 {
     r->viewer = remote_client_of(r->conn)->viewer;
     r->container = remote_client_of(r->conn)->container;
+    r->is_order = remote_client_of(r->conn)->is_order;
     r->is_anonymous = remote_client_of(r->conn)->kind == CLIENT_METRICS;
     if (r->is_anonymous && !route_is_public(r->route)) {
         r->route = NULL;

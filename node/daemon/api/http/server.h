@@ -111,6 +111,7 @@ struct request {
     bool has_begun;              /* it is past its headers */
     struct audit *audit;         /* NULL: none, or it is logged */
     struct id viewer, container; /* of its client: viewer.h */
+    bool is_order;               /* the same */
 
     const struct api_fields *api_fields; /* NULL: not a route of Docker's */
     bool is_checked;                     /* against them, without its body */

@@ -17,11 +17,24 @@ static bool begins_with(const struct route *route, const char *prefix)
     return strncmp(route->pattern, prefix, strlen(prefix)) == 0;
 }
 
+static bool gives_order(const struct route *route)
+{
+    static const char *const patterns[] = { "containers/*/stop", "containers/*/start",
+                                            "containers/*/restart", "containers/*" };
+
+    for (size_t i = 0; i < ARRAY_LEN(patterns); i++)
+        if (strcmp(route->pattern, patterns[i]) == 0)
+            return true;
+    return false;
+}
+
 /* The handlers of commands check that the command is in that container. */
 bool viewer_admit(struct request *r)
 {
     if (id_is_none(&r->container))
         return true;
+    if (r->is_order && !gives_order(r->route))
+        return false;
     if (begins_with(r->route, "containers/*") && r->args[1] == NULL) {
         r->args[0] = r->container.text;
         return true;
@@ -54,7 +67,7 @@ static bool describe(const struct request *r, const char *id, const char *task, 
 {
     const struct api_backend *b = &r->api->cfg.backend;
     char long_id[CONTAINER_LONG_ID_LEN + 1];
-    struct view_source from = { .task = id_is_none(&r->viewer) || str_is_empty(task)
+    struct view_source from = { .task = !viewer_is_client(r) || str_is_empty(task)
                                             ? NULL
                                             : b->local_task(b->ctx, task),
                                 .long_id = long_id,
@@ -72,11 +85,15 @@ static bool describe(const struct request *r, const char *id, const char *task, 
     return false;
 }
 
+/* A container that only the history keeps leaves Compose's name to its successor. */
 bool viewer_describe(const struct request *r, const struct container_info *info,
                      struct view_container *out)
 {
-    return describe(r, info->spec->id, str_map_get(&info->spec->labels, TASK_LABEL), info->exposed,
-                    out);
+    const struct api_backend *b = &r->api->cfg.backend;
+    const char *task = str_map_get(&info->spec->labels, TASK_LABEL);
+
+    return describe(r, info->spec->id, task, info->exposed, out) &&
+           (info->state != CONTAINER_EXITED || task_is_live(b->local_task(b->ctx, task)));
 }
 
 json_t *viewer_attributes(const struct view_container *c)

@@ -235,9 +235,36 @@ TEST(test_a_name_means_the_container_that_runs)
     assert_null(view_find_id(&v, "fedcba98765"));
 }
 
+TEST(test_mounts_are_shown_without_their_options)
+{
+    const struct task *t =
+        make(0, "shop",
+             "\"Mounts\":[{\"Type\":\"tmpfs\",\"Target\":\"/t\"},"
+             "{\"Type\":\"volume\",\"Source\":\"shop_data\",\"Target\":\"/d\"}]");
+
+    assert_int_equal(describe(t, MAIN_CONTAINER, VIEW_DISCOVER), 0);
+    assert_int_equal(seen.mounts.count, 1);
+    assert_true(seen.mounts.items[0].is_volume);
+    assert_string_equal(seen.mounts.items[0].source, "shop_data");
+}
+
+TEST(test_an_image_is_named_with_or_without_its_digest)
+{
+    static char image[] = "docker.io/library/nginx:latest@sha256:0a";
+    const struct view_container c = { .image = image };
+
+    assert_true(view_has_image(&c, "nginx"));
+    assert_true(view_has_image(&c, "nginx:latest"));
+    assert_true(view_has_image(&c, image));
+    assert_false(view_has_image(&c, "ngin"));
+    assert_false(view_has_image(&c, "nginx:1"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_mounts_are_shown_without_their_options),
+        cmocka_unit_test(test_an_image_is_named_with_or_without_its_digest),
         cmocka_unit_test_teardown(
             test_only_a_replica_of_a_surviving_stack_with_the_socket_is_a_viewer, end),
         cmocka_unit_test_teardown(test_a_worker_controls_only_confined_tasks_of_its_own_stack, end),

@@ -21,9 +21,12 @@ TEST(test_a_line_names_its_container_or_command)
         { "GET /containers/json/json HTTP/1.0\n", SUBJECT_INSPECTION, "json" },
         { "GET http://docker/containers//web/json HTTP/1.1\r\n", SUBJECT_INSPECTION, "web" },
         { "GET /containers/%2Fweb/logs?follow=1 HTTP/1.1\r\n", SUBJECT_CONTAINER, "web" },
-        { "POST /containers/a_b.c-1/restart HTTP/1.1\r\nHost: x\r\n", SUBJECT_CONTAINER,
-          "a_b.c-1" },
-        { "DELETE /v1.49/containers/web?force=1 HTTP/1.1\r\n", SUBJECT_CONTAINER, "web" },
+        { "POST /containers/a_b.c-1/restart HTTP/1.1\r\nHost: x\r\n", SUBJECT_ORDER, "a_b.c-1" },
+        { "DELETE /v1.49/containers/web?force=1 HTTP/1.1\r\n", SUBJECT_REMOVAL, "web" },
+        { "POST /containers/web/stop?t=1 HTTP/1.1\r\n", SUBJECT_ORDER, "web" },
+        { "POST /containers/web/start HTTP/1.1\r\n", SUBJECT_ORDER, "web" },
+        { "POST /containers/web/kill HTTP/1.1\r\n", SUBJECT_CONTAINER, "web" },
+        { "GET /containers/web/stats HTTP/1.1\r\n", SUBJECT_CONTAINER, "web" },
         { "POST /v1.41/exec/0abc/start HTTP/1.1\r\n", SUBJECT_EXEC, "0abc" },
     };
     char name[REQUEST_NAME_MAX];

@@ -1,0 +1,109 @@
+/* Admits the requests to stop, start and restart one task, and tells when they are done. */
+#include "node/manager/admission/order.h"
+
+#include "base/err.h"
+#include "node/manager/admission/impl.h"
+#include "node/manager/orchestrator/service.h"
+
+/* Returns the newest other live task of the slot, or NULL. */
+static const struct task *other_in_slot(const struct store *s, const struct task *t)
+{
+    const struct task *found = NULL;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, s, &t->service_id, other)
+        if (other != t && task_is_live(other) && other->slot == t->slot &&
+            (t->slot != 0 || id_equal(&other->node_id, &t->node_id)) &&
+            (found == NULL || other->created_at > found->created_at))
+            found = other;
+    return found;
+}
+
+/* Its health check may not have passed yet. */
+static bool has_process(const struct task *t)
+{
+    return t->status.state == TASK_RUNNING ||
+           (t->status.state == TASK_STARTING && t->status.container != NULL &&
+            t->status.container->pid > 0);
+}
+
+bool order_is_needless(const struct task *t, enum order_verb verb)
+{
+    if (verb == ORDER_STOP)
+        return task_state_is_terminal(t->status.state);
+    return verb == ORDER_START && t->order == TASK_ORDER_NONE && has_process(t);
+}
+
+static enum task_order order_for(const struct service *s, const struct task *t,
+                                 enum order_verb verb)
+{
+    const bool has_ended = task_state_is_terminal(t->status.state);
+
+    if (verb == ORDER_STOP)
+        return has_ended && !restart_is_allowed(s, t) ? t->order : TASK_ORDER_STOP;
+    return verb == ORDER_START && !has_ended && t->order == TASK_ORDER_NONE ? TASK_ORDER_NONE
+                                                                            : TASK_ORDER_RESTART;
+}
+
+int admit_task_order(struct admit *a, const struct task *t, enum order_verb verb, int64_t grace_ns)
+{
+    const struct service *s = store_service(a->store, &t->service_id);
+    const int rc = check_managers_have(a, CAPABILITY_TASK_ORDERS, "stopping a task");
+    struct task next = *t; /* borrows */
+
+    if (rc < 0)
+        return rc;
+    if (s != NULL && service_is_job(&s->spec))
+        return refuse(a, ERR_CONFLICT, "service %s is a job, whose tasks run only once",
+                      s->spec.name);
+    if (s != NULL && order_for(s, t, verb) == t->order && task_is_live(t))
+        return 0;
+    if (s == NULL || !task_is_live(t) || other_in_slot(a->store, t) != NULL)
+        return refuse(a, ERR_CONFLICT,
+                      "the container is being replaced or removed by service %s; try again",
+                      str_or_empty(t->service_name));
+    next.order = order_for(s, t, verb);
+    if (grace_ns >= 0)
+        next.stop_grace = &grace_ns;
+    return transaction_update(a->out, OBJECT_TASK, task_object(&next));
+}
+
+static int outcome_of_stop(const struct task *t, struct errmsg *why)
+{
+    if (!task_is_live(t) || t->order == TASK_ORDER_RESTART)
+        return errmsg_set(why, ERR_CONFLICT, "service %s has replaced the container meanwhile",
+                          str_or_empty(t->service_name));
+    return task_state_is_terminal(t->status.state) ? 0 : ERR_UNAVAILABLE;
+}
+
+/* `t` is the slot's live task. A program that ends at once may be followed by a further task before anybody
+ * looks, and that one counts its predecessor's run. */
+static int outcome_of_start(const struct task *t, bool is_successor, struct errmsg *why)
+{
+    if (t->order == TASK_ORDER_STOP)
+        return errmsg_set(why, ERR_CONFLICT, "the container was stopped again meanwhile");
+    if (t->order != TASK_ORDER_NONE)
+        return ERR_UNAVAILABLE;
+    if (t->status.state == TASK_REJECTED)
+        return errmsg_set(why, ERR_CONFLICT, "the container cannot start: %s",
+                          str_or_empty(t->status.err));
+    return has_process(t) || task_state_is_terminal(t->status.state) ||
+                   (is_successor && t->restart_count > 0)
+               ? 0
+               : ERR_UNAVAILABLE;
+}
+
+int order_outcome(const struct store *s, const struct task *asked, enum order_verb verb,
+                  struct errmsg *why)
+{
+    const struct task *t = store_task(s, &asked->id);
+    const struct task *next = other_in_slot(s, t != NULL ? t : asked);
+
+    if (store_service(s, &asked->service_id) == NULL || (t == NULL && verb == ORDER_STOP))
+        return errmsg_set(why, ERR_CONFLICT, "the container was removed meanwhile");
+    if (verb == ORDER_STOP)
+        return outcome_of_stop(t, why);
+    if (t != NULL && task_is_live(t))
+        return outcome_of_start(t, /*is_successor=*/false, why);
+    return next == NULL ? ERR_UNAVAILABLE : outcome_of_start(next, /*is_successor=*/true, why);
+}

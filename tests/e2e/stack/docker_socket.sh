@@ -115,10 +115,22 @@ for viewer in granted central; do
 done
 expect_prints 200 status_of central /services
 
+say "-- Docker's client works with a container of another node"
+granted=$(rows 1 edge_granted | cut -d ' ' -f 1)
+socket=$(echo "$WORK/2/run/task-api/$granted"*.view)
+client() { DOCKER_HOST="unix://$socket" docker "$@"; }
+expect_success "${web:0:12} storefront" client stats --no-stream --format '{{.ID}} {{.Name}}'
+expect_exit 0 client kill --signal CONT storefront # docker-gen notifies so
+expect_exit 0 client stop edge-own-1
+expect_prints exited client ps -a --filter name=edge-own-1 --format '{{.State}}'
+expect_exit 0 client start edge-own-1
+expect_prints back client exec edge-own-1 echo back
+
 say "-- a restart on another node is seen as events, also after this node's daemon has restarted"
+FILTERS='{"scope":{"swarm":true,"local":true},"type":{"service":true,"container":true,"config":true,"network":true}}' # of caddy-docker-proxy
 daemon_restart 2 TERM
 expect_match_within 60 /storefront names proxy
-expect_exit 0 shoal 1 exec -d edge_proxy.1 sh -c "${CURL[*]/#30/300} -Nv -o /tmp/events http://docker/events 2>/tmp/head"
+expect_exit 0 shoal 1 exec -d edge_proxy.1 sh -c "${CURL[*]/#30/300} -Nv -o /tmp/events 'http://docker/events?filters=$FILTERS' 2>/tmp/head"
 expect_match_within 30 "200 OK" shoal 1 exec edge_proxy.1 cat /tmp/head
 expect_prints 204 status_of granted /containers/storefront/restart -X POST
 expect_prints 204 status_of proxy /containers/shop-near-1/restart -X POST
@@ -137,6 +149,14 @@ expect_prints "$far h3" rows 1 plain_far
 say "-- a copy of a task, as Watchtower makes one, is refused"
 expect_success 'copy of a task of service shop_web' from granted /containers/create -H 'Content-Type: application/json' \
     -d "$(from granted /containers/storefront/json | jq -c .Config)"
+
+say "-- a container that Watchtower has killed and removed before that comes back"
+id_of() { from granted "/containers/$1/json" | jq -r 'select(.State.Running).Id'; }
+own=$(id_of edge-own-1)
+expect_prints 204 status_of granted "/containers/$own/kill?signal=SIGKILL" -X POST
+expect_success '^(204|404)$' status_of granted "/containers/$own?force=1" -X DELETE
+is_replaced() { local now; now=$(id_of edge-own-1) && [ -n "$now" ] && [ "$now" != "$own" ]; }
+expect_within 60 is_replaced
 
 say "-- without a manager, the last view stays"
 daemon_stop 1

@@ -58,7 +58,8 @@ site() { # NAME FOLDER [MORE LABELS]
 project edge <<END
   proxy:
     {image: "traefik:3", $BOX, ports: ["8080:80"], volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro"],
-     command: [traefik, --global.checkNewVersion=false, --global.sendAnonymousUsage=false, --entryPoints.web.address=:80, --providers.docker]}
+     command: [traefik, --global.checkNewVersion=false, --global.sendAnonymousUsage=false, --entryPoints.web.address=:80, --providers.docker,
+       '--providers.docker.defaultRule=Host(\`{{ index .Labels "com.docker.compose.project" }}.test\`)']}
 END
 mkdir -p "$WORK/server/notes/www/cgi-bin"
 echo notes >"$WORK/server/notes/www/index.html"
@@ -76,7 +77,7 @@ project notes <<END
 volumes: {db: {}}
 END
 echo films >"$WORK/server/downloads/films/index.html"
-project player <<<"  web: {$(site player /films), volumes: ['../downloads/films:/films:ro']}"
+project player <<<"  web: {$(site player /films | sed 's/, labels.*//'), volumes: ['../downloads/films:/films:ro']}"
 project fetcher <<<"  web: {$(site fetcher /downloads/films), volumes: ['../downloads:/downloads']}"
 echo tunnel >"$WORK/server/tunnel/index.html"
 project tunnel <<END
@@ -94,6 +95,12 @@ expect_error 'answered 200 for [a-z]*\.test on port 8080 under Docker, but now i
 expect_match 'the container notes-web-1 stays with Docker'
 expect_match_within 60 '^1 films films tunnel$' answers
 expect_absent proxy shoal 1 network ls
+
+say "-- so does one whose only site has its name from the default rule"
+expect_exit 0 on_h1 "$DOCKER" stop notes-web-1 fetcher-web-1 tunnel-web-1
+expect_error 'answered 200 for player\.test on port 8080' import --alone --timeout 3s edge
+expect_exit 0 on_h1 "$DOCKER" start notes-web-1 fetcher-web-1 tunnel-web-1
+expect_match_within 60 '^1 films films tunnel$' answers
 
 say "-- one project is named, and all move"
 import player >"$WORK/said" 2>&1 || fail "the import has failed: $(grep ^shoal: "$WORK/said")"

@@ -101,6 +101,22 @@ static bool save(struct import *m)
     return rc == 0 || stack_report("cannot write %s: %s", m->override_path.text, strerror(-rc));
 }
 
+/* Leaves out the proxy itself, which would pass the question to itself. */
+static void add_default_names(const struct import *m, const json_t *proxy, json_t *names)
+{
+    json_auto_t *rules = import_sites_default_rules(proxy);
+
+    EACH_ITEM (rule, rules) {
+        for (const struct import *o = m->first; o < m->end; o++)
+            EACH_ITEM (c, at(o->project, "Containers")) {
+                if (c.value != proxy)
+                    import_add_default_names(text_at(rule.value, ""), c.value, names);
+            }
+        EACH_ITEM (c, at(m->project, "Others"))
+            import_add_default_names(text_at(rule.value, ""), c.value, names);
+    }
+}
+
 static bool observe(struct import *m)
 {
     json_auto_t *names = json_object();
@@ -110,6 +126,8 @@ static bool observe(struct import *m)
             import_add_host_names(c.value, names);
     EACH_ITEM (c, at(m->project, "Others"))
         import_add_host_names(c.value, names);
+    EACH_ITEM (c, at(m->project, "Containers"))
+        add_default_names(m, c.value, names);
     if (m->end - m->first > 1)
         (void)json_object_set_new(names, "localhost", json_true()); /* for a proxy without names */
     m->ports = import_ports_observe(m->docker, m->project, m->stack);

@@ -1,7 +1,10 @@
 /* Sends HEAD / to a container's loopback address, or to a published port, and compares the status. */
 #include "node/client/stack/import/sites.h"
 
+#include <fcntl.h>
 #include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
 
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
@@ -10,6 +13,7 @@
 #include "base/web/web_call.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/stack/import/docker.h"
+#include "node/client/stack/import/host_names.h"
 #include "node/client/stack/import/plan.h"
 #include "node/shared/object/compose_view.h"
 
@@ -60,6 +64,54 @@ static json_int_t ask(struct place to, const json_t *site)
     }
     curl_slist_free_all(route);
     return status;
+}
+
+/* --- Traefik's settings */
+
+static void read_rules(const json_t *container, const char *file, json_t *rules)
+{
+    const struct path path =
+        path_of("/proc/%lld/root/%.1000s", (long long)number_at(container, "State.Pid"), file);
+    struct stat st;
+    struct buf text;
+
+    buf_init(&text, MIB);
+    if (stat(path.text, &st) == 0 && S_ISREG(st.st_mode) &&
+        file_read(AT_FDCWD, path.text, &text) == 0 && buf_append(&text, "", 1) == 0)
+        import_find_default_rules((const char *)buf_slice(&text).ptr, rules);
+    buf_deinit(&text);
+}
+
+json_t *import_sites_default_rules(const json_t *container)
+{
+    static const char *const usual[] = { "etc/traefik/traefik.yml",
+                                         "etc/traefik/traefik.yaml",
+                                         "etc/traefik/traefik.toml",
+                                         "traefik.yml",
+                                         "traefik.yaml",
+                                         "traefik.toml" };
+    json_t *rules = json_array();
+    const char *before = "";
+
+    EACH_ITEM (variable, at(container, "Config.Env"))
+        import_find_default_rules(text_at(variable.value, ""), rules);
+    EACH_ITEM (argument, at(container, "Args")) {
+        const char *text = text_at(argument.value, "");
+
+        import_find_default_rules(
+            path_of("%.100s %.2000s",
+                    strcasecmp(before, "--providers.docker.defaultRule") == 0 ? before : "", text)
+                .text,
+            rules);
+        if (strncasecmp(text, "--configFile=", 13) == 0)
+            read_rules(container, text + 13, rules);
+        else if (strcasecmp(before, "--configFile") == 0)
+            read_rules(container, text, rules);
+        before = text;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(usual); i++)
+        read_rules(container, usual[i], rules);
+    return rules;
 }
 
 /* --- The project */

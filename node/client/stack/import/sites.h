@@ -14,6 +14,9 @@
 
 #include "node/client/stack/import/ports.h"
 
+/* Returns an owned array of the default rules of a Traefik in `container`, from its arguments, variables and file. */
+json_t *import_sites_default_rules(const json_t *container);
+
 /* Returns the list, owned. `names` has the host names as its keys; `address` is this machine's. */
 json_t *import_sites_observe(struct client *docker, const json_t *project, const json_t *stack,
                              const json_t *names, const char *address);

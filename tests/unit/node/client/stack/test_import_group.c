@@ -86,11 +86,42 @@ TEST(test_host_names_are_read_from_the_settings_of_three_proxies)
     assert_keys(names, "a.test b.test c.test d.test e.test f.test ");
 }
 
+TEST(test_host_names_are_guessed_from_a_default_rule)
+{
+    static const char *const rows[][2] = {
+        { "--providers.docker.defaultrule=Host(`{{ normalize .Name }}.test`)",
+          "web-my-shop.test front.test web.test " },
+        { "TRAEFIK_PROVIDERS_DOCKER_DEFAULTRULE=Host(`{{ (split \"-\" .Name)._0 }}`)",
+          "web-my-shop front web " },
+        { "docker:\n  defaultRule: >-\n    Host(`{{ index .Labels `com.docker.compose.service` "
+          "}}.test`)\n  x: Host(`no`)",
+          "web.test " },
+        { "defaultRule = \"Host(`{{ index .Labels \\\"com.docker.compose.service\\\" }}.{{ index "
+          ".Labels \\\"com.docker.compose.project\\\" }}`)\"",
+          "web.my_shop " },
+        { "defaultRule: Host(`{{ .Name", "" },
+        { "rule: Host(`{{ .Name }}`)", "" },
+    };
+    json_auto_t *container = parse("{'Name':'/front','Config':{'Labels':{"
+                                   "'com.docker.compose.service':'web',"
+                                   "'com.docker.compose.project':'my_shop'}}}");
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *rules = json_array(), *names = json_object();
+
+        import_find_default_rules(rows[i][0], rules);
+        EACH_ITEM (rule, rules)
+            import_add_default_names(json_string_value(rule.value), container, names);
+        assert_keys(names, rows[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_projects_that_share_a_network_or_a_volume_move_together),
         cmocka_unit_test(test_host_names_are_read_from_the_settings_of_three_proxies),
+        cmocka_unit_test(test_host_names_are_guessed_from_a_default_rule),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -43,19 +43,73 @@ static bool is_read_as_compose(const json_t *stack)
     return false;
 }
 
-static bool check_unused(struct stack_api *api, const json_t *network)
+/* Sets *out to the name of a container on the local `network`, owned, or to NULL. */
+static bool find_user(struct stack_api *api, const json_t *network, json_t **out)
 {
     json_auto_t *all = stack_api_get(api, "containers", "json", "?all=1");
-    const char *name = text_at(network, "Name");
 
     EACH_ITEM (c, all) {
-        if (json_object_get(at(c.value, "NetworkSettings.Networks"), name) != NULL)
-            return stack_report(
-                "the network %s exists only on this node, and the container %s uses it. Disconnect "
-                "that container and deploy again; you can then connect it to the cluster's network",
-                name, text_at(json_array_get(at(c.value, "Names"), 0), "") + 1);
+        const json_t *endpoint =
+            json_object_get(at(c.value, "NetworkSettings.Networks"), text_at(network, "Name"));
+        const char *name = text_at(json_array_get(at(c.value, "Names"), 0), "");
+
+        if (*out == NULL && endpoint != NULL &&
+            (text_is(endpoint, "NetworkID", "") ||
+             text_is(endpoint, "NetworkID", text_at(network, "Id"))))
+            *out = json_string(name + (*name == '/'));
     }
     return all != NULL;
+}
+
+static const json_t *find_network(const json_t *all, const char *name, const char *driver)
+{
+    EACH_ITEM (n, all) {
+        if (text_is(n.value, "Name", name) && text_is(n.value, "Driver", driver))
+            return n.value;
+    }
+    return NULL;
+}
+
+/* Tasks use the cluster's network, but standalone containers would get the local one. */
+static bool remove_namesake(struct stack_api *api, const json_t *local, const json_t *user,
+                            bool is_dry)
+{
+    const char *name = text_at(local, "Name");
+
+    if (user != NULL)
+        return !stack_report("warning: the container %s is on this node's own network %s, and "
+                             "does not reach the cluster's network of that name. Disconnect it, "
+                             "deploy again, and connect it",
+                             text_at(user, ""), name);
+    (void)stack_report("note: the unused local network %s gives way to the cluster's", name);
+    return is_dry ||
+           stack_api_check(
+               api, stack_api_try(api, "DELETE", "networks", text_at(local, "Id"), "", NULL, NULL),
+               name);
+}
+
+static bool adopt(struct stack_api *api, json_t *stack, const char *name, bool is_dry)
+{
+    json_auto_t *all = stack_api_filter(api, "networks", json_pack("{s:[s]}", "name", name)),
+                *user = NULL;
+    const json_t *local = find_network(all, name, "bridge");
+
+    if (!text_is(local, "Scope", "local") || strcmp(name, "bridge") == 0)
+        return all != NULL;
+    if (!find_user(api, local, &user))
+        return false;
+    if (find_network(all, name, "overlay") != NULL)
+        return remove_namesake(api, local, user, is_dry);
+    if (user != NULL)
+        return stack_report(
+            "the network %s exists only on this node, and the container %s uses it. Disconnect "
+            "that container and deploy again; you can then connect it to the cluster's network",
+            name, text_at(user, ""));
+    (void)stack_report(
+        "note: the local network %s becomes a network of the cluster, with new addresses", name);
+    if (is_dry)
+        stack_assume_network(stack, name);
+    return is_dry || (stack_api_remove(api, "networks", name) && stack_create_network(api, local));
 }
 
 bool stack_adopt_networks(struct stack_api *api, json_t *stack, bool is_dry)
@@ -63,21 +117,7 @@ bool stack_adopt_networks(struct stack_api *api, json_t *stack, bool is_dry)
     json_auto_t *names = is_read_as_compose(stack) ? stack_external_networks(stack) : NULL;
 
     EACH_FIELD (n, names) {
-        json_auto_t *local = NULL;
-
-        if (!stack_api_find(api, "networks", n.key, &local))
-            return false;
-        if (!text_is(local, "Scope", "local") || !text_is(local, "Driver", "bridge") ||
-            strcmp(n.key, "bridge") == 0)
-            continue;
-        if (!check_unused(api, local))
-            return false;
-        (void)stack_report("note: the local network %s becomes a network of the cluster, with new "
-                           "addresses",
-                           n.key);
-        if (is_dry)
-            stack_assume_network(stack, n.key);
-        else if (!stack_api_remove(api, "networks", n.key) || !stack_create_network(api, local))
+        if (!adopt(api, stack, n.key, is_dry))
             return false;
     }
     return true;

@@ -15,7 +15,8 @@ bool stack_create_network(struct stack_api *api, const json_t *like);
 void stack_assume_network(json_t *stack, const char *name);
 
 /* `docker network create proxy` makes a network of one machine. If a stack that is read as Compose does names
- * such a network, it becomes one of the cluster, or with `is_dry` is assumed to. */
+ * such a network, it becomes one of the cluster, or with `is_dry` is assumed to. If the cluster has it
+ * already, an unused local one is removed. */
 bool stack_adopt_networks(struct stack_api *api, json_t *stack, bool is_dry);
 
 #endif /* NODE_CLIENT_STACK_PLAN_NETWORKS_H */

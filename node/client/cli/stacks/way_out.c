@@ -39,9 +39,28 @@ static bool mounts_volume(const json_t *spec, const char *volume, json_t *paths)
     return is_mounted;
 }
 
+/* Returns whether a service among `others` mounts the volume, after naming each. */
+static bool print_users(const json_t *others, const json_t *services, const char *volume)
+{
+    bool is_used = false;
+
+    EACH_ITEM (s, others) {
+        const json_t *spec = at(s.value, "Spec");
+        const char *name = text_at(spec, "Name"), *stack = stack_label(spec, STACK_LABEL);
+        json_auto_t *paths = json_object();
+
+        if (json_object_get(services, name) != NULL || !mounts_volume(spec, volume, paths))
+            continue;
+        (void)stack_report("note: service %s%s%s still uses volume %s, so do not delete that", name,
+                           *stack == '\0' ? "" : " of stack ", stack, volume);
+        is_used = true;
+    }
+    return is_used;
+}
+
 void way_out_print_volumes(struct stack_api *api, const json_t *services)
 {
-    json_auto_t *json = NULL;
+    json_auto_t *json = NULL, *others = NULL;
     struct volume_rows all = { 0 };
     bool has_points = false;
 
@@ -57,13 +76,16 @@ void way_out_print_volumes(struct stack_api *api, const json_t *services)
             is_mounted = mounts_volume(s.value, v->name, paths) || is_mounted;
         if (!is_mounted || str_is_empty(v->node) || strcmp(str_or_empty(v->state), "copy") == 0)
             continue;
-        has_points = has_points || v->keeps_points;
         if (json_object_size(paths) == 0)
             (void)stack_report("note: volume %s keeps its data, on %s", v->name, v->node);
         EACH_FIELD (path, paths)
             (void)stack_report("note: volume %s keeps the data of %s, on %s; your own copy lacks "
                                "what the application has written",
                                v->name, path.key, v->node);
+        if (others == NULL)
+            (void)stack_api_try(api, "GET", "services", NULL, "", NULL, &others);
+        if (!print_users(others, services, v->name))
+            has_points = has_points || v->keeps_points;
     }
     if (has_points)
         (void)stack_report("note: `shoal volume extract VOLUME / -o FILE.tar` fetches all files of "

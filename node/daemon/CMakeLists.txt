@@ -14,7 +14,7 @@ shoal_library(node_api_containers DIR api/containers USES base base_sys runtime_
   manager_orchestrator manager_admission)
 shoal_library(node_api_cluster DIR api/cluster USES base base_sys overlaynet_address node_object node_store
   node_identity node_oidc node_backup node_link node_local node_api_json node_api_http node_api_images
-  node_api_containers node_https node_peer node_package_cache manager_plan manager_storage manager_allocator
+  node_api_containers node_https node_peer node_report node_package_cache manager_plan manager_storage manager_allocator
   manager_scheduler manager_orchestrator manager_policy manager_volumes manager_admission manager_stacks manager_follow
   manager_maintenance manager_survival manager_explain)
 shoal_library(node_api_system DIR api/system USES base node_object base_sys overlaynet_address runtime runtime_image

@@ -180,6 +180,7 @@ void handle_stack_inspect(struct request *r);
 void handle_stack_revision(struct request *r);
 void handle_stack_resolve(struct request *r);
 void handle_stack_check(struct request *r);
+void handle_stack_paths(struct request *r);
 void handle_stack_clone(struct request *r);
 void handle_stack_deploy(struct request *r);
 void handle_stack_remove(struct request *r);

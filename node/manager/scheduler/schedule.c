@@ -13,6 +13,7 @@
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/storage.h"
+#include "node/shared/object/compose_view.h"
 #include "node/shared/object/fixed_texts.h"
 #include "node/shared/object/programs.h"
 #include "node/shared/object/stack.h"
@@ -490,6 +491,17 @@ static void rate_holders(struct schedule *s, struct plan *p, const struct task *
     }
 }
 
+/* A new volume stays where its first task was placed, so a node that lacks a bind must not get that task. */
+static void avoid_listed_nodes(struct schedule *s, const struct service *service)
+{
+    const char *ids =
+        service == NULL ? NULL : str_map_get(&service->spec.labels, COMPOSE_AVOID_LABEL);
+
+    for (size_t i = 0; ids != NULL && i < s->candidate_count; i++)
+        if (strstr(ids, s->candidates[i].node->id.text) != NULL)
+            s->candidates[i].spec_failed += RECENT_FAILURES_MAX;
+}
+
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
 {
     static const struct node_description without_capabilities;
@@ -511,6 +523,7 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
         add_to_block(s, &s->candidates[i], i == 0);
     }
     rate_holders(s, p, t);
+    avoid_listed_nodes(s, plan_get_service(p, &t->service_id));
     if (s->has_failures)
         count_spec_failures(s, p, &t->spec);
     if (placement != NULL && placement->preferences.count > 0)

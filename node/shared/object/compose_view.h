@@ -21,6 +21,8 @@
 #define COMPOSE_KEY_LABEL COMPOSE_LABEL_PREFIX "service" /* if the service's name is shortened */
 #define COMPOSE_FOLDER_LABEL \
     COMPOSE_LABEL_PREFIX "folder." /* followed by the stack; of its project */
+/* The IDs of the nodes that lacked a bind at the service's first deploy; the scheduler ranks them last. */
+#define COMPOSE_AVOID_LABEL COMPOSE_LABEL_PREFIX "avoid"
 /* The service is shown before it has LABEL_SURVIVE, as in an import. On a container, it only replaces a task
  * that may have its node's socket. */
 #define COMPOSE_VIEW_LABEL COMPOSE_LABEL_PREFIX "view"

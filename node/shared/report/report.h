@@ -6,6 +6,7 @@
 #define NODE_SHARED_REPORT_REPORT_H
 
 #include "node/shared/https/served.h"
+#include "node/shared/object/asked_paths.h"
 #include "node/shared/object/crash_times.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/report/usage.h"
@@ -129,10 +130,11 @@ FIELDS_STRUCT(hidden_name, HIDDEN_NAME_FIELDS);
     X(S, 70, LIST, OF(crashed_container, REPORT_CRASHED_MAX), crashed, NULL, OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 
-/* The question which of these volumes Docker has on a node's machine. */
+/* The question which of these volumes Docker has on a node's machine, and which of these paths it lacks. */
 #define DOCKER_VOLUMES_MAX 256
-#define DOCKER_QUESTION_FIELDS(X, S) \
-    X(S, 1, LIST_STR, COUNT_LEN(DOCKER_VOLUMES_MAX, 253), names, NULL, OPTIONAL)
+#define DOCKER_QUESTION_FIELDS(X, S)                                             \
+    X(S, 1, LIST_STR, COUNT_LEN(DOCKER_VOLUMES_MAX, 253), names, NULL, OPTIONAL) \
+    X(S, 2, LIST_STR, COUNT_LEN(ASKED_PATHS_MAX, ASKED_PATH_LEN_MAX), paths, "Paths", OPTIONAL)
 FIELDS_STRUCT(docker_question, DOCKER_QUESTION_FIELDS);
 
 #define DOCKER_VOLUME_FIELDS(X, S)                 \
@@ -142,9 +144,11 @@ FIELDS_STRUCT(docker_question, DOCKER_QUESTION_FIELDS);
     X(S, 4, BOOL, ANY, is_partial, NULL, OPTIONAL) /* not all its files were counted */
 FIELDS_STRUCT(docker_volume, DOCKER_VOLUME_FIELDS);
 
-/* The answer lists only volumes that are not empty. */
-#define DOCKER_VOLUMES_FIELDS(X, S) \
-    X(S, 1, LIST, OF(docker_volume, DOCKER_VOLUMES_MAX), list, NULL, OPTIONAL)
+/* The answer lists only volumes that are not empty, and the paths that are missing: absent_path.h. */
+#define DOCKER_VOLUMES_FIELDS(X, S)                                                           \
+    X(S, 1, LIST, OF(docker_volume, DOCKER_VOLUMES_MAX), list, NULL, OPTIONAL)                \
+    X(S, 2, LIST_STR, COUNT_LEN(ASKED_PATHS_MAX, ASKED_PATH_LEN_MAX), absent, NULL, OPTIONAL) \
+    X(S, 3, LIST_STR, COUNT_LEN(ASKED_PATHS_MAX, ASKED_PATH_LEN_MAX), away, NULL, OPTIONAL)
 FIELDS_STRUCT(docker_volumes, DOCKER_VOLUMES_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
+#include "node/worker/peer/absent_path.h"
 
 /* The time limit for listing Docker's volumes. It is short, because a deploy waits for the list. */
 #define LIST_NS   NS_PER_S
@@ -117,6 +118,13 @@ int docker_volumes_read(const char *root, const struct docker_question *q, mono_
 
         for (size_t k = 0; k < q->names.count && rc == 0; k++)
             rc = read_volume(data_root.text, str_or_empty(q->names.items[k]), deadline, out);
+    }
+    for (size_t i = 0; i < q->paths.count && rc == 0; i++) {
+        const enum path_presence found = path_presence(root, str_or_empty(q->paths.items[i]));
+
+        if (found != PATH_MAY_EXIST)
+            rc = str_list_append(found == PATH_IS_ABSENT ? &out->absent : &out->away,
+                                 q->paths.items[i]);
     }
     return rc;
 }

@@ -1,4 +1,5 @@
-/* node/worker/peer/docker_volumes.h - Looks whether Docker has data in volumes of given names on this machine.
+/* node/worker/peer/docker_volumes.h - Looks whether Docker has data in volumes of given names on this machine,
+ * and which of given paths are absent.
  *
  * It reads the directories, so Docker need not run. It opens no file of a volume, and changes nothing, not even
  * a time of access. */

@@ -117,6 +117,7 @@ project all/wiki ./media:/media
 expect_exit 0 deploy_project all/wiki wiki2
 sed 's/^  app:/  other:/' "$WORK/all/wiki/compose.yaml" >"$WORK/all/wiki/other.yaml"
 expect_success 'shared with stack wiki2' shoal 1 stack deploy -c "$WORK/all/wiki/other.yaml" other
+mkdir "$WORK/all/wiki/media" # the nodes have it, so it stays a bind
 project player "$WORK/all/wiki/media:/films"
 expect_success "stack wiki2 keeps $WORK/all/wiki/media in a volume" shoal 1 stack diff -c "$WORK/player/compose.yaml" third
 

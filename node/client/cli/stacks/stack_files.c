@@ -153,16 +153,18 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
 {
     json_auto_t *roots = NULL, *writers = NULL, *unnamed = NULL;
     const char *name = text_at(wanted, "Name");
+    const struct path_planner planner = { wanted, services, stack_path_examine, PATH_BYTES_MAX,
+                                          stack_path_follow };
 
     if (at(wanted, "Dir") == NULL)
         return !converts ||
                stack_report(
                    "--as-compose needs `x-shoal: {survive: true}` "
                    "at the top of the Compose file, and Shoal 0.15.0 or later on all managers");
-    if (!stack_api_add_others(api, wanted))
+    if (!stack_api_add_others(api, wanted) ||
+        !stack_api_add_node_paths(api, wanted, stack_paths_to_ask(&planner)))
         return false;
-    roots = stack_paths_decide(&(struct path_planner){ wanted, services, stack_path_examine,
-                                                       PATH_BYTES_MAX, stack_path_follow });
+    roots = stack_paths_decide(&planner);
     spec_put(wanted, "OtherStacks", NULL);
     if (roots == NULL || !stack_paths_check_former_binds(wanted, roots))
         return false;
@@ -186,6 +188,9 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
     stack_paths_apply(wanted, roots);
     stack_paths_record_folder(wanted, services, roots);
     stack_unnamed_apply(wanted, unnamed);
+    if (!stack_api_add_node_paths(api, wanted, stack_paths_beside_volumes(wanted, services)))
+        return false;
+    stack_paths_avoid_nodes(wanted, services);
     if (json_object_size(services) == 0 || converts)
         (void)puts("note: unlike under Compose, files outside volumes are lost when a task is "
                    "restarted or replaced. Also, a service's name resolves to a virtual IP instead "

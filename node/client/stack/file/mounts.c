@@ -125,6 +125,9 @@ static void read_mount(struct stack_reader *r, struct compose_value *v, const ch
     else
         reader_rows(r, v, mount_rows, mount);
     resolve_source(r, v, mount);
+    if (v->kind == COMPOSE_TEXT && text_is(mount, "Type", "bind"))
+        (void)json_object_set_new(spec_object(r->stack, "ShortBinds"), text_at(mount, "Source"),
+                                  json_true());
     if (spec_mount_problem(mount) != NULL)
         READER_REFUSE(r, v, "%s", spec_mount_problem(mount));
     for (size_t i = json_array_size(list); i-- > 0;)

@@ -148,6 +148,17 @@ static void warn_of_outside(const json_t *bind)
                        path, text_at(bind, "Service"), path, path);
 }
 
+static void note_absent(const struct planner *p, const json_t *bind)
+{
+    const char *path = text_at(bind, "Path");
+
+    if (json_object_get(p->record, path) == NULL)
+        (void)stack_report("note: %s exists neither here nor on a node, so it is stored like a "
+                           "path of the project. To mount a node's own folder instead, add "
+                           "`paths: {\"%s\": bind}` to x-shoal",
+                           path, path);
+}
+
 static void note_bind(struct planner *p, const char *service, const json_t *mount)
 {
     const char *source = text_at(mount, "Source");
@@ -204,6 +215,11 @@ static void read_binds(struct planner *p)
         if (json_is_true(at(b.value, "IsOfProject")) || *setting_of(p, b.key) != '\0' ||
             recorded_volume(p, b.value) != NULL)
             continue;
+        if (paths_is_absent(p->in, b.key,
+                            json_object_get(p->record, text_at(b.value, "Path")) != NULL)) {
+            note_absent(p, b.value);
+            continue;
+        }
         warn_of_outside(b.value);
         (void)json_object_del(p->binds, b.key);
     }

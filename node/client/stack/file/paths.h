@@ -50,7 +50,7 @@ struct path_facts {
 
 struct path_planner {
     /* The stack read from the files, with Compose semantics. Its "OtherStacks" maps the name of each other
-     * stack to its deployed services. */
+     * stack to its deployed services. Its "NodePaths" is the answer of POST /stacks/paths, if there is one. */
     const json_t *stack;
     /* The stack's deployed services: name -> spec. May be NULL. */
     const json_t *services;
@@ -82,13 +82,23 @@ const char *paths_followed(const json_t *roots, const char *source);
  * A path belongs to the project if it is inside the project directory or is written as a relative
  * path, such as ../data. Any other path normally remains a bind mount. This causes a warning,
  * because the files would be lost with their machine. There is no warning for a system path, or for
- * a path that x-shoal declares as "bind". */
+ * a path that x-shoal declares as "bind". A path that exists nowhere yet belongs to the project too. */
 json_t *stack_paths_decide(const struct path_planner *p);
+
+/* Returns an owned array of the paths outside the project that Compose would create, and that no service binds
+ * yet. The nodes have to be asked whether they have them. */
+json_t *stack_paths_to_ask(const struct path_planner *p);
 
 /* Replaces the bind mounts in the stack's specs. `roots` is the result of stack_paths_decide(). A
  * path that is stored in a volume becomes a volume mount. Each container also gets a label that
  * lists its replaced paths and the images with their files. */
 void stack_paths_apply(json_t *stack, const json_t *roots);
+
+/* After that. A new volume stays on the node of its first task, so that node must have the paths that remain binds.
+ * The first returns those paths as an owned array. With "NodePaths" for them, the second sets
+ * COMPOSE_AVOID_LABEL on new services. A constraint would not do, because it also forbids a mirror. */
+json_t *stack_paths_beside_volumes(const json_t *stack, const json_t *services);
+void stack_paths_avoid_nodes(json_t *stack, const json_t *services);
 
 /* After that: records the project's folder, by which other stacks find the paths that they share with it. */
 void stack_paths_record_folder(json_t *stack, const json_t *services, const json_t *roots);

@@ -18,6 +18,10 @@ json_t *paths_absolute(const char *dir, const char *path);
 /* Returns an owned map of all containers of `services`, by their names. */
 json_t *paths_containers_of(const json_t *services);
 
+/* paths_absent.c. Whether `source`, a path outside the project, exists nowhere. `is_recorded`: an earlier deploy
+ * has found that. */
+bool paths_is_absent(const struct path_planner *in, const char *source, bool is_recorded);
+
 /* paths_left.c. `record` is as below, after the moves. Returns false after printing an error. */
 bool paths_check_left(const struct path_planner *in, const json_t *record, const json_t *roots);
 

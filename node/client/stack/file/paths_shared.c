@@ -178,7 +178,8 @@ static void compare(const struct sharing *s, const char *source, const json_t *b
         const json_t *own = own_key == NULL ? NULL : json_object_get(s->own, own_key);
 
         if (at(theirs.value, "Volume") == NULL) {
-            if (paths_overlap(theirs.key, source) && json_is_true(at(bind, "IsWritten")) &&
+            if ((own == NULL || !mounts_volume(services, text_at(own, "Volume"))) &&
+                paths_overlap(theirs.key, source) && json_is_true(at(bind, "IsWritten")) &&
                 !json_is_true(at(theirs.value, "IsAssumed")) && s->in->bytes_max <= PATH_BYTES_MAX)
                 (void)stack_report("warning: stack %s has a read-only copy of %s; deploy it again, "
                                    "so that it sees what this stack writes there",
@@ -278,6 +279,10 @@ void paths_warn_of_unshared(const struct path_planner *in, const json_t *roots)
         }
     }
     EACH_FIELD (root, roots) {
+        if (at(root.value, "Volume") != NULL && json_is_true(at(root.value, "IsNew")) &&
+            text_at(root.value, "Path")[0] != '.' &&
+            stack_get(in->stack, "PathSettings", root.key) == NULL)
+            warn_of_bind(find_binder(at(in->stack, "services"), roots, root.key), root.key, name);
         if (at(root.value, "Volume") != NULL &&
             !is_named_after(text_at(root.value, "Volume"), name) &&
             json_is_true(at(root.value, "IsSentOnce")) && at(root.value, "Image") == NULL &&

@@ -6,6 +6,7 @@
  *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
  *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies; false: it only has to run
  *       "RelativeBinds": { PATH: as it was written },  only from files
+ *       "ShortBinds": { PATH: true },                  only from files: Compose would create these if they are missing
  *       "Inactive": { SERVICE: true },                 only from files: those of profiles that are not active
  *       "IsMainFile": true,                            only from files, if the first has a usual name, such as compose.yaml
  *       "Dir": of the project,                         these four only from files that are read as Compose does

@@ -10,6 +10,7 @@
 #include "node/client/cli/client/docker_login.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/stack/plan/diff.h"
+#include "node/shared/object/asked_paths.h"
 
 #define UPDATE_ATTEMPTS 5 /* of a service that other clients change too */
 #define VERSIONS_MAX    999
@@ -411,4 +412,31 @@ bool stack_api_add_others(struct stack_api *api, json_t *stack)
         (void)json_object_set(json_object_get(others, name), text_at(spec, "Name"), spec);
     }
     return all != NULL;
+}
+
+bool stack_api_add_node_paths(struct stack_api *api, json_t *stack, json_t *paths)
+{
+    json_auto_t *all = paths;
+
+    spec_put(stack, "NodePaths", NULL);
+    for (size_t next = 0; next < json_array_size(all);) {
+        json_auto_t *body = json_object(), *answer = NULL;
+        json_t *some = spec_array(body, "Paths");
+        int status;
+
+        for (; next < json_array_size(all) && json_array_size(some) < ASKED_PATHS_MAX; next++)
+            if (json_string_length(json_array_get(all, next)) <= ASKED_PATH_LEN_MAX)
+                (void)json_array_append(some, json_array_get(all, next));
+        status = stack_api_try(api, "POST", "stacks", "paths", "", body, &answer);
+        if (exit_of(status) != EXIT_OK)
+            return status >= 0;
+        if (json_array_extend(spec_array(stack, "NodePaths.Silent"), spec_at(answer, "Silent")) <
+                0 ||
+            json_array_extend(spec_array(stack, "NodePaths.Absent"), spec_at(answer, "Absent")) <
+                0 ||
+            json_object_update(spec_object(stack, "NodePaths.Lacking"),
+                               spec_at(answer, "Lacking")) < 0)
+            return stack_report("cannot read which paths the nodes have");
+    }
+    return true;
 }

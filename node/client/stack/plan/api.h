@@ -79,6 +79,9 @@ bool stack_api_put_service(struct stack_api *api, const json_t *spec);
 /* Sets "OtherStacks" in `stack`, as paths.h describes it, if it has a bind mount. */
 bool stack_api_add_others(struct stack_api *api, json_t *stack);
 
+/* Sets "NodePaths" in `stack` for `paths`, which it takes. A manager that cannot ask the nodes is no error. */
+bool stack_api_add_node_paths(struct stack_api *api, json_t *stack, json_t *paths);
+
 /* The stack as the cluster has it; empty if it does not exist. */
 json_t *stack_api_fetch(struct stack_api *api, const char *name);
 

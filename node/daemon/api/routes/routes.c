@@ -114,6 +114,7 @@ static const struct route routes[] = {
     { "GET", "survival", ROUTE_MANAGER, handle_survival, ACCESS_READ },
     { "POST", "stacks/resolve", ROUTE_MANAGER | ROUTE_UNAUDITED, handle_stack_resolve,
       ACCESS_ADMIN },
+    { "POST", "stacks/paths", ROUTE_MANAGER | ROUTE_UNAUDITED, handle_stack_paths, ACCESS_ADMIN },
     { "GET", "stacks/*", ROUTE_MANAGER, handle_stack_inspect, ACCESS_READ },
     { "GET", "stacks/*/logs", ROUTE_MANAGER | ROUTE_STREAM, handle_stack_logs, ACCESS_READ },
     { "GET", "stacks/*/revisions/*", ROUTE_MANAGER, handle_stack_revision, ACCESS_READ },

@@ -9,6 +9,7 @@
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/reading.h"
 #include "node/shared/object/answers.h"
+#include "node/shared/object/compose_view.h"
 #include "tests/support/unit.h"
 
 #define WEB(mounts) "services: {web: {image: i, volumes: [" mounts "]}}\n"
@@ -776,6 +777,66 @@ TEST(test_only_containers_with_paths_change_and_their_images_fill_no_volume)
     assert_string_equal(stack_label(at(stack, "services.s_db." STACK_CONTAINER), LABEL_FILES), "");
 }
 
+TEST(test_a_path_outside_gets_a_volume_only_if_it_exists_nowhere)
+{
+#define ABSENT "{\"Absent\":[\"/opt/missing\",\"/opt/here\"]"
+    static const struct {
+        const char *why, *earlier, *file, *answer;
+        size_t asked;
+        bool has_volume;
+    } rows[] = {
+        { "nowhere", NULL, WEB("'/opt/missing:/a'"), ABSENT "}", 1, true },
+        { "on a node", NULL, WEB("'/opt/missing:/a'"), "{}", 1, false },
+        { "on the client", NULL, WEB("'/opt/here:/a'"), ABSENT "}", 1, false },
+        { "a node is silent", NULL, WEB("'/opt/missing:/a'"), ABSENT ",\"Silent\":[\"h\"]}", 1,
+          false },
+        { "a service binds a part", WEB("'/opt/missing/x:/b'"), WEB("'/opt/missing:/a'"), "{}", 0,
+          false },
+        { "the long syntax", NULL, WEB("{type: bind, source: /opt/missing, target: /a}"), "{}", 0,
+          false },
+        { "a declared bind", NULL, WEB("'/opt/missing:/a'") SETTING("/opt/missing: bind"), "{}", 0,
+          false },
+        { "of the system", NULL, WEB("'/run/missing:/a'"), "{}", 0, false },
+    };
+
+    all_paths = NULL;
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *earlier =
+                        rows[i].earlier == NULL ? NULL : deploy(rows[i].earlier, NULL, "old"),
+                    *stack = read_stack(rows[i].file), *roots = NULL;
+        const struct path_planner in = { stack, at(earlier, "services"), look, PATH_BYTES_MAX,
+                                         follow };
+        json_auto_t *asked = stack_paths_to_ask(&in);
+
+        print_message("  %s\n", rows[i].why);
+        assert_int_equal(json_array_size(asked), rows[i].asked);
+        spec_put(stack, "NodePaths", json_loads(rows[i].answer, 0, NULL));
+        roots = stack_paths_decide(&in);
+        assert_non_null(roots);
+        assert_int_equal(json_object_size(roots), rows[i].has_volume);
+        assert_int_equal(at(roots, "/opt/missing.Volume") != NULL, rows[i].has_volume);
+    }
+}
+
+TEST(test_services_with_a_common_volume_avoid_the_nodes_that_lack_a_bind_of_one)
+{
+    json_auto_t *stack = NULL, *later = NULL;
+
+    all_paths = NULL;
+    stack = deploy("services: {a: {image: i, volumes: ['./db:/a']}, b: {image: i, volumes: "
+                   "['./db:/a', '/x:/x']},"
+                   " c: {image: i, volumes: ['/x:/x']}}",
+                   NULL, "new");
+    later = json_deep_copy(stack);
+    spec_put(stack, "NodePaths", json_pack("{s:{s:[s,s]}}", "Lacking", "/x", "n1", "n2"));
+    stack_paths_avoid_nodes(stack, NULL);
+    EACH_FIELD (s, at(stack, "services"))
+        assert_string_equal(stack_label(s.value, COMPOSE_AVOID_LABEL),
+                            strcmp(s.key, "s_c") == 0 ? "" : "n1,n2");
+    stack_paths_avoid_nodes(later, at(stack, "services"));
+    assert_true(json_equal(at(later, "services"), at(stack, "services")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -797,6 +858,9 @@ int main(void)
         cmocka_unit_test(test_nested_and_recorded_paths_keep_their_places),
         cmocka_unit_test(test_a_root_says_what_to_pack_and_how_large_its_volume_is),
         cmocka_unit_test(test_only_containers_with_paths_change_and_their_images_fill_no_volume),
+        cmocka_unit_test(test_a_path_outside_gets_a_volume_only_if_it_exists_nowhere),
+        cmocka_unit_test(
+            test_services_with_a_common_volume_avoid_the_nodes_that_lack_a_bind_of_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -113,6 +113,8 @@ static const struct own_route {
     { "DELETE /nodes/{id}/volumes/{name}", "Remove it, and say what that has ended and where its data is set aside", .out.more = "Protection SetAsideAs" },
     { "POST /stacks/resolve", "Add the digests and platforms of its images to a service's spec",
       .query = "X-Registry-Auth", .in.type = &service_spec_type, .out.more = "Spec:object Warnings:array" },
+    { "POST /stacks/paths", "Which nodes lack these paths",
+      .in.more = "Paths:array", .out.more = "Absent:array Lacking:object Silent:array" },
     { "GET /stacks/{id}", "The history and the last deploy of a stack",
       .out = { &stack_type, .more = "Managed:boolean PinsPoints:boolean FormerServices:array Partial:boolean Unprotected:boolean Busy:boolean RollbackTo:integer" } },
     { "GET /stacks/{id}/logs", "The logs of its services, in Docker's frames; each line names its task",

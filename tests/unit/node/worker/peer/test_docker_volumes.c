@@ -31,8 +31,9 @@ static size_t look(const char *name, mono_ns deadline)
     char *names[] = { unconst(name) };
 
     fields_deinit(&docker_volumes_type, &found);
-    assert_int_equal(
-        docker_volumes_read(root, &(struct docker_question){ { names, 1 } }, deadline, &found), 0);
+    assert_int_equal(docker_volumes_read(root, &(struct docker_question){ .names = { names, 1 } },
+                                         deadline, &found),
+                     0);
     return found.list.count;
 }
 

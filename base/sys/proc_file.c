@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include "base/check.h"
 #include "base/sys/file.h"
@@ -13,6 +14,25 @@
 int proc_file_read(int64_t pid, const char *name, struct buf *out)
 {
     return file_read(AT_FDCWD, path_of("/proc/%lld/%s", (long long)pid, name).text, out);
+}
+
+int proc_root_file_read(int64_t pid, const char *path, struct buf *out)
+{
+#ifdef __linux__
+    const int root = open(path_of("/proc/%lld/root", (long long)pid).text, O_PATH | O_CLOEXEC);
+    const int found = root < 0 ? -errno : file_open_in_root(root, path, O_PATH, 0);
+    struct stat st;
+    int rc = found < 0 ? found : fstat(found, &st) < 0 ? -errno : S_ISREG(st.st_mode) ? 0 : -EINVAL;
+
+    if (rc == 0)
+        rc = file_read(AT_FDCWD, path_of("/proc/self/fd/%d", found).text, out);
+    fd_close(found);
+    fd_close(root);
+    return rc;
+#else
+    (void)pid, (void)path, (void)out;
+    return -ENOENT;
+#endif
 }
 
 /* A socket stays in the network namespace in which it was made. */

@@ -12,6 +12,9 @@
  * the contents do not fit. */
 NODISCARD int proc_file_read(int64_t pid, const char *name, struct buf *out);
 
+/* The same for a regular file at `path` as the process sees it. No link leads out of its root. */
+NODISCARD int proc_root_file_read(int64_t pid, const char *path, struct buf *out);
+
 /* Returns a stream socket in the network namespace of the process, or a negative errno value. */
 NODISCARD int proc_socket_open(int64_t pid, int family);
 

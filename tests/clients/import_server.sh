@@ -55,11 +55,17 @@ BOX='restart: always, stop_signal: KILL, deploy: {update_config: {monitor: 100ms
 site() { # NAME FOLDER [MORE LABELS]
     echo "image: 'web:1', $BOX, command: [httpd, -f, -p, '80', -h, $2], labels: {traefik.http.routers.$1.rule: 'Host(\`$1.test\`)'${3:+, $3}}"
 }
+cat >"$WORK/server/edge/traefik.yml" <<'END'
+global: {checkNewVersion: false, sendAnonymousUsage: false}
+entryPoints: {web: {address: ":80"}}
+providers:
+  docker:
+    defaultRule: 'Host(`{{ index .Labels "com.docker.compose.project" }}.test`)'
+END
 project edge <<END
   proxy:
-    {image: "traefik:3", $BOX, ports: ["8080:80"], volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro"],
-     command: [traefik, --global.checkNewVersion=false, --global.sendAnonymousUsage=false, --entryPoints.web.address=:80, --providers.docker,
-       '--providers.docker.defaultRule=Host(\`{{ index .Labels "com.docker.compose.project" }}.test\`)']}
+    {image: "traefik:3", $BOX, ports: ["8080:80"], volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "./traefik.yml:/etc/traefik/traefik.yml:ro"],
+     command: [traefik]}
 END
 mkdir -p "$WORK/server/notes/www/cgi-bin"
 echo notes >"$WORK/server/notes/www/index.html"

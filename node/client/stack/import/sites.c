@@ -1,10 +1,8 @@
 /* Sends HEAD / to a container's loopback address, or to a published port, and compares the status. */
 #include "node/client/stack/import/sites.h"
 
-#include <fcntl.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
 
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
@@ -70,14 +68,11 @@ static json_int_t ask(struct place to, const json_t *site)
 
 static void read_rules(const json_t *container, const char *file, json_t *rules)
 {
-    const struct path path =
-        path_of("/proc/%lld/root/%.1000s", (long long)number_at(container, "State.Pid"), file);
-    struct stat st;
     struct buf text;
 
     buf_init(&text, MIB);
-    if (stat(path.text, &st) == 0 && S_ISREG(st.st_mode) &&
-        file_read(AT_FDCWD, path.text, &text) == 0 && buf_append(&text, "", 1) == 0)
+    if (proc_root_file_read(number_at(container, "State.Pid"), file, &text) == 0 &&
+        buf_append(&text, "", 1) == 0)
         import_find_default_rules((const char *)buf_slice(&text).ptr, rules);
     buf_deinit(&text);
 }

@@ -504,6 +504,21 @@ void runtime_image_load(struct runtime *rt, const char *path, int fd, runtime_pr
                         void (*each)(void *owner, const char *image_id, const char *name),
                         runtime_done done, void *owner);
 
+/* Checks that the archive at `path` alone has the images, by loading it into an empty store in the new
+ * directory `dir`, which the caller removes. The runtime's own images are neither used nor changed.
+ * Borrows all arguments until `done`. */
+struct archived_image {
+    const char *digest; /* of its manifest or index */
+    struct slice index; /* that index, if the archive lacks it */
+};
+struct archive_check {
+    const char *path, *dir;
+    const struct archived_image *images;
+    size_t count;
+};
+void runtime_image_check_archive(struct runtime *rt, const struct archive_check *check,
+                                 runtime_done done, void *owner);
+
 /* A tar of a root file system becomes an image of one layer. `config` is JSON text of an image
  * config's "config" object, with "architecture" if that is not the host's, or NULL; `name` may be NULL.
  * A `path` with "://" is a URL. */

@@ -85,6 +85,76 @@ void runtime_image_load(struct runtime *rt, const char *path, int fd, runtime_pr
     job_start(&l->image.job, POOL_SLOW);
 }
 
+struct check_job {
+    struct job job; /* first */
+    const struct archive_check *check;
+    runtime_done done;
+    void *owner;
+};
+
+static void ignore_loaded(UNUSED void *arg, UNUSED const struct digest *config,
+                          UNUSED const char *name)
+{
+}
+
+static int check_image(struct image_store *store, const struct archived_image *wanted,
+                       struct errmsg *f)
+{
+    struct digest digest, manifest;
+    struct image image;
+    bool is_index;
+    int rc = wanted->index.len == 0 ? 0 : blob_put(&store->blobs, wanted->index, &digest);
+
+    if (rc < 0 || (rc = digest_parse(slice_of_str(wanted->digest), &digest)) < 0)
+        return errmsg_system(f, rc, "its digest or index");
+    if ((rc = image_choose_manifest(store, &digest, &manifest, &is_index, f)) < 0 ||
+        (rc = image_open(store, &manifest, &image, f)) < 0)
+        return rc;
+    rc = image_find_layers(store, &image, f);
+    image_deinit(&image);
+    return rc;
+}
+
+static int run_check(struct job *job)
+{
+    const struct archive_check *c = CONTAINER_OF(job, struct check_job, job)->check;
+    const struct image_progress progress = { .cancel = &job->rt->closing };
+    struct errmsg *f = &job->errmsg;
+    struct image_store store;
+    int fd, rc = image_store_init(&store, c->dir, f);
+
+    if (rc < 0)
+        return rc;
+    fd = open(c->path, O_RDONLY | O_CLOEXEC);
+    rc = fd < 0 ? errmsg_system(f, -errno, "%s", c->path)
+                : archive_load(&store, NULL, fd, &progress, ignore_loaded, NULL, f);
+    for (size_t i = 0; rc == 0 && i < c->count; i++)
+        if ((rc = check_image(&store, &c->images[i], f)) < 0)
+            errmsg_prefix(f, rc, "image %s", c->images[i].digest);
+    fd_close(fd);
+    image_store_deinit(&store);
+    return rc;
+}
+
+static void report_check(struct job *job)
+{
+    struct check_job *c = CONTAINER_OF(job, struct check_job, job);
+
+    c->done(c->owner, job->err, job_message(job));
+    free(c);
+}
+
+void runtime_image_check_archive(struct runtime *rt, const struct archive_check *check,
+                                 runtime_done done, void *owner)
+{
+    struct check_job *c = job_new(rt, sizeof(*c), run_check, report_check);
+
+    c->check = check;
+    c->done = done;
+    c->owner = owner;
+    job_start(&c->job, POOL_SLOW);
+}
+
 /* Into a file without a name, so that a crash leaves nothing. */
 static int download_source(struct image_job *j)
 {

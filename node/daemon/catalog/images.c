@@ -393,6 +393,29 @@ static int load_images(struct catalog_job *j, const bool *lacks)
     return rc;
 }
 
+static void check_archive(struct background_job *bg, void *check)
+{
+    runtime_image_check_archive(runtime_of(bg), check, background_job_on_done, bg);
+}
+
+static int try_images(struct catalog_job *j)
+{
+    const struct catalog_image_list *all = &j->manifest.images;
+    const struct path archive = archive_of(j), dir = path_of("%s/store", j->disk_dir.text);
+    struct archived_image *images = calloc(all->count, sizeof(*images));
+    int rc;
+
+    if (images == NULL)
+        return -ENOMEM;
+    for (size_t i = 0; i < all->count; i++)
+        images[i] =
+            (struct archived_image){ all->items[i].digest, bytes_slice(&all->items[i].index) };
+    rc = background_job_call(&j->bg, check_archive,
+                             &(struct archive_check){ archive.text, dir.text, images, all->count });
+    free(images);
+    return rc < 0 ? errmsg_prefix(&j->bg.errmsg, rc, "the backup's images cannot be loaded") : 0;
+}
+
 static int do_without_archive(struct catalog_job *j)
 {
     return j->request.skips_damaged
@@ -406,10 +429,9 @@ static int do_without_archive(struct catalog_job *j)
 
 /* Loads container images from the backup, unless this node has them already.
  *
- * A trial restore (a test of the backup) downloads the image archive to check that it can be read,
- * but does not load it. Loading is unnecessary, because the cluster still has the images. Besides,
- * loading them means trusting the backup repository, which Shoal does only when an admin requests a
- * real restore. */
+ * A trial restore (a test of the backup) loads them into an empty, temporary store instead. Its tasks
+ * then run the cluster's copies, which have the same digests. Loading them for the cluster would
+ * mean trusting the backup repository, which Shoal does only when an admin requests a real restore. */
 int catalog_restore_images(struct catalog_job *j)
 {
     const struct catalog_image_list *all = &j->manifest.images;
@@ -432,8 +454,8 @@ int catalog_restore_images(struct catalog_job *j)
         rc = fetch_archive(j);
         if (rc == -EIO)
             rc = do_without_archive(j);
-        else if (rc == 0 && !is_trial)
-            rc = load_images(j, lacks);
+        else if (rc == 0)
+            rc = is_trial ? try_images(j) : load_images(j, lacks);
     }
     free(lacks);
     return rc;

@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "support_runtime.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
@@ -179,6 +180,39 @@ TEST(test_an_image_survives_save_remove_and_load)
     after = inspect("busybox");
     assert_string_equal(after.id, before.id);
     assert_string_equal(after.manifest, before.manifest);
+}
+
+static int check_archive(const char *path, const char *digest)
+{
+    const struct path dir = path_of("%s.store", path);
+    const struct archive_check check = { path, dir.text,
+                                         &(struct archived_image){ .digest = digest }, 1 };
+    struct waited w = { .fixture = &fx };
+
+    runtime_image_check_archive(fx.rt, &check, on_waited, &w);
+    (void)wait_call(&w);
+    assert_int_equal(run("rm -rf %s", dir.text), 0);
+    return w.err;
+}
+
+TEST(test_the_check_of_an_archive_borrows_nothing_from_the_store)
+{
+    struct found_image f;
+    struct path path;
+    char message[1024];
+
+    NEED_RUNTIME();
+    f = inspect("busybox");
+    path = path_of("%s/checked.tar", fx.state_dir);
+    save("busybox", path.text);
+    assert_int_equal(check_archive(path.text, f.manifest), 0);
+    assert_int_not_equal(check_archive(path.text, f.id), 0);
+    /* The layer is the largest member. */
+    assert_int_equal(run("tar --delete -f %s \"$(tar -tvf %s | sort -k 3n | sed -n '$s/.* //p')\"",
+                         path.text, path.text),
+                     0);
+    assert_int_equal(load(path.text, message), 0);
+    assert_int_not_equal(check_archive(path.text, f.manifest), 0);
 }
 
 /* Made by other tools: what `docker save` wrote, packed OCI archives and layouts. */
@@ -516,6 +550,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         CASE(names_are_found_in_every_form),
         CASE(an_image_survives_save_remove_and_load),
+        CASE(the_check_of_an_archive_borrows_nothing_from_the_store),
         CASE(foreign_archives_load),
         CASE(broken_archives_are_refused_with_a_reason),
         CASE(a_damaged_layer_is_refused_although_the_store_has_it_unpacked),

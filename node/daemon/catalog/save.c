@@ -77,6 +77,26 @@ int catalog_test_keys(struct catalog_job *j)
 
 /* --- Writing */
 
+/* A volume without a claim may be on any node, also on one that has another folder at the
+ * repository's path. That must not cost the backup of the other volumes. Returns 1 or -ENOMEM. */
+static int leave_out(struct catalog_job *j, const struct saved_volume *v)
+{
+    struct errmsg text;
+
+    j->remark = "a volume without a claim was left out, because its node does not see the same "
+                "storage as the leader; a restore names it";
+    j->bg.errmsg.text[0] = '\0';
+    errmsg_set(
+        &text, 0,
+        "the backup leaves out %s, because its node did not see the same storage as the leader",
+        v->name);
+    return j->manifest.omissions.count < STACK_PARTS_MAX &&
+                   str_list_append(&j->manifest.omissions, text.text) < 0
+               ? -ENOMEM
+               : 1;
+}
+
+/* Returns 1 if the backup does without the part. */
 static int find_part(struct catalog_job *j, struct saved_volume *v, struct backup_history *h)
 {
     const struct snapshot_record *s;
@@ -88,7 +108,9 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
     restic_close(&r);
     if (rc < 0 && rc != ERR_NOT_FOUND)
         return rc;
-    if ((s = entries_find(h, TAG_BACKUP, j->id.text)) == NULL)
+    if ((s = entries_find(h, TAG_BACKUP, j->id.text)) == NULL && !id_is_none(&v->stand_in))
+        return leave_out(j, v);
+    if (s == NULL)
         return errmsg_set(&j->bg.errmsg, ERR_NOT_FOUND,
                           "volume %s was backed up, but the manager cannot find that backup in "
                           "repository %.400s; all nodes must see the same storage at that location",
@@ -102,6 +124,27 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
             v->name);
     v->files = leading_uint(snapshot_tag(s, TAG_SIZE));
     return str_set(&v->snapshot, s->id);
+}
+
+/* Fills `out` with the snapshots of each volume that stays in the manifest. */
+static int find_parts(struct catalog_job *j, struct backup_history_list *out)
+{
+    struct saved_volume_list *all = &j->manifest.volumes;
+    struct backup_history *h;
+    int rc = 0;
+
+    while (rc >= 0 && out->count < all->count) {
+        struct saved_volume *v = &all->items[out->count];
+
+        if ((h = LIST_ADD(out)) == NULL)
+            return -ENOMEM;
+        if ((rc = find_part(j, v, h)) != 1)
+            continue;
+        fields_deinit(&backup_history_type, &out->items[--out->count]);
+        fields_deinit(&saved_volume_type, v);
+        *v = all->items[--all->count];
+    }
+    return MIN(rc, 0);
 }
 
 /* Writes the manifest twice: as "manifest" for Shoal, and as "stack.json" for people. */
@@ -167,7 +210,7 @@ static int record(struct catalog_job *j, struct backup_history *catalog)
     if (rc == 0 && (catalog->list.count > 0 || !str_is_empty(catalog->unreadable)))
         repair_repository(&j->restic, catalog, &repair);
     j->is_catalog_damaged = repair.was_damaged;
-    j->remark = repair.remark;
+    j->remark = str_or(j->remark, repair.remark);
     if (repair.damage[0] != '\0')
         j->shortfall = repair.error;
     if (rc == 0)
@@ -291,7 +334,7 @@ static int list_unfinished(struct admit *a, void *job)
 
 int catalog_save(struct catalog_job *j)
 {
-    struct backup_history catalog = { 0 }, *h;
+    struct backup_history catalog = { 0 };
     struct set_history volumes = { 0 };
     int rc = restic_unlock(&j->restic);
 
@@ -300,11 +343,8 @@ int catalog_save(struct catalog_job *j)
             &j->bg.errmsg, rc,
             "the stack's earlier backups are not found. Check that every manager can reach their "
             "storage. To start afresh, set `repository` to a new folder and deploy again");
-    rc = MIN(rc, 0);
-    for (size_t i = 0; rc == 0 && i < j->manifest.volumes.count; i++)
-        rc = (h = LIST_ADD(&volumes.members)) == NULL
-                 ? -ENOMEM
-                 : find_part(j, &j->manifest.volumes.items[i], h);
+    if (rc >= 0)
+        rc = find_parts(j, &volumes.members);
     /* After the parts are listed, and before the catalog is: the backup of each part is then
      * unfinished, in the catalog, or gone for good. */
     if (rc == 0)

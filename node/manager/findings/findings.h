@@ -452,7 +452,7 @@
       "The backups of a stack fail or are overdue.", \
       "`shoal stack backup {STACK}` tries again, and shows the whole error") \
     F(FINDING_STACK_BACKUP_REMARK, "stack_backup", SEVERITY_NOTE, \
-      "The last backup of a stack has succeeded, with a remark about its repository.", \
+      "The last backup of a stack has succeeded, with a remark about its repository or a volume.", \
       "`shoal stack trial {STACK}` tests that backup") \
     F(FINDING_STACK_BACKUP_RIVAL, "stack_backup", SEVERITY_WARNING, \
       "Two clusters back up one stack to the same repository.", \

@@ -94,6 +94,8 @@ enum capability {
 
 /* It stores and obeys a task's `order`. Both came with the same release. */
 #define CAPABILITY_TASK_ORDERS CAPABILITY_SPARES
+/* It marks the snapshots of volumes without a claim, since that release too. */
+#define CAPABILITY_LOCAL_PARTS CAPABILITY_SPARES
 
 const char *capability_name(enum capability c);
 

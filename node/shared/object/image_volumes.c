@@ -278,6 +278,33 @@ int image_volumes_list(const struct service_spec *spec, struct str_list *out)
     return rc;
 }
 
+int image_volumes_choose(const struct service_spec *spec, const char *path, struct str_list *taken)
+{
+    struct naming n = { .in = &(struct image_volumes){ 0 }, .taken = taken };
+    char *name = NULL;
+    int rc;
+
+    (void)snprintf(n.owner, sizeof(n.owner), "%s", spec->name);
+    rc = choose_name(&n, path, &name);
+    str_clear(&name);
+    return rc;
+}
+
+int image_volumes_mount(struct service_spec *spec, const char *path, const char *source)
+{
+    struct mount *m = mount_at(spec->task.container, path);
+    struct str_map *labels;
+
+    if (m == NULL &&
+        ((m = LIST_ADD(&spec->task.container->mounts)) == NULL || str_set(&m->target, path) < 0))
+        return -ENOMEM;
+    m->type = MOUNT_VOLUME;
+    if ((labels = labels_of(m)) == NULL || str_map_set(labels, STACK_LABEL, stack_of(spec)) < 0 ||
+        str_map_set(labels, LABEL_VOLUME_CACHE, "true") < 0)
+        return -ENOMEM;
+    return str_set(&m->source, source);
+}
+
 static int name_sidecars(struct naming *n, struct service_spec *spec, struct errmsg *why)
 {
     struct sidecar_list sidecars, held = { 0 };

@@ -11,20 +11,30 @@
 
 #define SAVED_VOLUMES_MAX 1024
 
-#define SAVED_VOLUME_FIELDS(X, S)                                         \
-    X(S, 1, STR, LEN(1, 253), name, "Name", REQUIRED)                     \
-    X(S, 2, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                 \
-    X(S, 3, U64, ANY, files, "Files", OPTIONAL) /* bytes */               \
-    /* The volume's capacity, if it is mirrored. */                       \
-    X(S, 4, U64, ANY, size, "Size", OPTIONAL)                             \
-    /* Volumes that must share a node have the same group number. */      \
-    X(S, 5, U32, ANY, group, NULL, OPTIONAL)                              \
-    X(S, 6, LIST_STR, COUNT(32), services, NULL, OPTIONAL)                \
-    /* In a restore: the volume's name in the repository. */              \
-    X(S, 7, STR, LEN(253), source, NULL, OPTIONAL)                        \
-    /* The job that saves or fetches the volume; it runs on `node_id`. */ \
-    X(S, 8, ID, ANY, job, NULL, OPTIONAL)                                 \
-    X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)
+#define SAVED_VOLUME_FIELDS(X, S)                                                     \
+    X(S, 1, STR, LEN(1, 253), name, "Name", REQUIRED)                                 \
+    X(S, 2, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                             \
+    X(S, 3, U64, ANY, files, "Files", OPTIONAL) /* bytes */                           \
+    /* The volume's capacity, if it is mirrored. */                                   \
+    X(S, 4, U64, ANY, size, "Size", OPTIONAL)                                         \
+    /* Volumes that must share a node have the same group number. */                  \
+    X(S, 5, U32, ANY, group, NULL, OPTIONAL)                                          \
+    X(S, 6, LIST_STR, COUNT(32), services, NULL, OPTIONAL)                            \
+    /* In a restore: the volume's name in the repository. */                          \
+    X(S, 7, STR, LEN(253), source, NULL, OPTIONAL)                                    \
+    /* The job that saves or fetches the volume; it runs on `node_id`. */             \
+    X(S, 8, ID, ANY, job, NULL, OPTIONAL)                                             \
+    X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)                                         \
+    /* If it is not saved by a claim: the record that stores its job instead. */      \
+    X(S, 10, ID, ANY, stand_in, NULL, OPTIONAL)                                       \
+    /* If it is a further node's volume of one name: that name. */                    \
+    X(S, 11, STR, LEN(253), copy_of, "CopyOf", OPTIONAL)                              \
+    /* Tasks mount a volume of this name on any node, so it gets no lasting claim. */ \
+    X(S, 12, BOOL, ANY, is_per_node, NULL, OPTIONAL)                                  \
+    /* If it is anonymous: its place in the first of `services`, and the source, */   \
+    /* perhaps a template, of the mount that the manifest has there. */               \
+    X(S, 13, STR, LEN(4096), path, NULL, OPTIONAL)                                    \
+    X(S, 14, STR, LEN(512), mounted_as, NULL, OPTIONAL)
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
 /* Holds changed backup settings until they have passed a test. The test opens the backup repository
@@ -66,7 +76,11 @@ FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
     X(S, 7, U64, ANY, sequence, NULL, OPTIONAL)                                                  \
     X(S, 8, TIME, ANY, taken_at, NULL, OPTIONAL) /* when the volumes were frozen */              \
     /* The ID of the stack_content that holds the services' specs as of `taken_at`. */           \
-    X(S, 9, ID, ANY, content, NULL, OPTIONAL)
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL)                                                    \
+    /* The nodes on which an earlier attempt failed to save a volume without a claim, and the */ \
+    /* last failure in words that every role may see. This attempt leaves those volumes out. */  \
+    X(S, 10, LIST_ID, COUNT(SAVED_VOLUMES_MAX), skipped_nodes, NULL, OPTIONAL)                   \
+    X(S, 11, STR, LEN(BACKUP_ERROR_MAX), skipped_for, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
 /* The state of trial restores. A trial tests the last backup by restoring it as a temporary

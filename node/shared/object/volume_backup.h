@@ -51,9 +51,11 @@ struct backup_life backup_life_of(const struct backup_settings *s); /* borrows *
 bool backup_life_ends(const struct backup_life *life);
 
 /* The names in JSON are also restic's, but for their case. */
-#define BACKUP_SNAPSHOT_FIELDS(X, S)             \
-    X(S, 1, STR, LEN(1, 64), id, "ID", REQUIRED) \
-    X(S, 2, TIME, ANY, time, "Time", ALWAYS)
+#define BACKUP_SNAPSHOT_FIELDS(X, S)                               \
+    X(S, 1, STR, LEN(1, 64), id, "ID", REQUIRED)                   \
+    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                       \
+    /* This cluster has saved it while the volume had no claim. */ \
+    X(S, 3, BOOL, ANY, is_local, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
 
 /* The task that a trial imitates. */
@@ -84,7 +86,7 @@ FIELDS_ENUM(barrier, BARRIER_LIST);
     /* each barrier until the leader sets this field to that barrier. Changing this field does */ \
     /* not restart the job. */                                                                    \
     X(S, 2, ENUM, barrier, passed, NULL, OPTIONAL)                                                \
-    /* In a restore: the volume's name in the repository. */                                      \
+    /* The volume's name in the repository; "": as on the node. */                                \
     X(S, 3, STR, LEN(253), source, NULL, OPTIONAL)                                                \
     /* In a restore: the time of the backup. */                                                   \
     X(S, 4, TIME, ANY, taken_at, NULL, OPTIONAL)                                                  \
@@ -156,6 +158,8 @@ FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
     X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */ \
     X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)                            \
     X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */     \
+    /* Only in a stand-in (volume_is_stand_in()): the volume's name on the node. */        \
+    X(S, 18, STR, LEN(253), volume, NULL, OPTIONAL)                                        \
     X(S, 17, ENUM, barrier, reached, NULL, OPTIONAL)                                       \
     X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL)                           \
     X(S, 16, STR, LEN(BACKUP_ERROR_MAX), complaint, "Complaint",                           \

@@ -80,13 +80,14 @@ static void visit_job(const struct visit *at, struct backup_job *job)
         [BACKUP_TRYING] = COPY_FETCH,
     };
 
-    visit_installation(at, &job->node_id, &job->installation,
-                       (struct copy_command){ .copy_id = job->id,
-                                              .volume = at->v->name,
-                                              .action = actions[job->step],
-                                              .max_pause = job->max_pause,
-                                              .set = job->set,
-                                              .backup = &job->command });
+    visit_installation(
+        at, &job->node_id, &job->installation,
+        (struct copy_command){ .copy_id = job->id,
+                               .volume = str_is_empty(job->volume) ? at->v->name : job->volume,
+                               .action = actions[job->step],
+                               .max_pause = job->max_pause,
+                               .set = job->set,
+                               .backup = &job->command });
 }
 
 static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
@@ -293,6 +294,11 @@ bool volume_backups_work(const struct volume *v)
 {
     return v != NULL && v->backup.settings != NULL && v->backup.good_at != 0 &&
            str_is_empty(v->backup.error);
+}
+
+bool volume_is_stand_in(const struct volume *v)
+{
+    return strncmp(v->name, STAND_IN_PREFIX, strlen(STAND_IN_PREFIX)) == 0;
 }
 
 bool volume_is_paused(const struct volume *v)

@@ -250,6 +250,11 @@ bool volume_is_unmounted(
     const struct volume *v);               /* it is mirrored, and its files are out of reach */
 bool volume_swaps(const struct volume *v); /* it moves by exchanging roles with its mirror */
 
+/* A stand-in is a temporary record that only stores a job, which saves a volume without a claim for
+ * a stack's backup. It affects no task, because no volume's name begins like its own. */
+#define STAND_IN_PREFIX "_part-"
+bool volume_is_stand_in(const struct volume *v);
+
 bool volume_is_adopting(const struct volume *v);
 bool volume_is_restored(const struct volume *v); /* in place, right now */
 bool volume_has_trials(const struct volume *v);  /* by its settings */

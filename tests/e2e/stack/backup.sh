@@ -36,7 +36,7 @@ services:
   files:
     <<: *quick
     command: [sh, /files]
-    volumes: ["files:/data"]
+    volumes: ["files:/data", "scratch:/scratch"]
     ports: ["8080:80"]
     deploy: {update_config: {monitor: 100ms}}
     x-shoal: {volume: {mirror: 64M, rewind: 1h}}
@@ -47,7 +47,7 @@ services:
     secrets: [token]
     deploy: {placement: {constraints: [node.hostname == h2]}, update_config: {monitor: 100ms}}
     x-shoal: {backup: {hook: "echo dump >/data/dump; echo run >>/dumps/runs", trial: {cmd: "cat /data/dump /run/secrets/token"}}}
-volumes: {files: {}, db: {}, dumps: {}}
+volumes: {files: {}, db: {}, dumps: {}, scratch: {labels: {shoal.volume.cache: "true"}}}
 secrets: {password: {file: password}, token: {file: token}}
 END
 deploy() { shoal 1 stack deploy -c project/compose.yaml shop; }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/unconst.h"
 #include "node/client/stack/plan/renames.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/kept_mounts.h"
@@ -299,6 +300,27 @@ static json_t *spec_with_volumes(const struct stack_plan *plan, const json_t *sp
                                       : stack_find_predecessor(plan->current, plan->wanted, name);
 }
 
+/* With Swarm's reading, only a restore names an anonymous volume; see image_volumes_mount(). The
+ * service keeps that volume until the files mount something else there. */
+static void keep_restored(const struct stack_plan *plan, json_t *spec)
+{
+    json_t *container = spec_at(spec, STACK_CONTAINER);
+
+    EACH_ITEM (m, at(held_spec(plan, spec), STACK_CONTAINER ".Mounts")) {
+        json_t *written = unconst(mount_at(container, m.value));
+
+        if (!is_unnamed_in_files(plan, m.value) ||
+            stack_get(at(m.value, "VolumeOptions"), "Labels", LABEL_VOLUME_CACHE) == NULL)
+            continue;
+        if (written == NULL && at(container, "Mounts") == NULL)
+            spec_put(container, "Mounts", json_array());
+        if (written == NULL)
+            (void)json_array_append_new(spec_at(container, "Mounts"), json_deep_copy(m.value));
+        else if (text_is(written, "Type", "volume") && text_is(written, "Source", ""))
+            (void)json_object_update_new(written, json_deep_copy(m.value));
+    }
+}
+
 bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared)
 {
     json_auto_t *given = NULL, *before = NULL, *held = NULL, *wanted = NULL;
@@ -308,8 +330,10 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
     size_t count = 0;
     int rc;
 
-    if (!is_read_as_compose(spec))
+    if (!is_read_as_compose(spec)) {
+        keep_restored(plan, spec);
         return true;
+    }
     given = stack_containers(spec);
     before = json_deep_copy(spec_with_volumes(plan, spec));
     if (before != NULL)

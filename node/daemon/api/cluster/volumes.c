@@ -129,7 +129,7 @@ json_t *cluster_volumes_json(const struct store *s, size_t max)
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (json_array_size(list) < max)
+        if (json_array_size(list) < max && !volume_is_stand_in(v))
             list_json_add(&list,
                           with_users(with_mirror(with_backups(claim_row(s, v), &v->backup), v), v));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {

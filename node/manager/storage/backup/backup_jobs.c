@@ -202,8 +202,9 @@ static struct id lineage_of(const struct volume *v)
 int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
                  const struct id *node, const struct backup_command *like, struct errmsg *why)
 {
-    struct group g =
-        step == BACKUP_SAVING ? group_by_tasks(p, plan_get_volume(p, volume)) : (struct group){ 0 };
+    const struct volume *seen = plan_get_volume(p, volume);
+    struct group g = step == BACKUP_SAVING && !volume_is_stand_in(seen) ? group_by_tasks(p, seen)
+                                                                        : (struct group){ 0 };
     struct volume *v = plan_edit_volume(p, volume);
     struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step, .command = *like };
     /* `job` borrows all its texts and lists until fields_copy() below. */
@@ -578,6 +579,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     if ((job->step == BACKUP_COPYING || job->command.proven != 0 || job->command.expires) &&
         check_protection(p, n, why) < 0)
         return ERR_CONFLICT;
+    if (!str_is_empty(job->volume))
+        return part_check_local_source(p, job->volume, &job->node_id, why) < 0 ? ERR_CONFLICT
+                                                                               : STAY;
     /* These jobs do not touch the volume's data, so a change of its holder does not matter. */
     if (job->step == BACKUP_LISTING || job->step == BACKUP_COPYING)
         return STAY;

@@ -134,6 +134,16 @@ static int begin(struct plan *p, const struct stack *st, const struct node *n,
     return 0;
 }
 
+void parts_end_fetch(struct plan *p, const struct stack_fetch *fetch)
+{
+    for (size_t i = 0; i < fetch->volumes.count; i++) {
+        const struct volume *v = volume_named(p, fetch->volumes.items[i].name);
+
+        if (v != NULL && fetch->volumes.items[i].is_per_node)
+            plan_remove(p, OBJECT_VOLUME, &v->id);
+    }
+}
+
 int part_await_fetch(struct plan *p, struct stack *st, const struct stack_content *wanted,
                      struct saved_volume *part, struct errmsg *why)
 {

@@ -2,15 +2,24 @@
  *
  * A job briefly freezes the tasks that use its volume. Jobs can be joined into a "set", which
  * shares a single freeze. A node allows only one freeze at a time, so all of the stack's jobs on a
- * node are joined into one set. */
+ * node are joined into one set.
+ *
+ * A volume's job is stored in its claim. A local copy (local_copies.h) has none, and a claim would
+ * tie its tasks to the node. So its job is stored in a stand-in, which goes soon after the job. */
 #include "node/manager/storage/backup/stack_parts.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/storage/backup/local_copies.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/volumes/impl.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/volume_mirror.h"
 
 /* --- Beginning */
@@ -32,7 +41,7 @@ int part_check_node(const struct node *n, struct errmsg *why)
 static bool is_worth_saving(const struct volume *v)
 {
     return v->state != VOLUME_UNBOUND && (v->state != VOLUME_NEW || v->epoch > 1) &&
-           (v->protection.backups != ORIGIN_COMMAND || v->backup.settings != NULL);
+           !volume_is_left_out(v);
 }
 
 static bool is_saved_with(const struct service *s, const char *stack)
@@ -48,6 +57,15 @@ bool parts_include(struct plan *p, const char *stack, const struct volume *v)
         if (is_saved_with(s, stack) && protection_has_data_in(p, s, v))
             return is_worth_saving(v);
     return false;
+}
+
+uint64_t parts_slots_of(const struct service_spec *spec)
+{
+    const struct replicated_job *job = spec->mode.replicated_job;
+    const uint64_t slots = job != NULL && job->total_completions != NULL ? *job->total_completions
+                                                                         : service_replicas(spec);
+
+    return MAX(MIN(slots, (uint64_t)SAVED_VOLUMES_MAX), 1u);
 }
 
 static struct group volumes_of_stack(struct plan *p, const char *stack)
@@ -137,20 +155,196 @@ static int begin_part(struct plan *p, struct volume *v, uint32_t group, struct s
         part);
 }
 
+/* --- Local copies */
+
+static const struct volume *claim_held_by(const struct plan *p, const char *volume,
+                                          const struct id *node)
+{
+    const struct volume *v = volume_named(p, volume);
+
+    return v != NULL && id_equal(&v->node_id, node) ? v : NULL;
+}
+
+int part_check_local_source(const struct plan *p, const char *volume, const struct id *node,
+                            struct errmsg *why)
+{
+    const struct volume *v = volume_named(p, volume);
+
+    if (v != NULL && (v->move != NULL || volume_is_restored(v)))
+        return errmsg_set(why, ERR_CONFLICT, "the volume is being moved or restored");
+    return claim_held_by(p, volume, node) == NULL ? 0 : backup_check_source(p, v, why);
+}
+
+/* Fails while another job uses the copy, such as the backup of a stack that shares it. */
+static int check_copy_is_idle(const struct plan *p, const struct local_copy *c, struct errmsg *why)
+{
+    const struct volume *v = claim_held_by(p, c->volume, &c->node->id);
+    struct store_iter it;
+
+    if (v != NULL && volume_check_begin(p->store, v, ACTIVITY_BACKUP, why) < 0)
+        return ERR_UNAVAILABLE;
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, other)
+        if (volume_job_on(other, &c->node->id) != NULL &&
+            strcmp(str_or_empty(other->backup.job->volume), c->volume) == 0)
+            return errmsg_set(why, ERR_UNAVAILABLE, "another backup is saving it");
+    return 0;
+}
+
+/* Of the copies with one name, the first in this order keeps the name. The order should change
+ * seldom, because each name has its own repository. */
+static int compare_copies(const void *a_, const void *b_)
+{
+    const struct local_copy *a = a_, *b = b_;
+
+    if (strcmp(a->name, b->name) != 0)
+        return strcmp(a->name, b->name);
+    if (a->is_in_use != b->is_in_use)
+        return a->is_in_use ? -1 : 1;
+    if (a->is_held != b->is_held)
+        return a->is_held ? -1 : 1;
+    if (a->size != b->size && (!a->is_in_use || a->size == 0 || b->size == 0))
+        return a->size > b->size ? -1 : 1;
+    return id_cmp(&a->node->id, &b->node->id);
+}
+
+static bool has_part(const struct saved_volume_list *all, const char *name)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (strcmp(all->items[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static void name_part(const struct saved_volume_list *all, const struct local_copy *c,
+                      char out[VOLUME_NAME_LEN_MAX + 1])
+{
+    char host[PATH_WORDS_MAX];
+
+    path_words(node_name(c->node), host);
+    (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%s", c->name);
+    if (has_part(all, out))
+        (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s.on-%s", c->name, host);
+    for (unsigned number = 2; has_part(all, out); number++)
+        (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s.on-%s-%u", c->name, host, number);
+}
+
+static bool is_of_service(const struct saved_volume *part, const char *service)
+{
+    for (size_t i = 0; i < part->services.count; i++)
+        if (strcmp(part->services.items[i], service) == 0)
+            return true;
+    return false;
+}
+
+/* Puts the last part into one group with the volumes that its service has on the same node. */
+static void join_group(const struct saved_volume_list *all, const char *service)
+{
+    const struct saved_volume *last = &all->items[all->count - 1];
+
+    for (size_t i = 0; i + 1 < all->count; i++) {
+        const uint32_t former = all->items[i].group;
+
+        if (!id_equal(&all->items[i].node_id, &last->node_id) ||
+            !is_of_service(&all->items[i], service))
+            continue;
+        for (size_t k = 0; k + 1 < all->count; k++)
+            if (all->items[k].group == former)
+                all->items[k].group = last->group;
+    }
+}
+
+static int begin_copy(struct plan *p, const struct backup_settings *of_stack,
+                      const struct local_copy *c, struct stack_saving *saving, struct errmsg *why)
+{
+    char name[VOLUME_NAME_LEN_MAX + 1], record[sizeof(STAND_IN_PREFIX) + ID_LEN];
+    struct backup_command command = { .settings = *of_stack,
+                                      .part = { .of = saving->id, .source = name } };
+    char *service = c->service->spec.name;
+    const uint32_t group = (uint32_t)saving->volumes.count;
+    struct saved_volume *part;
+    struct volume *v;
+    bool is_further;
+    int rc;
+
+    name_part(&saving->volumes, c, name);
+    is_further = strcmp(name, c->name) != 0;
+    (void)snprintf(record, sizeof(record), STAND_IN_PREFIX "%s", fresh_id(p).text);
+    command.settings.schedule = command.settings.hook = NULL;
+    if ((rc = backup_claim_for_job(p, record, &v, why)) < 0 ||
+        (rc = backup_begin(p, &v->id, BACKUP_SAVING, &c->node->id, &command, why)) < 0)
+        return rc;
+    v->backup.job->max_pause = label_number(&c->service->spec.labels, LABEL_VOLUME_MAX_PAUSE);
+    if (str_set(&v->backup.job->volume, c->volume) < 0 ||
+        (part = LIST_ADD(&saving->volumes)) == NULL)
+        return -ENOMEM;
+    rc = fields_copy(&saved_volume_type,
+                     &(struct saved_volume){ .name = name,
+                                             .group = group,
+                                             .services = { &service, !is_further },
+                                             .job = v->backup.job->id,
+                                             .node_id = c->node->id,
+                                             .stand_in = v->id,
+                                             .copy_of = is_further ? unconst(c->name) : NULL,
+                                             .is_per_node = c->is_per_node && !c->is_held,
+                                             .path = unconst(c->path),
+                                             .mounted_as = unconst(c->mounted_as) },
+                     part);
+    if (rc == 0 && !is_further)
+        join_group(&saving->volumes, service);
+    return rc;
+}
+
+static bool is_skipped(const struct stack_saving *saving, const struct local_copy *c)
+{
+    for (size_t i = 0; i < saving->skipped_nodes.count; i++)
+        if (id_equal(&saving->skipped_nodes.items[i], &c->node->id))
+            return true;
+    return local_copy_obstacle(c) != NULL || saving->volumes.count == SAVED_VOLUMES_MAX;
+}
+
+/* Lists the local copies of the group's services in the order of compare_copies(). */
+static struct local_copies copies_of(struct plan *p, const struct group *g)
+{
+    struct local_copies all = { 0 };
+
+    for (size_t i = 0; i < g->service_count; i++)
+        local_copies_add(p, store_service(p->store, &g->services[i]), &all);
+    if (all.count > 0)
+        qsort(all.items, all.count, sizeof(*all.items), compare_copies);
+    return all;
+}
+
+/* --- All parts */
+
+static const struct volume *record_of(const struct plan *p, const struct saved_volume *part)
+{
+    return id_is_none(&part->stand_in) ? volume_named(p, part->name)
+                                       : plan_get_volume(p, &part->stand_in);
+}
+
+const struct volume *part_record(const struct store *s, const struct saved_volume *part)
+{
+    return id_is_none(&part->stand_in)
+               ? object_volume(store_find_name(s, OBJECT_VOLUME, part->name))
+               : store_volume(s, &part->stand_in);
+}
+
 /* Makes the backup jobs on `node` freeze their tasks together, and lists their volumes in `set`.
  * Since the jobs share one pause, each gets the shortest `max_pause` among them. */
-static void join_on_node(struct plan *p, const struct group *all, const struct id *node,
+static void join_on_node(struct plan *p, const struct saved_volume_list *all, const struct id *node,
                          struct group *set)
 {
     int64_t max_pause = INT64_MAX;
     struct volume *v;
 
     set->count = 0;
-    for (size_t i = 0; (v = group_edit(p, all, i)) != NULL; i++) {
-        if (!id_equal(&v->node_id, node))
+    for (size_t i = 0; i < all->count; i++) {
+        const struct volume *seen = record_of(p, &all->items[i]);
+
+        if (!id_equal(&all->items[i].node_id, node))
             continue;
-        set->volumes[set->count++] = v->id;
-        max_pause = MIN(max_pause, v->backup.job->max_pause);
+        set->volumes[set->count++] = seen->id;
+        max_pause = MIN(max_pause, seen->backup.job->max_pause);
     }
     for (size_t i = 0; (v = group_edit(p, set, i)) != NULL; i++)
         v->backup.job->max_pause = max_pause;
@@ -158,31 +352,54 @@ static void join_on_node(struct plan *p, const struct group *all, const struct i
         backup_join(p, set);
 }
 
-int parts_begin(struct plan *p, const struct stack *st, struct stack_saving *saving,
-                struct errmsg *why)
+/* ERR_UNAVAILABLE comes only before the first job is begun. */
+static int begin_all(struct plan *p, const struct stack *st, const struct group *all,
+                     const struct local_copies *copies, struct stack_saving *saving,
+                     struct errmsg *why)
 {
-    const struct group all = volumes_of_stack(p, st->name);
-    struct group set = group_new(p);
-    struct store_iter it;
     struct volume *v;
     int rc;
 
-    if (all.count > SAVED_VOLUMES_MAX)
+    if (all->count > SAVED_VOLUMES_MAX)
         return errmsg_set(why, ERR_TOO_LARGE,
                           "a backup can have at most %d volumes; split the stack",
                           SAVED_VOLUMES_MAX);
-    for (size_t i = 0; i < all.count; i++) {
-        const struct volume *seen = plan_get_volume(p, &all.volumes[i]);
+    for (size_t i = 0; i < all->count; i++) {
+        const struct volume *seen = plan_get_volume(p, &all->volumes[i]);
 
         if ((rc = check_volume(p, st, seen, why)) < 0)
             return errmsg_prefix(why, rc, "volume %s", seen->name);
     }
-    for (size_t i = 0; (v = group_edit(p, &all, i)) != NULL; i++)
-        if ((rc = begin_part(p, v, group_number(p, &all, v), saving, why)) < 0)
+    for (size_t i = 0; i < copies->count; i++)
+        if (!is_skipped(saving, &copies->items[i]) &&
+            (rc = check_copy_is_idle(p, &copies->items[i], why)) < 0)
+            return errmsg_prefix(why, rc, "volume %s", copies->items[i].name);
+    for (size_t i = 0; (v = group_edit(p, all, i)) != NULL; i++)
+        if ((rc = begin_part(p, v, group_number(p, all, v), saving, why)) < 0)
             return errmsg_prefix(why, rc, "volume %s", v->name);
+    for (size_t i = 0; i < copies->count; i++)
+        if (!is_skipped(saving, &copies->items[i]) &&
+            (rc = begin_copy(p, st->backups.settings, &copies->items[i], saving, why)) < 0)
+            return errmsg_prefix(why, rc, "volume %s", copies->items[i].name);
+    return 0;
+}
+
+int parts_begin(struct plan *p, const struct stack *st, struct stack_saving *saving,
+                struct errmsg *why)
+{
+    const struct group all = volumes_of_stack(p, st->name);
+    const struct local_copies copies = copies_of(p, &all);
+    const int rc = begin_all(p, st, &all, &copies, saving, why);
+    struct group set = { .volumes =
+                             arena_alloc(&p->arena, saving->volumes.count + 1, sizeof(struct id)) };
+    struct store_iter it;
+
+    free(copies.items);
+    if (rc < 0 || set.volumes == NULL)
+        return rc < 0 ? rc : -ENOMEM;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (p->err == 0)
-            join_on_node(p, &all, &n->id, &set);
+            join_on_node(p, &saving->volumes, &n->id, &set);
     return p->err;
 }
 
@@ -190,17 +407,40 @@ int parts_begin(struct plan *p, const struct stack *st, struct stack_saving *sav
 
 static const struct backup_job *job_of(const struct plan *p, const struct saved_volume *part)
 {
-    const struct volume *v = volume_named(p, part->name);
+    const struct volume *v = record_of(p, part);
 
     return v != NULL && v->backup.job != NULL && id_equal(&v->backup.job->id, &part->job)
                ? v->backup.job
                : NULL;
 }
 
+/* Returns "" unless the part's job has failed. */
+static const char *error_of(const struct plan *p, const struct saved_volume *part)
+{
+    const struct volume *v = record_of(p, part);
+    const struct backup_job *job = job_of(p, part);
+
+    if (v != NULL && id_equal(&v->backup.last_job, &part->job))
+        return str_or_empty(v->backup.last_job_error);
+    return job == NULL ? "" : str_or_empty(job->error);
+}
+
+const struct saved_volume *
+parts_find_failed_copy(const struct plan *p, const struct stack_saving *saving, const char **error)
+{
+    for (size_t i = 0; i < saving->volumes.count; i++) {
+        const struct saved_volume *part = &saving->volumes.items[i];
+
+        if (!id_is_none(&part->stand_in) && (*error = error_of(p, part))[0] != '\0')
+            return part;
+    }
+    return NULL;
+}
+
 bool parts_have_met_growth(const struct plan *p, const struct stack_saving *saving)
 {
     for (size_t i = 0; i < saving->volumes.count; i++) {
-        const struct volume *v = volume_named(p, saving->volumes.items[i].name);
+        const struct volume *v = record_of(p, &saving->volumes.items[i]);
 
         if (v != NULL && id_equal(&v->backup.last_job, &saving->volumes.items[i].job) &&
             strcmp(str_or_empty(v->backup.last_job_error), BACKUP_MET_GROWTH) == 0)
@@ -216,12 +456,8 @@ static int check_results(const struct plan *p, const struct stack_saving *saving
 {
     for (size_t i = 0; i < saving->volumes.count; i++) {
         const struct saved_volume *part = &saving->volumes.items[i];
-        const struct volume *v = volume_named(p, part->name);
-        const struct backup_job *job = job_of(p, part);
-        const char *error = job == NULL ? "" : job->error;
+        const char *error = error_of(p, part);
 
-        if (v != NULL && id_equal(&v->backup.last_job, &part->job))
-            error = v->backup.last_job_error;
         if (!str_is_empty(error))
             return errmsg_set(why, ERR_CONFLICT, "%.700s (volume %s)", error, part->name);
     }
@@ -249,7 +485,7 @@ int parts_await_barrier(const struct plan *p, const struct stack_saving *saving,
 void parts_pass_barrier(struct plan *p, const struct stack_saving *saving, enum barrier barrier)
 {
     for (size_t i = 0; i < saving->volumes.count; i++) {
-        struct volume *v = plan_edit_volume(p, &volume_named(p, saving->volumes.items[i].name)->id);
+        struct volume *v = plan_edit_volume(p, &record_of(p, &saving->volumes.items[i])->id);
 
         if (v != NULL)
             v->backup.job->command.part.passed = barrier;

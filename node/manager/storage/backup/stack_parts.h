@@ -16,8 +16,19 @@
 
 /* --- Saving: stack_parts.c */
 
-/* Whether a backup of the stack that began now would save the volume. */
+/* Whether a backup of the stack that began now would save the volume by its claim. */
 bool parts_include(struct plan *p, const char *stack, const struct volume *v);
+/* The number of slots in which to look for the service's volumes; at least 1. */
+uint64_t parts_slots_of(const struct service_spec *spec);
+/* Returns the record that has or had the part's job, or NULL. */
+const struct volume *part_record(const struct store *s, const struct saved_volume *part);
+/* Returns the first part without a claim (local_copies.h) whose job has failed, and sets *error.
+ * NULL: there is none. */
+const struct saved_volume *
+parts_find_failed_copy(const struct plan *p, const struct stack_saving *saving, const char **error);
+/* Fails if a claim lets something replace or unmount that node's volume of this name. */
+NODISCARD int part_check_local_source(const struct plan *p, const char *volume,
+                                      const struct id *node, struct errmsg *why);
 
 /* Records the stack's volumes in `saving`, and starts a backup job for each. After an error the
  * caller must discard the plan `p`. */
@@ -55,6 +66,9 @@ NODISCARD int part_check_target(struct plan *p, const char *volume, const char *
  * create. */
 NODISCARD int part_await_fetch(struct plan *p, struct stack *st, const struct stack_content *wanted,
                                struct saved_volume *part, struct errmsg *why);
+
+/* Ends the claims that were needed only to fetch the volumes. */
+void parts_end_fetch(struct plan *p, const struct stack_fetch *fetch);
 
 /* --- Replacing: backup_requests.c */
 

@@ -59,12 +59,16 @@ static bool has_one_slot(const struct service *s)
     return count == NULL || *count <= 1;
 }
 
-static bool is_local(const struct mount *m)
+bool mount_has_options(const struct mount *m)
 {
     const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
 
-    return m->type == MOUNT_VOLUME && !str_is_empty(m->source) &&
-           (d == NULL || d->options.count == 0);
+    return m->type == MOUNT_VOLUME && d != NULL && d->options.count > 0;
+}
+
+static bool is_local(const struct mount *m)
+{
+    return m->type == MOUNT_VOLUME && !str_is_empty(m->source) && !mount_has_options(m);
 }
 
 bool mount_is_cache(const struct mount *m)

@@ -210,6 +210,8 @@ int data_advance(struct admit *a, struct stack *st, wall_ns listens_since, struc
         return errmsg_set(why, -ECANCELED, WAS_CANCELLED);
     admit_plan_begin(a, &p);
     rc = advance_volumes(&p, st, why);
+    if (rc == 1 && d->phase == DATA_FETCHING)
+        parts_end_fetch(&p, &d->fetch);
     /* An error normally discards the changes planned in `p`. A restore keeps them if a volume is
      * merely blocked, so that the other volumes are fetched meanwhile. */
     if (admit_plan_end(a, &p, d->phase == DATA_FETCHING && rc == ERR_UNAVAILABLE ? 0 : rc) ==

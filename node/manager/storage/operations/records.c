@@ -149,7 +149,7 @@ static int add_pace(const struct operation_view *w, const struct volume *v, stru
 int operation_of_volume(const struct operation_view *w, const struct volume *v,
                         struct operation *op)
 {
-    int rc = derive(w, v, op);
+    int rc = volume_is_stand_in(v) ? 0 : derive(w, v, op); /* the stack has that operation */
 
     if (rc == 0)
         rc = add_pace(w, v, op);

@@ -10,6 +10,7 @@
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/stack_backup/impl.h"
 #include "node/shared/https/hosts.h"
+#include "node/shared/object/image_volumes.h"
 
 /* --- Networks, secrets and configs */
 
@@ -213,6 +214,21 @@ static bool had_run_to_end(const struct store *store, const char *name, wall_ns 
                             last->status.timestamp <= taken_at);
 }
 
+/* Mounts the volumes that a restore makes from the service's anonymous ones. */
+static int mount_anonymous(const struct saved_volume_list *all, struct service_spec *spec)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+        const struct saved_volume *v = &all->items[i];
+
+        if (!str_is_empty(v->path) && v->services.count > 0 &&
+            strcmp(v->services.items[0], spec->name) == 0)
+            rc = image_volumes_mount(spec, v->path, v->mounted_as);
+    }
+    return rc;
+}
+
 int manifest_capture(const struct store *s, const struct stack *st, struct stack_manifest *out,
                      struct errmsg *why)
 {
@@ -244,6 +260,8 @@ int manifest_capture(const struct store *s, const struct stack *st, struct stack
             rc = manifest_add_references(s, spec, out, why);
         if (rc == 0)
             rc = omissions_record(s, spec, out);
+        if (rc == 0)
+            rc = mount_anonymous(&out->volumes, spec);
         if (rc == 0 && had_run_to_end(s, spec->name, saving->taken_at))
             rc = str_list_append(&out->completed, spec->name);
     }

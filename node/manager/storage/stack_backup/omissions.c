@@ -1,23 +1,26 @@
 /* Names what a stack's backups leave out: all that a service mounts, minus what is saved. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/utf8.h"
+#include "node/manager/plan/nodes.h"
+#include "node/manager/storage/backup/local_copies.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/stack_backup/impl.h"
-#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sidecar.h"
 
 #define HAS_OPTIONS "that volume has driver options (`driver_opts`)"
-#define IS_PER_NODE "each node has its own volume of that name"
+#define NOT_IN_FILE "that service is not in the stack's Compose file"
 
 struct survey {
     struct plan plan;
     struct service service;                /* borrows */
     const struct saved_volume_list *saved; /* by one backup; NULL: the next backup is meant */
     bool is_forecast;                      /* the spec is about to be deployed */
+    struct local_copies copies;
     struct str_list *out;
 };
 
@@ -57,83 +60,41 @@ static bool is_saved(struct survey *s, const char *name)
     return s->saved == NULL && v != NULL && parts_include(&s->plan, stack_of(&s->service.spec), v);
 }
 
-/* --- Mounts that can have no claim */
+/* --- Local copies */
 
-static bool has_options(const struct mount *m)
+static bool has_copy(const struct survey *s, const char *name)
 {
-    const struct driver *driver =
-        m->volume_options == NULL ? NULL : m->volume_options->driver_config;
-
-    return m->type == MOUNT_VOLUME && driver != NULL && driver->options.count > 0;
-}
-
-bool omissions_is_of_host(const struct mount *m)
-{
-    return m->type == MOUNT_BIND ? !is_path_of_system(m->source) : has_options(m);
-}
-
-static const char *why_mount_is_omitted(struct survey *s, const struct mount *m)
-{
-    if (m->type == MOUNT_BIND)
-        return is_path_of_system(m->source) ? NULL : "it is a bind mount from the host";
-    if (m->type != MOUNT_VOLUME)
-        return NULL;
-    if (str_is_empty(m->source))
-        return "it is an anonymous volume";
-    if (has_options(m))
-        return HAS_OPTIONS;
-    if (m->read_only && is_saved(s, m->source))
-        return NULL;
-    return mount_is_per_node(&s->plan, &s->service, m) ? IS_PER_NODE : NULL;
-}
-
-static int omit_mounts(struct survey *s, const struct task_container *c)
-{
-    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
-        const struct mount *m = &c->mounts.items[i];
-        const char *reason = why_mount_is_omitted(s, m);
-
-        if (reason != NULL &&
-            omit(&s->service.spec, str_or(m->source, m->target), reason, s->out) < 0)
-            return -ENOMEM;
-    }
-    return 0;
-}
-
-static bool has_mount_at(const struct task_container *c, const char *path)
-{
-    for (size_t i = 0; i < c->mounts.count; i++)
-        if (strcmp(c->mounts.items[i].target, path) == 0)
+    for (size_t i = 0; i < s->copies.count; i++)
+        if (strcmp(s->copies.items[i].name, name) == 0)
             return true;
     return false;
 }
 
-/* Appends a "not backed up" notice for each volume that the image declares and the service does not
- * mount. The paths come from a task's status, because only the task's node knows them. */
-static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
+static const char *why_copy_is_omitted(const struct survey *s, const struct local_copy *c)
 {
-    const struct container_status *status = NULL;
-    const struct str_map *paths;
-    struct store_iter it;
+    if (s->saved == NULL)
+        return c->is_known ? local_copy_obstacle(c) : NULL;
+    for (size_t i = 0; i < s->saved->count; i++) {
+        const struct saved_volume *part = &s->saved->items[i];
 
-    STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
-        if (task_is_live(t) && t->status.container != NULL)
-            status = t->status.container;
-    if (status == NULL)
-        return 0;
-    if (status->sidecar_has_volumes &&
-        omit(&s->spec, "the anonymous volumes of a sidecar",
-             "they have no name; mount named volumes where the sidecar's image declares them",
-             out) < 0)
-        return -ENOMEM;
-    paths = &status->volumes;
-    for (size_t i = 0; i < paths->count; i++)
-        if (!has_mount_at(s->spec.task.container, paths->items[i].key) &&
-            omit(&s->spec, paths->items[i].key,
-                 "it is an anonymous volume that the image declares; mount a named "
-                 "volume there",
-                 out) < 0)
+        if (strcmp(str_or(part->copy_of, part->name), c->name) == 0 &&
+            id_equal(&part->node_id, &c->node->id))
+            return NULL;
+    }
+    return str_or(local_copy_obstacle(c), "that node has not saved the volume");
+}
+
+static int omit_copies(struct survey *s)
+{
+    for (size_t i = 0; i < s->copies.count; i++) {
+        const struct local_copy *c = &s->copies.items[i];
+        const char *reason = why_copy_is_omitted(s, c);
+        struct errmsg what;
+
+        errmsg_set(&what, 0, "%.200s on node %.64s", str_or(c->path, c->name), node_name(c->node));
+        if (reason != NULL && omit(&s->service.spec, what.text, reason, s->out) < 0)
             return -ENOMEM;
+    }
     return 0;
 }
 
@@ -149,57 +110,40 @@ static bool is_on_any_node(const struct store *s, const char *volume)
     return false;
 }
 
-/* Whether the volume is saved as soon as the service has started a task. */
-static bool will_be_saved(const struct survey *s, const struct wanted_volume *w)
+/* Returns NULL only for a volume that is saved, is about to be, or does not exist, and for one that
+ * omit_copies() judges. */
+static const char *why_volume_is_omitted(struct survey *s, const char *name)
 {
-    return s->is_forecast && service_replicas(&s->service.spec) > 0 &&
-           (!w->is_read_only || w->mirror_size != 0 || volume_named(&s->plan, w->name) != NULL);
-}
+    const struct volume *v = volume_named(&s->plan, name);
 
-/* Returns NULL only for a volume that is saved, is about to be, or does not exist. */
-static const char *why_volume_is_omitted(struct survey *s, const struct wanted_volume *w)
-{
-    const struct volume *v = volume_named(&s->plan, w->name);
-
-    if (w->is_shared && !w->is_read_only && !w->is_cache) /* one of them is saved at most */
-        return IS_PER_NODE "; set `survive: true` to make the replicas share one volume";
-    if (is_saved(s, w->name))
+    if (is_saved(s, name) || has_copy(s, name))
         return NULL;
-    if (w->is_cache)
-        return image_volumes_is_name(w->name)
-                   ? "a volume that the image declares counts as a cache with `survive: false`; "
-                     "mount a named volume there"
-                   : "that volume has the label " LABEL_VOLUME_CACHE;
     if (!protection_is_of_stack(&s->service.spec))
-        return "that service is not in the stack's Compose file";
-    if (!volume_may_be_claimed(&s->plan, w->name))
+        return NOT_IN_FILE;
+    if (!volume_may_be_claimed(&s->plan, name))
         return HAS_OPTIONS;
-    if (v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL)
+    if (volume_is_left_out(v))
         return "`shoal volume backup --off` has excluded that volume";
-    if (will_be_saved(s, w) ||
-        ((v == NULL || v->state == VOLUME_NEW) && !is_on_any_node(s->plan.store, w->name)))
+    if (s->is_forecast ||
+        ((v == NULL || v->state == VOLUME_NEW) && !is_on_any_node(s->plan.store, name)))
         return NULL;
-    return w->is_read_only ? "no service writes to that volume. To back up the volume, remove `ro` "
-                             "from one of its mounts"
-                           : "no task of the stack has used that volume yet; start one";
+    return "no task of the stack has used that volume yet; start one";
 }
 
+/* omit_mounts() names the caches. */
 static int omit_volumes(struct survey *s)
 {
-    const struct replicated_job *job = s->service.spec.mode.replicated_job;
-    const uint64_t slots = job != NULL && job->total_completions != NULL
-                               ? *job->total_completions
-                               : service_replicas(&s->service.spec);
     bool has_own = true; /* the slots have volumes of their own */
 
-    for (uint64_t slot = 1; has_own && (slot == 1 || slot <= MIN(slots, SAVED_VOLUMES_MAX));
-         slot++) {
+    for (uint64_t slot = 1; has_own && slot <= parts_slots_of(&s->service.spec); slot++) {
         const struct wanted_volumes all = volumes_of_slot(&s->plan, &s->service, slot);
 
         has_own = false;
         for (size_t i = 0; i < all.count; i++) {
             const struct wanted_volume *w = &all.items[i];
-            const char *reason = slot > 1 && w->is_of_replicas ? NULL : why_volume_is_omitted(s, w);
+            const char *reason = w->is_cache || (slot > 1 && w->is_of_replicas)
+                                     ? NULL
+                                     : why_volume_is_omitted(s, w->name);
 
             has_own = has_own || !w->is_of_replicas;
             if (reason != NULL && omit(&s->service.spec, w->name, reason, s->out) < 0)
@@ -207,6 +151,75 @@ static int omit_volumes(struct survey *s)
         }
     }
     return 0;
+}
+
+/* --- Mounts that have no claim, or none that counts */
+
+bool omissions_is_of_host(const struct mount *m)
+{
+    return m->type == MOUNT_BIND ? !is_path_of_system(m->source) : mount_has_options(m);
+}
+
+static const char *why_mount_is_omitted(struct survey *s, const struct mount *m, bool is_of_sidecar)
+{
+    const struct service_spec *spec = &s->service.spec;
+
+    if (m->type == MOUNT_BIND)
+        return is_path_of_system(m->source) ? NULL : "it is a bind mount from the host";
+    if (m->type != MOUNT_VOLUME)
+        return NULL;
+    if (mount_has_options(m))
+        return HAS_OPTIONS;
+    if (mount_is_left_out(spec, m))
+        return is_saved(s, str_or_empty(m->source))
+                   ? NULL
+                   : "that volume has the label " LABEL_VOLUME_CACHE;
+    if (str_is_empty(m->source) && (is_of_sidecar || service_is_job(spec)))
+        return "it is an anonymous volume of a job or a sidecar; mount a named volume there";
+    if (str_is_empty(m->source))
+        return protection_is_of_stack(spec) ? NULL : NOT_IN_FILE;
+    return mount_is_cache(m) || mount_is_per_node(&s->plan, &s->service, m)
+               ? why_volume_is_omitted(s, m->source)
+               : NULL;
+}
+
+static int omit_mounts(struct survey *s, const struct task_container *c, bool is_of_sidecar)
+{
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+        const char *reason = why_mount_is_omitted(s, m, is_of_sidecar);
+
+        if (reason != NULL &&
+            omit(&s->service.spec, str_or(m->source, m->target), reason, s->out) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+/* Names the volumes that an image declares and that are no local copies. Only a task's node knows
+ * them, and it reports neither those of sidecars nor more than STATUS_VOLUMES_MAX. */
+static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
+{
+    const struct container_status *status = NULL;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
+        if (task_is_live(t) && t->status.container != NULL)
+            status = t->status.container;
+    if (status == NULL)
+        return 0;
+    if (status->sidecar_has_volumes &&
+        omit(&s->spec, "the anonymous volumes of a sidecar",
+             "they have no name; mount named volumes where the sidecar's image declares them",
+             out) < 0)
+        return -ENOMEM;
+    if (status->volumes.count > 0 && !protection_is_of_stack(&s->spec))
+        return omit(&s->spec, "anonymous volumes", NOT_IN_FILE, out);
+    return status->volumes.count == STATUS_VOLUMES_MAX ||
+                   (status->has_volumes && status->volumes.count == 0)
+               ? omit(&s->spec, "anonymous volumes",
+                      "their node does not report them all; mount named volumes there", out)
+               : 0;
 }
 
 /* --- Services */
@@ -220,14 +233,19 @@ static int list(const struct store *store, const struct service_spec *spec, stru
     s->service =
         (struct service){ .id = live == NULL ? (struct id){ "" } : live->id, .spec = *spec };
     plan_init(&s->plan, store, (struct control_time){ 0 }, NULL);
+    if (protection_is_of_stack(spec))
+        local_copies_add(&s->plan, &s->service, &s->copies);
     if (rc != -ENOMEM)
-        rc = omit_mounts(s, spec->task.container);
+        rc = omit_mounts(s, spec->task.container, /*is_of_sidecar=*/false);
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = omit_mounts(s, &sidecars.items[i].container);
+        rc = omit_mounts(s, &sidecars.items[i].container, /*is_of_sidecar=*/true);
     if (rc == 0 && live != NULL && spec->task.container != NULL && !service_is_job(spec))
         rc = omit_declared(store, &s->service, s->out);
     if (rc == 0)
         rc = omit_volumes(s);
+    if (rc == 0)
+        rc = omit_copies(s);
+    free(s->copies.items);
     rc = s->plan.err < 0 ? s->plan.err : rc;
     plan_deinit(&s->plan);
     sidecars_clear(&sidecars);

@@ -7,6 +7,7 @@
 
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/stack_backup/stack_backup.h"
 
 /* The state of either a stack's backups or its trial restores. Each of the two series has its own
@@ -55,8 +56,7 @@ static int describe_saving(struct operation *op, const struct store *s,
     uint64_t done = 0;
 
     for (size_t i = 0; i < saving->volumes.count; i++) {
-        const struct volume *v =
-            object_volume(store_find_name(s, OBJECT_VOLUME, saving->volumes.items[i].name));
+        const struct volume *v = part_record(s, &saving->volumes.items[i]);
 
         if (v != NULL && v->backup.job != NULL)
             obstacle = str_or(obstacle, v->backup.job->complaint);
@@ -123,6 +123,20 @@ int operation_of_stack_backup(struct operation *op, const struct store *s, const
     return describe_success(op, s, st);
 }
 
+/* Only a digest shows that a trial has run the very image that the backup has. */
+static bool has_unproven_image(const struct store *s, const struct stack *st)
+{
+    const struct stack_saving *saving = &st->backups.saving;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (strcmp(stack_of(&service->spec), st->name) == 0 &&
+            service->spec.task.container != NULL &&
+            strstr(str_or_empty(service->spec.task.container->image), "sha256:") == NULL)
+            return true;
+    return saving->phase == SAVING_NONE && !str_is_empty(saving->obstacle);
+}
+
 static int describe_trial(struct operation *op, const struct store *s, const struct stack *st,
                           enum error_detail detail)
 {
@@ -136,9 +150,13 @@ static int describe_trial(struct operation *op, const struct store *s, const str
     if (omits < 0)
         return omits;
     return str_is_empty(st->backups.trial.error)
-               ? operation_say(op, OUTCOME_DONE,
-                               "a backup of stack %s was restored, and its services were healthy%s",
-                               st->name, limit)
+               ? operation_say(
+                     op, OUTCOME_DONE,
+                     "a backup of stack %s was restored, and its services were healthy%s%s",
+                     st->name, limit,
+                     has_unproven_image(s, st) ? "; an image that has no digest or is not in the "
+                                                 "backup ran as the nodes have it"
+                                               : "")
                : operation_say(op, OUTCOME_FAILED, "the trial restore of stack %s failed: %s%s",
                                st->name, shown(st->backups.trial.error, detail, outline), limit);
 }

@@ -55,13 +55,18 @@ static int choose_volumes(struct plan *p, struct restore *r)
         struct saved_volume *part = &all->items[i];
         const struct volume *v = volume_named(p, part->name),
                             unclaimed = { .name = part->name, .state = VOLUME_UNBOUND };
+        /* Only a claim stops a volume's tasks, and says which node's volume is meant. */
+        const bool is_local = !id_is_none(&part->stand_in);
 
-        if (is_used_by(p, r->answer->stack, v != NULL ? v : &unclaimed)) {
+        if ((v != NULL || !is_local) &&
+            is_used_by(p, r->answer->stack, v != NULL ? v : &unclaimed)) {
             all->items[kept++] = *part;
             continue;
         }
         if (rc == 0)
-            rc = warn(r, part->name, "is no longer used by the stack");
+            rc = warn(r, part->name,
+                      is_local ? "is a cache or has no claim, so only --as can restore it"
+                               : "is no longer used by the stack");
         fields_deinit(&saved_volume_type, part);
     }
     all->count = kept;

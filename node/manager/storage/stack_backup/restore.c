@@ -50,6 +50,12 @@ static const struct stack_revision *find_begun(const struct admit *a, const stru
                : NULL;
 }
 
+static bool is_mounted_everywhere(struct plan *p, const struct service *s, const char *volume)
+{
+    return service_is_global(&s->spec) &&
+           task_mounts(p, &(struct task){ .service_id = s->id, .spec = s->spec.task }, volume);
+}
+
 /* Returns another stack that keeps real data in the volume, or NULL. The volume of a stack that was
  * merely deployed on a new cluster is empty, and has neither been restored nor backed up. */
 static const char *find_sharer(struct plan *p, const char *stack, const char *volume)
@@ -62,7 +68,7 @@ static const char *find_sharer(struct plan *p, const char *stack, const char *vo
         return NULL;
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
         if (!str_is_empty(stack_of(&s->spec)) && strcmp(stack_of(&s->spec), stack) != 0 &&
-            protection_has_data_in(p, s, v))
+            (protection_has_data_in(p, s, v) || is_mounted_everywhere(p, s, volume)))
             return stack_of(&s->spec);
     return NULL;
 }
@@ -90,7 +96,16 @@ static int warn_of_shared(const struct store *s, struct restore *r, const char *
     return warn(r, &text);
 }
 
-/* Takes the volumes out of the manifest that the stack shares with one that is here already. */
+/* Whether the part was saved without a claim, and the cluster has a volume of its name. Such a
+ * volume is often made by hand or shared, so it does not stand in the way of the restore. */
+static bool is_here_without_claim(struct plan *p, const char *stack,
+                                  const struct saved_volume *part)
+{
+    return !id_is_none(&part->stand_in) &&
+           part_check_target(p, part->name, stack, &(struct errmsg){ "" }) < 0;
+}
+
+/* Takes the volumes out of the manifest that the cluster has already and that are to stay. */
 static int leave_shared_volumes(struct admit *a, struct restore *r)
 {
     struct saved_volume_list *all = &r->manifest->volumes;
@@ -101,18 +116,49 @@ static int leave_shared_volumes(struct admit *a, struct restore *r)
     admit_plan_begin(a, &p);
     for (size_t i = 0; i < all->count; i++) {
         const char *name = all->items[i].name, *sharer = find_sharer(&p, r->answer->stack, name);
+        struct errmsg text;
 
-        if (sharer == NULL) {
+        if (sharer == NULL && !is_here_without_claim(&p, r->answer->stack, &all->items[i])) {
             all->items[kept++] = all->items[i];
             continue;
         }
+        errmsg_set(&text, 0,
+                   "volume %s exists, and stays as it is; to get the backup's data, remove the "
+                   "stack and that volume, and restore again",
+                   name);
         if (rc == 0)
-            rc = warn_of_shared(a->store, r, name, sharer);
+            rc = sharer == NULL ? warn(r, &text) : warn_of_shared(a->store, r, name, sharer);
         fields_deinit(&saved_volume_type, &all->items[i]);
     }
     all->count = kept;
     rc = p.err < 0 ? p.err : rc;
     plan_deinit(&p);
+    return rc;
+}
+
+/* Says what becomes of the volumes of which each node had its own. */
+static int warn_of_copies(const struct store *s, struct restore *r)
+{
+    const struct saved_volume_list *all = &r->manifest->volumes;
+    struct errmsg text;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < all->count; i++) {
+        const struct saved_volume *v = &all->items[i];
+
+        if (!str_is_empty(v->copy_of))
+            errmsg_set(&text, 0,
+                       "several nodes had a volume %s. One more of them is restored as %s, which "
+                       "no service mounts",
+                       v->copy_of, v->name);
+        else if (v->is_per_node && store_count(s, OBJECT_NODE) > 1)
+            errmsg_set(&text, 0,
+                       "volume %s is restored on one node; tasks on other nodes get an empty one",
+                       v->name);
+        else
+            continue;
+        rc = warn(r, &text);
+    }
     return rc;
 }
 
@@ -294,6 +340,8 @@ static int adapt(struct admit *a, struct restore *r)
     if (rc == 0)
         rc = strcmp(r->answer->stack, m->stack) != 0 ? adapt_to_copy(r, a->err)
                                                      : leave_shared_volumes(a, r);
+    if (rc == 0)
+        rc = warn_of_copies(a->store, r);
     if (rc == 0)
         rc = warn_of_other_repository(r);
     if (rc == 0)

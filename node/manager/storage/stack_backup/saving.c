@@ -13,6 +13,7 @@
  *   - A backup captures the volumes and the specs at one instant. If a deploy changes the stack
  *     while the backup is preparing or freezing, the backup starts again. It also does if a volume is
  *     unmounted to grow before it is saved.
+ *   - If a volume without a claim fails, the backup starts again without those of that node, and says so.
  *   - Only one stack at a time is in the freezing phase. A node handles one freeze at a time, so
  *     two stacks could otherwise each wait for a node that the other occupies.
  *   - A backup is complete only once it is in the catalog.
@@ -142,14 +143,53 @@ static int await_barrier(struct backup_pass *b, struct plan *p, enum barrier bar
     return 1;
 }
 
+/* Begins the backup again, as the same attempt to a user. */
+static void begin_again(struct backup_pass *b)
+{
+    struct stack_saving *s = &b->st.backups.saving;
+    const struct stack_saving kept = { .skipped_nodes = s->skipped_nodes,
+                                       .skipped_for = s->skipped_for };
+
+    s->skipped_nodes = (struct id_list){ 0 };
+    s->skipped_for = NULL;
+    begin(b, s->is_asked);
+    s->skipped_nodes = kept.skipped_nodes;
+    s->skipped_for = kept.skipped_for;
+}
+
+/* A global service runs also on nodes that lack restic or cannot reach the repository, and an
+ * anonymous volume goes with its task. Neither may cost the backup of the other volumes. */
+static int skip_node(struct backup_pass *b, const struct saved_volume *part, const char *error)
+{
+    struct stack_saving *s = &b->st.backups.saving;
+    struct id *added = LIST_ADD(&s->skipped_nodes);
+    char outline[BACKUP_ERROR_MAX + 1];
+    struct errmsg text;
+
+    if (added == NULL)
+        return -ENOMEM;
+    *added = part->node_id;
+    errmsg_set(&text, 0,
+               "volume %.253s was left out, with the others of its node that have no claim: %.400s",
+               str_or(part->copy_of, part->name), backup_error_outline(error, outline));
+    return copy_error_set(&s->skipped_for, text.text);
+}
+
 static int await_phase(struct backup_pass *b, struct plan *p, struct errmsg *why)
 {
+    const bool has_met_growth = parts_have_met_growth(p, &b->st.backups.saving);
+    const char *error = "";
+    const struct saved_volume *failed =
+        has_met_growth ? NULL : parts_find_failed_copy(p, &b->st.backups.saving, &error);
+
     if (parts_check_restores(p, &b->st.backups.saving, why) < 0)
         return ERR_CONFLICT;
-    if (parts_have_met_growth(p, &b->st.backups.saving)) {
+    if (failed != NULL && skip_node(b, failed, error) < 0)
+        return -ENOMEM;
+    if (has_met_growth || failed != NULL) {
         const int rc = saving_drop_content(b->a, &b->st.backups.saving);
 
-        begin(b, b->st.backups.saving.is_asked);
+        begin_again(b);
         return rc;
     }
     switch (b->st.backups.saving.phase) {

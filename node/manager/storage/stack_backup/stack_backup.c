@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/stack_backup/impl.h"
 #include "node/manager/storage/volumes/copies.h"
 
@@ -80,18 +81,18 @@ struct catalog_order catalog_order_of(const struct stack *st, enum catalog_work 
                                    all->settings };
 }
 
-/* Stores the remark of the first volume that has one, or else that of the leader. */
+/* Stores what was left out, or the remark of the first volume that has one, or that of the leader. */
 static int take_remark(struct backup_pass *b, const char *of_leader)
 {
     const struct saved_volume_list *parts = &b->st.backups.saving.volumes;
-    struct errmsg text = { "" };
+    struct errmsg text;
 
+    errmsg_set(&text, 0, "%s", str_or_empty(b->st.backups.saving.skipped_for));
     for (size_t i = 0; text.text[0] == '\0' && i < parts->count; i++) {
-        const struct volume *v =
-            object_volume(store_find_name(b->a->store, OBJECT_VOLUME, parts->items[i].name));
+        const struct volume *v = part_record(b->a->store, &parts->items[i]);
 
         if (v != NULL && !str_is_empty(v->backup.remark))
-            errmsg_set(&text, 0, "%.600s (volume %s)", v->backup.remark, v->name);
+            errmsg_set(&text, 0, "%.600s (volume %s)", v->backup.remark, parts->items[i].name);
     }
     return copy_error_set(&b->st.backups.remark, str_or(text.text, str_or_empty(of_leader)));
 }

@@ -286,9 +286,23 @@ bool copies_report_has_failure(const struct copy_report *r)
            (r->mirror != NULL && r->mirror->points.outcome == REWIND_UNREADABLE);
 }
 
+/* Returns the record that may have the report's command, or NULL. */
+static const struct volume *record_of(const struct plan *p, const struct copy_command *command)
+{
+    struct store_iter it;
+
+    if (command->action != COPY_SAVE || command->backup == NULL ||
+        str_is_empty(command->backup->part.source))
+        return volume_named(p, command->volume);
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
+        if (v->backup.job != NULL && id_equal(&v->backup.job->id, &command->copy_id))
+            return plan_get_volume(p, &v->id);
+    return NULL;
+}
+
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r)
 {
-    const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->command.volume));
+    const struct volume *seen = record_of(p, &r->command);
     const struct node *n = plan_get_node(p, node);
     struct match m = { .node = node, .command = &r->command };
     bool is_job = r->command.backup != NULL;

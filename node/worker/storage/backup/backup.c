@@ -140,8 +140,11 @@ static int list(struct copy *c, const struct restic *r)
         struct backup_snapshot *s = LIST_ADD(&newest.snapshots);
 
         rc = s == NULL ? -ENOMEM : str_set(&s->id, h.list.items[i].id);
-        if (rc == 0)
-            s->time = h.list.items[i].time;
+        if (rc < 0)
+            break;
+        s->time = h.list.items[i].time;
+        s->is_local = strcmp(snapshot_tag(&h.list.items[i], TAG_LOCAL),
+                             c->report.command.backup->cluster_id.text) == 0;
     }
     if (rc == 0)
         rc = background_job_call(&c->job, swap_listing, &newest.snapshots);
@@ -284,6 +287,8 @@ static int add_snapshot(struct copy *c, const struct restic *r, const char *line
              tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled));
     if (backup_is_part(command))
         buf_putf(&tags, "," TAG_BACKUP "%s", command->part.of.text);
+    if (!str_is_empty(command->part.source))
+        buf_putf(&tags, "," TAG_LOCAL "%s", command->cluster_id.text);
     if (lineage[0] != '\0')
         buf_putf(&tags, "," TAG_LINEAGE "%s," TAG_SYNCED "%" PRId64 "," TAG_CAPTURED "%" PRId64,
                  lineage, c->synced_at, c->captured_at);

@@ -16,6 +16,7 @@
 #define TAG_COMPANION "companion-"
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"
+#define TAG_LOCAL  "local-" /* followed by the cluster's ID: the volume had no claim */
 #define TAG_STACK  "stack-"
 #define TAG_BACKUP "backup-" /* followed by the ID of a stack's backup */
 #define TAG_SET    "set-"

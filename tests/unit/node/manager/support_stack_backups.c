@@ -109,6 +109,8 @@ static void do_node_job(UNUSED void *ctx, const struct id *node, const struct co
                              .has_ended = true,
                              .error = unconst(site.node_error[n]) };
 
+    if (command->action == COPY_SAVE && !str_is_empty(command->backup->part.source))
+        r.error = unconst(site.local_error);
     if (command->action == COPY_SAVE && r.error == NULL) {
         r.has_ended = command->backup->part.passed == BARRIER_FROZEN;
         r.reached = command->backup->part.passed + !r.has_ended;

@@ -12,6 +12,7 @@ extern struct backup_lab {
     struct world w;
     enum barrier stops_before[2]; /* of each node; BARRIER_NONE: it finishes its jobs */
     const char *node_error[2], *leader_error[CATALOG_WORK_COUNT];
+    const char *local_error; /* of each job that saves a volume without a claim */
     bool is_leader_idle;
     unsigned recorded, fetched;   /* backups, and volumes */
     struct buf manifest;          /* of the last backup */

@@ -4,7 +4,7 @@
 #include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 
-static void describe(struct world *w, const struct id *node, struct node_description *d)
+void describe_node(struct world *w, const struct id *node, struct node_description *d)
 {
     assert_int_equal(control_reported(w->control, node,
                                       &(struct report){ .sequence = 1, .description = d }, w->now),
@@ -19,7 +19,7 @@ void upgrade_node(struct world *w, const struct id *node)
     assert_int_equal(
         fields_copy(&node_description_type, &store_node(w->store, node)->description, &d), 0);
     assert_int_equal(capabilities_announce(&d), 0);
-    describe(w, node, &d);
+    describe_node(w, node, &d);
     fields_deinit(&node_description_type, &d);
 }
 
@@ -36,7 +36,7 @@ void list_volume(struct world *w, const struct id *node, const struct node_volum
 
     d.volumes = (struct node_volumes){ .list = { .items = unconst(v), .count = v != NULL },
                                        .is_complete = true };
-    describe(w, node, &d);
+    describe_node(w, node, &d);
 }
 
 const struct volume *claim_of(const struct world *w, const char *name)

@@ -7,6 +7,7 @@
 /* All nodes have this version. Those of world_init() have none of its capabilities. */
 void world_init_current(struct world *w, size_t nodes);
 void upgrade_node(struct world *w, const struct id *node);
+void describe_node(struct world *w, const struct id *node, struct node_description *d);
 
 /* The node lists this one volume, or none: NULL. Settles. */
 void list_volume(struct world *w, const struct id *node, const struct node_volume *v);

@@ -615,8 +615,9 @@ TEST(test_each_mount_whose_data_is_not_saved_is_named)
         { "'Type':'bind','Source':'/etc/localtime','ReadOnly':true", 0 },
         { "'Type':'bind','Source':'/var/run/docker.sock'", 0 },
         { "'Type':'tmpfs'", 0 },
-        { "'Type':'volume'", 1 },
-        { "'Type':'volume','Source':'media','ReadOnly':true", 1 },
+        { "'Type':'volume'", 0 },
+        { "'Type':'volume','VolumeOptions':{'Labels':{'" LABEL_VOLUME_CACHE "':'true'}}", 1 },
+        { "'Type':'volume','Source':'media','ReadOnly':true", 0 },
         { "'Type':'volume','Source':'s_a','ReadOnly':true", 0 },
         { "'Type':'volume','Source':'new'", 0 },
     };
@@ -645,15 +646,14 @@ TEST(test_a_volume_is_named_whatever_keeps_it_out_of_the_backup)
     static const struct {
         const char *mode, *mount;
     } rows[] = {
-        { "'Replicated':{'Replicas':0}", "'Source':'media2'" },
-        { "'Global':{}", "'Source':'media2','ReadOnly':true" },
-        { "'Replicated':{'Replicas':2}", "'Source':'media{{.Task.Slot}}','ReadOnly':true" },
+        { "'Global':{}", "'Source':'share'" },
+        { "'Global':{}",
+          "'Source':'c','VolumeOptions':{'Labels':{'" LABEL_VOLUME_CACHE "':'true'}}" },
         { "'Replicated':{}", "'Source':'share','ReadOnly':true" },
         { "'Replicated':{}",
           "'Source':'c','VolumeOptions':{'Labels':{'" LABEL_VOLUME_CACHE "':'true'}}" },
     };
 
-    list_volume(&site.w, &site.w.nodes[0], &(struct node_volume){ .name = unconst("media2") });
     list_volume(&site.w, &site.w.nodes[1],
                 &(struct node_volume){ .name = unconst("share"), .has_options = true });
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

@@ -1,0 +1,235 @@
+/* Searches the nodes' lists of volumes and the tasks' reports for local copies. */
+#include "node/manager/storage/backup/local_copies.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/manager/plan/nodes.h"
+#include "node/manager/storage/backup/stack_parts.h"
+#include "node/manager/storage/claims/owner.h"
+#include "node/manager/storage/volumes/impl.h"
+#include "node/shared/object/image_volumes.h"
+#include "node/shared/object/text/template.h"
+
+struct search {
+    struct plan *p;
+    const struct service *s;
+    struct wanted_volumes of_first_slot;
+    struct local_copies *all;
+};
+
+bool mount_is_left_out(const struct service_spec *spec, const struct mount *m)
+{
+    return mount_is_cache(m) &&
+           (service_is_to_survive(spec) || !image_volumes_is_name(str_or_empty(m->source)));
+}
+
+bool volume_is_left_out(const struct volume *v)
+{
+    return v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL;
+}
+
+const char *local_copy_obstacle(const struct local_copy *c)
+{
+    struct errmsg why;
+
+    if (check_copies(c->node, &why) < 0 || !node_has(&c->node->description, CAPABILITY_LOCAL_PARTS))
+        return "that node is down, or its version is too old";
+    return c->is_known ? NULL : "that node has not listed the volume yet";
+}
+
+/* Returns the name that the task gets for `source` on node `n`, or NULL if it gets none. */
+static const char *expand(struct plan *p, const char *source, const struct task *t,
+                          const struct node *n)
+{
+    const struct template_context c = { .task = t, .node_id = &n->id, .node = &n->description };
+    char *kept = NULL;
+    struct buf name;
+    int rc;
+
+    buf_init(&name, VOLUME_NAME_LEN_MAX);
+    rc = template_expand(&c, slice_of_str(source), &name, &(struct errmsg){ "" });
+    if (rc == 0 && name.len > 0 && (kept = arena_alloc(&p->arena, name.len + 1, 1)) == NULL)
+        rc = -ENOMEM;
+    if (kept != NULL) {
+        memcpy(kept, name.ptr, name.len);
+        kept[name.len] = '\0';
+    }
+    if (rc == -ENOMEM)
+        p->err = rc;
+    buf_deinit(&name);
+    return kept;
+}
+
+static void add(struct search *q, struct local_copy c)
+{
+    const struct volume *v = volume_named(q->p, c.volume);
+    const struct node_volume *listed = node_volume_find(&c.node->description.volumes, c.volume);
+    struct local_copy *added;
+
+    c.is_held = v != NULL && id_equal(&v->node_id, &c.node->id);
+    if (volume_is_left_out(v) || (listed != NULL && listed->has_options) ||
+        (c.is_held && (v->state != VOLUME_BOUND || parts_include(q->p, stack_of(&q->s->spec), v))))
+        return;
+    for (size_t i = 0; i < q->all->count; i++) {
+        struct local_copy *other = &q->all->items[i];
+
+        if (id_equal(&other->node->id, &c.node->id) && strcmp(other->volume, c.volume) == 0) {
+            other->is_in_use = other->is_in_use || c.is_in_use;
+            return;
+        }
+    }
+    c.service = q->s;
+    c.is_known = c.path != NULL || node_copy(c.node, c.volume) != NULL;
+    c.size = listed == NULL ? 0 : listed->size;
+    if ((added = LIST_ADD(q->all)) == NULL)
+        q->p->err = -ENOMEM;
+    else
+        *added = c;
+}
+
+/* Returns the task's node, or NULL unless the task runs. */
+static const struct node *node_of(const struct plan *p, const struct task *t)
+{
+    return task_is_live(t) && t->status.state == TASK_RUNNING ? store_node(p->store, &t->node_id)
+                                                              : NULL;
+}
+
+/* --- Named volumes */
+
+static struct local_copy named_copy(struct search *q, const struct mount *m, const char *name,
+                                    const struct node *n)
+{
+    const struct wanted_volume *w = wanted_find(&q->of_first_slot, name);
+
+    return (struct local_copy){ .name = name,
+                                .volume = name,
+                                .node = n,
+                                .is_per_node =
+                                    w != NULL ? w->is_shared : mount_is_per_node(q->p, q->s, m) };
+}
+
+/* Whether the next task could mount the copy. Other volumes of that name are leftovers. */
+static bool may_be_mounted(const struct search *q, const struct local_copy *c)
+{
+    const struct volume *v = volume_named(q->p, c->name);
+
+    if (c->is_per_node)
+        return true;
+    if (v != NULL)
+        return id_equal(&v->node_id, &c->node->id);
+    for (size_t i = 0; i < q->all->count; i++)
+        if (q->all->items[i].is_in_use && q->all->items[i].service == q->s &&
+            strcmp(q->all->items[i].name, c->name) == 0)
+            return false;
+    return true;
+}
+
+static void add_listed(struct search *q, const struct mount *m, uint64_t slot)
+{
+    const struct task next = { .service_id = q->s->id, /* borrows */
+                               .service_name = q->s->spec.name,
+                               .labels = q->s->spec.labels,
+                               .slot = slot };
+    struct store_iter it;
+
+    STORE_EACH (&it, q->p->store, OBJECT_NODE, struct node, n) {
+        const char *name = expand(q->p, m->source, &next, n);
+        struct local_copy c;
+
+        if (name == NULL || node_copy(n, name) == NULL ||
+            !schedule_allows(q->s->spec.task.placement, n))
+            continue;
+        c = named_copy(q, m, name, n);
+        if (may_be_mounted(q, &c))
+            add(q, c);
+    }
+}
+
+static int add_mount(void *search, const struct mount *m)
+{
+    struct search *q = search;
+    const uint64_t slots = strstr(m->source, "{{") == NULL ? 1 : parts_slots_of(&q->s->spec);
+    struct store_iter it;
+
+    if (mount_has_options(m) || mount_is_left_out(&q->s->spec, m))
+        return 0;
+    STORE_EACH_OF_SERVICE (&it, q->p->store, &q->s->id, t) {
+        const struct node *n = node_of(q->p, t);
+        const char *name = n == NULL ? NULL : expand(q->p, m->source, t, n);
+        struct local_copy c;
+
+        if (name == NULL)
+            continue;
+        c = named_copy(q, m, name, n);
+        c.is_in_use = true;
+        add(q, c);
+    }
+    if (service_is_global(&q->s->spec))
+        add_listed(q, m, 0);
+    for (uint64_t slot = 1; !service_is_global(&q->s->spec) && slot <= slots; slot++)
+        add_listed(q, m, slot);
+    return 0;
+}
+
+/* --- Anonymous volumes */
+
+/* Whether the spec has its own use for the anonymous volume at `path`, or none for its data. */
+static bool is_excluded(const struct task_container *c, const char *path)
+{
+    for (size_t i = 0; i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (strcmp(m->target, path) == 0)
+            return !str_is_empty(m->source) || mount_has_options(m) || mount_is_cache(m);
+    }
+    return false;
+}
+
+static void add_anonymous(struct search *q, const struct task *t, const struct node *n)
+{
+    const struct str_map *paths = &t->status.container->volumes;
+    struct str_list taken = { 0 };
+    int rc = image_volumes_list(&q->s->spec, &taken);
+
+    for (size_t i = 0; rc == 0 && i < paths->count; i++) {
+        const bool is_global = service_is_global(&q->s->spec);
+        struct local_copy c = { .volume = paths->items[i].value,
+                                .node = n,
+                                .path = paths->items[i].key,
+                                .is_per_node = is_global,
+                                .is_in_use = true };
+        const size_t room = VOLUME_NAME_LEN_MAX + sizeof(IMAGE_VOLUME_OF_SLOT);
+        char *source;
+
+        if (is_excluded(q->s->spec.task.container, c.path))
+            continue;
+        source = arena_alloc(&q->p->arena, room, 1);
+        rc = source == NULL ? -ENOMEM : image_volumes_choose(&q->s->spec, c.path, &taken);
+        if (rc < 0)
+            break;
+        (void)snprintf(source, room, "%s%s", taken.items[taken.count - 1],
+                       is_global ? "" : IMAGE_VOLUME_OF_SLOT);
+        c.mounted_as = source;
+        if ((c.name = expand(q->p, source, t, n)) != NULL)
+            add(q, c);
+    }
+    if (rc < 0)
+        q->p->err = rc;
+    str_list_clear(&taken);
+}
+
+void local_copies_add(struct plan *p, const struct service *s, struct local_copies *all)
+{
+    struct search q = { p, s, volumes_of_slot(p, s, 1), all };
+    struct store_iter it;
+
+    if (s->spec.task.container == NULL || !id_is_none(&s->checks))
+        return;
+    if (volumes_each_mount(&s->spec.task, add_mount, &q) < 0)
+        p->err = -ENOMEM;
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+        if (!service_is_job(&s->spec) && node_of(p, t) != NULL && t->status.container != NULL)
+            add_anonymous(&q, t, node_of(p, t));
+}

@@ -1,0 +1,43 @@
+/* node/manager/storage/backup/local_copies.h - Finds the volumes that a stack mounts and that no
+ * claim brings into its backups. Pure.
+ *
+ * Such a "local copy" is a directory on one node. It belongs to a global service or to several
+ * replicas, is only read, has no name, or has had no task. */
+#ifndef NODE_MANAGER_STORAGE_BACKUP_LOCAL_COPIES_H
+#define NODE_MANAGER_STORAGE_BACKUP_LOCAL_COPIES_H
+
+#include "node/manager/plan/plan.h"
+
+/* The texts are in the plan's arena or in the store. */
+struct local_copy {
+    const char *name;   /* under which a restore mounts it */
+    const char *volume; /* on the node; differs from `name` if it is anonymous */
+    const struct node *node;
+    const struct service *service;
+    const char *path, *mounted_as; /* only if it is anonymous; as in struct saved_volume */
+    bool is_per_node;              /* the service's tasks use that name on any node */
+    bool is_in_use;
+    bool is_held;  /* its node holds a claim, by which the stack's backups do not save it */
+    bool is_known; /* the node has reported it, and it has no mount options */
+    uint64_t size;
+};
+
+struct local_copies {
+    struct local_copy *items; /* the caller frees this array */
+    size_t count;
+};
+
+/* Appends those of the service, also on nodes that are down. Out of memory: p->err. */
+void local_copies_add(struct plan *p, const struct service *s, struct local_copies *all);
+
+/* Returns why no backup can save the copy now, or NULL. */
+const char *local_copy_obstacle(const struct local_copy *c);
+
+/* Whether a user has declared the mount's volume a cache. Shoal itself gives that label to volumes
+ * that an image declares, so that their tasks may move; those are saved. */
+bool mount_is_left_out(const struct service_spec *spec, const struct mount *m);
+
+/* Whether a user has excluded the volume with `volume backup --off`. Accepts NULL. */
+bool volume_is_left_out(const struct volume *v);
+
+#endif /* NODE_MANAGER_STORAGE_BACKUP_LOCAL_COPIES_H */

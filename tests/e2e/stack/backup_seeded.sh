@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Stacks made at random from every kind of mount and source of images are backed up. Then the cluster, the project, the
-# host's folders and the registry are lost. Whatever the restore does not name as left out must be equal.
-# SEED and STACKS choose other stacks, and more: STACKS=30 takes a quarter of an hour.
+# host's folders and the registry are lost. Only caches and the host's folders are left out, and the restore names them.
+# All else must be equal. Each seed gives one stack; SEEDS="$(seq 30)" is the long run.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -9,9 +9,11 @@ cd "$(dirname "$0")"
 . ../lib_backup.sh
 need jq restic rsync docker-registry skopeo
 needs_mirrors
-RANDOM=${SEED:-1} STACKS=${STACKS:-2} REGISTRY=$(address 100):5000
+SEEDS=${SEEDS:-1 9 17} REGISTRY=$(address 100):5000
 MOUNTS=(named read_only external shared per_replica cache anonymous host project project_read_only)
 IMAGES=(imported untagged built built_with_volume pulled pinned)
+MODES=(one opted_out replicas global stopped)
+declare -A MODE_OF SURVIVES
 unset {HTTP,HTTPS,ALL,NO}_PROXY {http,https,all,no}_proxy
 echo "{\"insecure-registries\": [\"$REGISTRY\"]}" >"$WORK/registries.json"
 DAEMON_OPTIONS+=(--registries "$WORK/registries.json")
@@ -26,7 +28,14 @@ host client env OTEL_TRACES_EXPORTER=none docker-registry serve registry.yml </d
 expect_within 30 host client curl -sf "http://$REGISTRY/v2/"
 expect_exit 0 shoal 1 image import image.tar base:1
 expect_exit 0 shoal 1 volume create shared
-inside() { shoal "$1" exec "$2_app.1" sh -c "$3" </dev/null; } # MANAGER STACK COMMAND
+inside() { shoal "$1" exec "$2" sh -c "$3" </dev/null; } # MANAGER TASK COMMAND
+tasks_of() { # STACK
+    case ${MODE_OF[$1]} in
+    replicas) echo "$1_app.1" "$1_app.2" ;;
+    global) echo "$1_app" ;;
+    *) echo "$1_app.1" ;;
+    esac
+}
 
 make_stack_image() { # STACK SOURCE: sets IMAGE to the service's key. The image has the file /image.
     echo "$1" | tee root/image >"projects/$1/image"
@@ -37,7 +46,7 @@ make_stack_image() { # STACK SOURCE: sets IMAGE to the service's key. The image 
     built*)
         IMAGE='build: .'
         printf 'FROM base:1\nCOPY image /\n' >"projects/$1/Dockerfile"
-        [ "$2" = built ] || { echo 'VOLUME /declared' >>"projects/$1/Dockerfile" && note "$1" declared '/declared|declared-'; }
+        [ "$2" = built ] || { echo 'VOLUME /declared' >>"projects/$1/Dockerfile" && [ "${MODE_OF[$1]}" = stopped ] || note "$1" declared '/declared|declared-'; }
         ;;
     *)
         expect_exit 0 host client skopeo --insecure-policy copy -q --dest-tls-verify=false --digestfile digest "tarball:$WORK/stack.tar" "docker://$REGISTRY/$1:1"
@@ -48,10 +57,14 @@ make_stack_image() { # STACK SOURCE: sets IMAGE to the service's key. The image 
 
 note() { echo "$2 $3" >>"$1.mounts"; } # STACK KIND PATTERN: the stack has /KIND, which a warning would name so
 
+fill() { expect_exit 0 shoal 1 container run --rm --volume "$3:/v" base:1 sh -c "echo $1 $2 >/v/$1"; } # STACK KIND VOLUME
+
 add_mount() { # STACK KIND: appends to SERVICE_VOLUMES and TOP_VOLUMES
     local source=$2 mode=rw top="$2: {}" name=$1_$2
+    [[ ${MODE_OF[$1]} != stopped || $2 =~ ^(named|read_only|external|shared|project_read_only)$ ]] || return 0
+    [ "${MODE_OF[$1]}.$2" != global.per_replica ] || return 0
     case $2 in
-    read_only) mode=ro && expect_exit 0 shoal 1 container run --rm --volume "$name:/v" base:1 sh -c "echo $1 $2 >/v/$1" ;;
+    read_only) mode=ro && fill "$1" "$2" "$name" ;;
     external) source=$name top="$name: {external: true}" && expect_exit 0 shoal 1 volume create "$name" ;;
     shared) top='shared: {external: true}' name=shared ;;
     per_replica) top="$2: {name: '$name-{{.Task.Slot}}'}" ;;
@@ -64,53 +77,78 @@ add_mount() { # STACK KIND: appends to SERVICE_VOLUMES and TOP_VOLUMES
         [ "$2" = project ] || { mode=ro && echo "$1 $2" >"projects/$1/$2/$1"; }
         ;;
     esac
+    [[ ${MODE_OF[$1]} != stopped || $2 = *read_only ]] || fill "$1" "$2" "$name"
     SERVICE_VOLUMES+="'${source:+$source:}/$2${source:+:$mode}', " TOP_VOLUMES+=${top:+$top, }
     note "$1" "$2" "$name"
 }
 
-make_stack() { # STACK
-    local source=${IMAGES[RANDOM % ${#IMAGES[@]}]} survives=$((RANDOM % 2)) kind
-    SERVICE_VOLUMES='' TOP_VOLUMES=''
+make_stack() { # SEED
+    RANDOM=$1
+    set -- "s$1"
+    local source=${IMAGES[RANDOM % ${#IMAGES[@]}]} survives=$((RANDOM % 2)) kind own='' scale=''
+    SERVICE_VOLUMES='' TOP_VOLUMES='' MODE_OF[$1]=${MODES[RANDOM % ${#MODES[@]}]} SURVIVES[$1]=$survives
+    case ${MODE_OF[$1]} in
+    opted_out) own='x-shoal: {survive: false},' survives=1 SURVIVES[$1]=1 ;;
+    replicas) scale='replicas: 2,' ;;
+    global) scale='mode: global,' ;;
+    stopped) scale='replicas: 0,' ;;
+    esac
     mkdir "projects/$1"
     : >"$1.mounts"
     make_stack_image "$1" "$source"
     for kind in "${MOUNTS[@]}"; do ((RANDOM % 3)) || add_mount "$1" "$kind"; done
-    say "-- $1: survive=$survives, image $source, mounts $(cut -d ' ' -f 1 "$1.mounts" | xargs)"
+    say "-- $1: survive=$survives, ${MODE_OF[$1]}, image $source, mounts $(cut -d ' ' -f 1 "$1.mounts" | xargs)"
     cat >"projects/$1/compose.yaml" <<END
 x-shoal: {$( ((survives)) && echo 'survive: true, ')backup: {repository: $WORK/repository, password-secret: password}}
 services:
-  app: {$IMAGE, command: [sleep, 1d], stop_signal: KILL, volumes: [$SERVICE_VOLUMES], deploy: {update_config: {monitor: 100ms}}}
+  app: {$IMAGE, command: [sleep, 1d], stop_signal: KILL, volumes: [$SERVICE_VOLUMES], $own
+        deploy: {$scale update_config: {monitor: 100ms}}}
 volumes: {$TOP_VOLUMES}
 secrets: {password: {file: $WORK/password}}
 END
     expect_exit 0 shoal 1 stack deploy -c "projects/$1/compose.yaml" "$1"
+}
+
+# Each task writes a file of its name, so replicas cannot change places.
+write_stack() { # STACK
+    local kind task
     expect_within 180 has_backup 1 "$1" # which pauses the task
-    while read -r kind _; do
-        [[ $kind = *read_only ]] || expect_exit 0 inside 1 "$1" "echo $1 $kind >/$kind/$1"
-    done <"$1.mounts"
+    [ "${MODE_OF[$1]}" != stopped ] || return 0
+    for task in $(tasks_of "$1"); do
+        while read -r kind _; do
+            [[ $kind = *read_only ]] || expect_exit 0 inside 1 "$task" "echo $1 $kind >/$kind/$task"
+        done <"$1.mounts"
+    done
 }
 
 check_stack() { # STACK
-    local kind pattern warnings
+    local kind pattern warnings task file
     expect_exit 0 shoal 2 stack restore --repository "$WORK/repository" --password-file password "$1"
     warnings=$ERR
-    expect_prints "$1" inside 2 "$1" 'cat /image'
-    while read -r kind pattern; do
-        if grep -qE "leave out [^ ]*($pattern)" <<<"$warnings"; then
-            say "$1: $kind is named as left out"
-        else
-            expect_prints "$1 $kind" inside 2 "$1" "cat /$kind/$1"
-        fi
-    done <"$1.mounts"
+    [ "${MODE_OF[$1]}" != stopped ] || expect_exit 0 shoal 2 service scale "$1_app=1"
+    for task in $(tasks_of "$1"); do
+        expect_prints "$1" inside 2 "$task" 'cat /image'
+        while read -r kind pattern; do
+            [[ $kind = *read_only || ${MODE_OF[$1]} = stopped ]] && file=$1 || file=$task
+            case $kind.${SURVIVES[$1]} in
+            cache.* | host.* | project*.0) grep -qE "leave out [^ ]*($pattern)" <<<"$warnings" || fail "$1: $kind is not named: $warnings" ;;
+            *)
+                ! grep -E "leave out [^ ]*($pattern)" <<<"$warnings" || fail "$1: $kind is left out"
+                expect_prints "$1 $kind" inside 2 "$task" "cat /$kind/$file"
+                ;;
+            esac
+        done <"$1.mounts"
+    done
 }
 
-for n in $(seq "$STACKS"); do make_stack "s$n"; done
-for n in $(seq "$STACKS"); do expect_exit 0 shoal 1 stack backup "s$n"; done
+for n in $SEEDS; do make_stack "$n"; done
+for n in $SEEDS; do write_stack "s$n"; done
+for n in $SEEDS; do expect_exit 0 shoal 1 stack backup "s$n"; done
 
 say "-- only the repository and its password are left; the owner makes the host's folders again"
 host_kill 1
 find projects folders -type f -delete
 rm -rf registry
 expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
-for n in $(seq "$STACKS"); do check_stack "s$n"; done
-say "$STACKS of $STACKS stacks are back"
+for n in $SEEDS; do check_stack "s$n"; done
+say "all ${#MODE_OF[@]} stacks are back"

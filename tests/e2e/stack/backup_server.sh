@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A server with a proxy that reads docker.sock, and a folder that two stacks share, comes back on one bare machine.
+# A server with a proxy that reads docker.sock, a folder that two stacks share, and a VPN comes back on one bare machine.
 # Its sites then answer through the proxy.
 # shellcheck disable=SC2016 # the containers expand
 set -eu
@@ -44,20 +44,42 @@ END
 deploy edge 'ports: ["80:80"], volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro", "./cgi-bin:/www/cgi-bin:ro"]'
 deploy fetcher 'volumes: ["../downloads:/www"]'
 deploy player 'volumes: ["../downloads/films:/www:ro"]'
+# A program behind another's network, with a secret and a volume that its image declares; and a long name.
+mkdir -p server/media/fetch
+printf '%s\n' 'FROM web:1' 'VOLUME /www' >server/media/fetch/Dockerfile
+echo token >server/media/key
+LONG=machine-learning-worker-for-recognizing-the-faces-in-photos
+cat >server/media/compose.yaml <<END
+x-shoal: {survive: true, backup: {repository: $WORK/repository, password-secret: password}}
+networks: {default: {name: proxy, external: true}}
+secrets: {password: {file: $WORK/password}, key: {file: key}}
+x-idle: &idle {restart: always, stop_signal: KILL, command: [httpd, -f, -h, /www]}
+services:
+  vpn: {<<: *idle, image: "web:1", command: [sleep, 1d], labels: {site: vpn}, deploy: {update_config: {monitor: 100ms}}}
+  fetch: {<<: *idle, build: fetch, network_mode: "service:vpn", secrets: [key]}
+  $LONG: {<<: *idle, build: fetch, labels: {site: faces}, x-shoal: {survive: false}, deploy: {update_config: {monitor: 100ms}}}
+END
+expect_exit 0 shoal 1 stack deploy -c server/media/compose.yaml media
+expect_exit 0 shoal 1 exec media_vpn.1.fetch sh -c 'echo queue >/www/list'
+faces=$(shoal 1 service ls | sed -n 's/.*\(media_machine[^ ]*\).*/\1/p')
+expect_exit 0 shoal 1 exec "$faces.1" sh -c 'echo anna >/www/list'
 visit() { host client curl -sS -m 10 "http://$(address "$1")/cgi-bin/go?$2"; } # HOST SITE/FILE
 expect_exit 0 shoal 1 exec fetcher_app.1 sh -c 'echo new >/www/films/new'
 expect_match_within 60 '^new$' visit 1 player/new
-for stack in edge fetcher player; do expect_exit 0 shoal 1 stack backup $stack; done
+for stack in edge fetcher player media; do expect_exit 0 shoal 1 stack backup $stack; done
 
 say "-- only the repository and its password are left"
 for i in 1 2; do host_unplug $i; done
 rm -r server
 expect_exit 0 shoal 3 init --advertise-addr "$(address 3)"
-for stack in edge fetcher player; do
+for stack in edge fetcher player media; do
     expect_exit 0 shoal 3 stack restore --repository "$WORK/repository" --password-file password $stack
 done
 expect_match_within 60 '^old$' visit 3 fetcher/films/old
 expect_match_within 60 '^new$' visit 3 player/new
+expect_match_within 60 '^queue$' visit 3 vpn/list
+expect_match_within 60 '^anna$' visit 3 faces/list
+expect_prints token shoal 3 exec media_vpn.1.fetch cat /run/secrets/key
 
 say "-- the two stacks still share their folder"
 expect_exit 0 shoal 3 exec fetcher_app.1 sh -c 'echo later >/www/films/later'

@@ -23,7 +23,7 @@ void copying_reported(struct plan *p, const struct id *volume, const struct copy
     const bool is_news = is_recorded ? !fields_equal(&copy_pace_type, &seen->copying.pace, &r->pace)
                                      : r->pace.rate != 0 && copying_pace(seen, p->now.wall) == NULL;
     /* Of the work that a node queues, only a first copy has a time limit. */
-    const bool awaits_turn = r->is_queued && r->command.action == COPY_MIRROR &&
+    const bool awaits_turn = r->is_queued && r->command.backup == NULL &&
                              p->now.wall - QUEUED_NS >= seen->copying.advanced_at;
     struct volume *v = is_news || awaits_turn ? plan_edit_volume(p, volume) : NULL;
 

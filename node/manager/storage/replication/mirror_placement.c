@@ -32,6 +32,7 @@
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/protection/protection.h"
+#include "node/manager/storage/replication/fill_turns.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/shared/store/survey.h"
 
@@ -177,6 +178,8 @@ static void place(struct plan *p, struct volume *v, struct id node, enum spare_c
 void mirror_place_group(struct plan *p, const struct group *g, struct id node,
                         enum spare_cause cause)
 {
+    if (cause == SPARE_FOR_FITNESS && !fill_has_turn(p, g, &node))
+        return;
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *seen = plan_get_volume(p, &g->volumes[i]);
         struct volume *v;
@@ -357,7 +360,8 @@ static void replace_relayed(struct plan *p, struct volume *v)
     struct id *tried;
 
     if (next.node == NULL || next.rating.is_relayed ||
-        v->mirror->relayed_nodes.count == MIRROR_RELAYED_MAX)
+        v->mirror->relayed_nodes.count == MIRROR_RELAYED_MAX ||
+        !fill_has_turn(p, &g, &next.node->id))
         return;
     if ((tried = LIST_ADD(&v->mirror->relayed_nodes)) == NULL) {
         p->err = -ENOMEM;
@@ -421,6 +425,14 @@ static void follow_spare(struct plan *p, struct volume *v)
         replace_refused_spare(p, v);
 }
 
+static void place_for_move(struct plan *p, struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+
+    if (fill_has_turn(p, &g, &v->move->copy.node_id))
+        place(p, v, v->move->copy.node_id, SPARE_FOR_MOVE);
+}
+
 void mirror_follow_fitness(struct plan *p, struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
@@ -439,7 +451,7 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
      * target. No other placement may interfere during a move. */
     if (volume_swaps(v) && v->move->copy.epoch == v->epoch && mirror_may_be_replaced(p, v) &&
         !mirror_has_more_past(m))
-        place(p, v, v->move->copy.node_id, SPARE_FOR_MOVE);
+        place_for_move(p, v);
     if (mirror_has_spare(m)) {
         follow_spare(p, v);
     } else if (v->move != NULL || !mirror_may_be_replaced(p, v) || mirror_has_more_past(m)) {

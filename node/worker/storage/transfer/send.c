@@ -9,6 +9,7 @@
 #include "base/sys/clock.h"
 #include "node/worker/storage/copier_impl.h"
 #include "node/worker/storage/freeze.h"
+#include "node/worker/storage/queue.h"
 #include "node/worker/storage/set.h"
 #include "node/worker/storage/staging.h"
 #include "node/worker/storage/transfer/rsync.h"
@@ -265,6 +266,21 @@ static int send_live(struct sender *s)
     return rc;
 }
 
+/* The first copy to another node waits for its turn. The tasks run meanwhile. */
+static int send_live_in_turn(struct sender *s)
+{
+    struct queue_turn turn = { .kind = QUEUE_FIRST_COPY, .since = clock_mono() };
+    int rc;
+
+    if (is_local(s) || s->c->baseline.time != 0)
+        return send_live(s);
+    if ((rc = queue_await(&s->c->job, &turn)) < 0)
+        return rc;
+    rc = send_live(s);
+    queue_leave(&turn);
+    return rc;
+}
+
 static int send_last(void *sender)
 {
     return send_round(sender, CHANGES_ONLY);
@@ -308,7 +324,7 @@ int run_send(struct background_job *bg)
     int rc = command->action == COPY_SEND_LIVE ? copy_refuse_standalone(c) : 0;
 
     if (rc == 0 && command->action != COPY_SEND_LAST)
-        rc = send_live(&s);
+        rc = send_live_in_turn(&s);
     /* This volume may have waited for a larger volume of its set. Send what has changed
      * meanwhile, or those changes would lengthen the freeze. */
     if (rc == 0 && copy_is_in_set(c) && (rc = set_meet(c)) == 0)

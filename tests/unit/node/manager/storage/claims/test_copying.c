@@ -127,6 +127,10 @@ TEST(test_a_first_copy_that_waits_for_its_turn_does_not_stand_still)
     copying_reported(&p, &id, &r);
     assert_int_equal(plan_get_volume(&p, &id)->copying.advanced_at, p.now.wall);
     assert_null(copying_pace(plan_get_volume(&p, &id), p.now.wall));
+    r.command.action = COPY_SEND_LIVE;
+    p.now.wall += 10 * SECOND;
+    copying_reported(&p, &id, &r);
+    assert_int_equal(plan_get_volume(&p, &id)->copying.advanced_at, p.now.wall);
     plan_deinit(&p);
     world_deinit(&l.w);
 }

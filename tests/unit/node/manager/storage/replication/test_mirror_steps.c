@@ -337,6 +337,15 @@ TEST(test_an_unfit_mirror_is_replaced_and_kept_if_it_may_be_whole)
 #define NO_MIRROR ALONE "v1.set.mirror= "
         { "a first mirror", NO_MIRROR, "h2" },
         { "joins that of its group", GROUPED "v2.set.mirror.node_id=h3" NO_MIRROR, "h3" },
+#define FILL(v)  " " #v "=v1 " #v ".name=" #v " " #v ".set.is_in_sync= " #v ".of_mirror.is_whole= "
+#define TWO_FILL FILL(v2) FILL(v3)
+        { "beside two fills", TWO_FILL FAILS, "h3, keeps one" },
+        { "it waits for three", TWO_FILL FILL(v4) FAILS, "h2, unfit" },
+        { "and so does a move", TWO_FILL FILL(v4) MOVE "v1.move.copy.node_id=h3 .epoch=1", "h2" },
+        { "not for one that fails", TWO_FILL FILL(v4) "v4.of_mirror.error=a" FAILS,
+          "h3, keeps one" },
+        { "or is cut off", TWO_FILL FILL(v4) "v4.of_mirror.is_connected=" FAILS, "h3, keeps one" },
+        { "nor while writes wait", TWO_FILL FILL(v4) FAILS BLOCKED, "h3, keeps one" },
 #define RELAYED " v1.is_relayed .relayed_since=-1h h3.disk_room=10000000000 "
         { "relayed", RELAYED, "h3, keeps one" },
         { "beside a plain volume", RELAYED GROUPED "v2.mirror=", "h3, keeps one" },

@@ -80,6 +80,8 @@ static void visit_job(const struct visit *at, struct backup_job *job)
         [BACKUP_TRYING] = COPY_FETCH,
     };
 
+    if (job->step == BACKUP_SAVING && !str_is_empty(job->obstacle))
+        return; /* it waits for a growth */
     visit_installation(
         at, &job->node_id, &job->installation,
         (struct copy_command){ .copy_id = job->id,

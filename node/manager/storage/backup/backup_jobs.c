@@ -1,7 +1,7 @@
 /* Runs the backup job of a volume, and begins the backups that the volume's schedule asks for.
  * backup_requests.c checks users' requests, and trial.c runs the jobs that test a backup.
  *
- *     backup    saving -> ended
+ *     backup    saving -> ended; it pauses and begins again if a volume is unmounted to grow
  *     listing   listing -> ended
  *     restore   fetching -> stopping -> installing -> handed over, in a new epoch
  *                                           `-> cancelled, once the node has undone it
@@ -62,9 +62,13 @@
 #define PART_LEN                 56
 #define LISTED_ID_LEN            32
 
-/* Two steps that are never stored. The first undoes the installing of a whole set. */
-#define BACKUP_RETURNING (BACKUP_TRYING + 1)
-#define BACKUP_ENDED     (BACKUP_TRYING + 2)
+/* Steps that are never stored. */
+#define BACKUP_PAUSING   (BACKUP_TRYING + 1)
+#define BACKUP_RESUMING  (BACKUP_TRYING + 2)
+#define BACKUP_RETURNING (BACKUP_TRYING + 3) /* undoes the installing of a whole set */
+#define BACKUP_ENDED     (BACKUP_TRYING + 4)
+
+#define AWAITS_GROWTH "waiting for a volume that is unmounted while it grows"
 
 wall_ns backup_next_time(const char *schedule, wall_ns now)
 {
@@ -294,6 +298,30 @@ struct group group_by_backups(struct plan *p, const struct volume *v)
     return g;
 }
 
+static bool is_unmounted_to_grow(const struct volume *v)
+{
+    return volume_is_unmounted(v) && volume_is_doing(v, ACTIVITY_GROWTH) &&
+           str_is_empty(v->mirror->failure) && str_is_empty(v->mirror->of_holder.error);
+}
+
+static bool meets_growth(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++)
+        if (is_unmounted_to_grow(plan_get_volume(p, &g->volumes[i])))
+            return true;
+    return false;
+}
+
+/* A saving job with an obstacle has no command, so its node drops what it has done. */
+static void set_obstacle(struct plan *p, struct backup_job *job, const char *text)
+{
+    copy_set_error(p, &job->obstacle, text);
+    copy_set_error(p, &job->complaint, text);
+    str_clear(&job->error);
+    job->is_done = false;
+    job->taken_at = 0;
+}
+
 int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_backups(p, v);
@@ -327,13 +355,9 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
     }
     /* After an error some volumes have no job. The incomplete set then fails in check_set(). */
     backup_join(p, &g);
+    for (size_t i = 0; rc == 0 && meets_growth(p, &g) && (each = group_edit(p, &g, i)) != NULL; i++)
+        set_obstacle(p, each->backup.job, AWAITS_GROWTH);
     return rc;
-}
-
-static bool is_unmounted_to_grow(const struct volume *v)
-{
-    return volume_is_unmounted(v) && volume_is_doing(v, ACTIVITY_GROWTH) &&
-           str_is_empty(v->mirror->failure) && str_is_empty(v->mirror->of_holder.error);
 }
 
 int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why)
@@ -349,6 +373,13 @@ int backup_check_source(const struct plan *p, const struct volume *v, struct err
     return check_copies(plan_get_node(p, &v->node_id), why) < 0
                ? errmsg_prefix(why, ERR_CONFLICT, "its holder")
                : 0;
+}
+
+int backup_check_own_source(const struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    return v->state == VOLUME_BOUND && is_unmounted_to_grow(v)
+               ? check_copies(plan_get_node(p, &v->node_id), why)
+               : backup_check_source(p, v, why);
 }
 
 /* Records the result of a backup and schedules the next. The next time counts from now, so a backup
@@ -371,9 +402,6 @@ static void end(struct plan *p, struct volume *v, const char *error)
         copy_set_error(p, &b->error, error);
     else if (b->job->step == BACKUP_SAVING)
         note_attempt(p, b, error);
-    /* The schedule waits for the end of the growth. */
-    if (b->job->step == BACKUP_SAVING && is_unmounted_to_grow(v) && !str_is_empty(error))
-        b->next_at = MIN(b->next_at, p->now.wall);
     if (b->drop_at != 0)
         b->drop_at = p->now.wall + RESULT_KEPT_NS;
     /* The error of a failed restore is stored only in `last_job_error`, which this job is about to
@@ -551,10 +579,55 @@ static int decide_replacing(const struct backup_job *job, const struct node *n, 
     return BACKUP_RETURNING;
 }
 
+bool backup_awaits_hook_task(struct plan *p, const struct volume *v, const char *hook)
+{
+    const struct group g = str_is_empty(hook) ? (struct group){ 0 } : group_by_tasks(p, v);
+    bool is_starting = false;
+    struct store_iter it;
+
+    for (size_t i = 0; i < g.service_count; i++) {
+        if (!protection_may_run(v, LABEL_BACKUP_HOOK, hook,
+                                &store_service(p->store, &g.services[i])->spec))
+            continue;
+        STORE_EACH_OF_SERVICE (&it, p->store, &g.services[i], t) {
+            if (task_is_live(t) && t->status.state == TASK_RUNNING)
+                return false;
+            is_starting |= task_is_live(t) && p->now.wall < t->status.timestamp + GIVE_WAY_NS;
+        }
+    }
+    if (is_starting)
+        plan_wake_at(p, p->now.wall + (int64_t)NS_PER_S);
+    return is_starting;
+}
+
+/* Returns the step that a growth asks of a saving job's whole set, or STAY. The leader begins a stack's backup
+ * again instead, because its parts wait for each other. */
+static int decide_growth(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_set(p, v, &v->backup.job->set);
+    bool must_wait = meets_growth(p, &g);
+    size_t paused = 0, saved = 0;
+
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *each = plan_get_volume(p, &g.volumes[i]);
+        const struct backup_job *job = each->backup.job;
+        const bool is_paused = !str_is_empty(job->obstacle);
+
+        must_wait |= is_paused && backup_awaits_hook_task(p, each, job->command.settings.hook);
+        paused += is_paused;
+        saved += job->is_done && job->taken_at != 0;
+    }
+    if (must_wait)
+        return paused < g.count && saved < g.count ? BACKUP_PAUSING : STAY;
+    return paused > 0 ? BACKUP_RESUMING : STAY;
+}
+
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
+    const bool is_own_backup = job->step == BACKUP_SAVING && !backup_is_part(&job->command);
+    const int for_growth = is_own_backup ? decide_growth(p, v) : STAY;
 
     if (job->step == BACKUP_INSTALLING && !job->is_done &&
         copies_may_give_up_install(p, v, &job->node_id))
@@ -563,9 +636,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return decide_replacing(job, n, why);
     /* A job that is done ends here with its own result, unless it is a restore in place. Such a
      * restore has further steps, and an error in one of its jobs fails the whole set. */
-    if (job->is_done && !volume_is_restored(v))
+    if (job->is_done && !volume_is_restored(v) && for_growth == STAY)
         return BACKUP_ENDED;
-    if (job->is_done && !str_is_empty(job->error))
+    if (job->is_done && !str_is_empty(job->error) && for_growth == STAY)
         return errmsg_set(why, ERR_CONFLICT, "%s", job->error);
     /* Wait even for a node that is down: only that node knows whether it has replaced the data. */
     if (job->step == BACKUP_INSTALLING && n != NULL)
@@ -598,6 +671,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         (check_copies(plan_get_node(p, &v->node_id), why) < 0 ||
          (!volume_has_tasks(p, v) && !awaits_growth(v) && !marks_hold_installation(p, v))))
         return BACKUP_INSTALLING;
+    if (is_own_backup)
+        return backup_check_own_source(p, v, why) < 0 ? ERR_CONFLICT : for_growth;
     return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }
 
@@ -638,6 +713,8 @@ static void enter(struct plan *p, struct volume *v, int step)
 {
     if (step == BACKUP_ENDED) {
         finish(p, v);
+    } else if (step == BACKUP_PAUSING || step == BACKUP_RESUMING) {
+        set_obstacle(p, v->backup.job, step == BACKUP_PAUSING ? AWAITS_GROWTH : "");
     } else if (step == BACKUP_RETURNING) {
         v->backup.job->installation.is_cancelled = true;
         v->backup.job->installation.needed_size = 0;
@@ -684,16 +761,6 @@ static bool is_set_busy(struct plan *p, const struct volume *v)
     return false;
 }
 
-static bool must_give_way(struct plan *p, const struct volume *v)
-{
-    const struct group g = group_by_backups(p, v);
-
-    for (size_t i = 0; i < g.count; i++)
-        if (is_unmounted_to_grow(plan_get_volume(p, &g.volumes[i])))
-            return true;
-    return !volume_may_begin(p->store, v, ACTIVITY_BACKUP);
-}
-
 /* Begins a scheduled backup, or records why it cannot begin, so that users see the missed
  * backup. */
 static void begin_due(struct plan *p, const struct volume *seen)
@@ -711,7 +778,7 @@ static void begin_due(struct plan *p, const struct volume *seen)
                    "its earlier data was %s, so scheduled backups are suspended; restore that "
                    "data, or back up the new data with `shoal volume backup %s`",
                    v->backup.was_missing ? "missing" : "abandoned", v->name);
-    else if (backup_check_source(p, v, &why) == 0)
+    else if (backup_check_own_source(p, v, &why) == 0)
         rc = backup_begin_saving(p, v, &why);
     if (rc < 0)
         note_attempt(p, &v->backup, why.text);
@@ -738,17 +805,14 @@ static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
 
 bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
-    bool gives_way;
-
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
-    gives_way = v->backup.next_at != 0 && (v->backup.next_at <= p->now.wall
-                                               ? must_give_way(p, v)
-                                               : !volume_may_begin(p->store, v, ACTIVITY_BACKUP));
-    /* Begin the scheduled backup when it is due. A backup would fail during a move, a rewind or a
-     * growth of the volume, so wait up to GIVE_WAY_NS for that activity to end. */
+    /* Begin the scheduled backup when it is due. A backup would fail during a move or a rewind of
+     * the volume, so wait up to GIVE_WAY_NS for that activity to end. */
     if (v->backup.job == NULL && v->backup.next_at != 0 &&
-        plan_is_due(p, v->backup.next_at + (gives_way ? GIVE_WAY_NS : 0)) && !is_set_busy(p, v))
+        plan_is_due(p, v->backup.next_at +
+                           (volume_may_begin(p->store, v, ACTIVITY_BACKUP) ? 0 : GIVE_WAY_NS)) &&
+        !is_set_busy(p, v))
         begin_due(p, v);
     return false;
 }

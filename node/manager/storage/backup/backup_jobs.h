@@ -31,4 +31,10 @@ NODISCARD int backup_request_restore(struct plan *p, const char *name, const str
 NODISCARD int backup_request_copy(struct plan *p, const char *name, const struct node *on,
                                   const struct backup_request *r, struct errmsg *why);
 
+/* As backup_check_source(), but accepts a volume that is unmounted to grow, for which its own backups wait. */
+NODISCARD int backup_check_own_source(const struct plan *p, const struct volume *v,
+                                      struct errmsg *why);
+/* Whether a hook should wait for a task that is starting, as after a growth. */
+bool backup_awaits_hook_task(struct plan *p, const struct volume *v, const char *hook);
+
 #endif /* NODE_MANAGER_STORAGE_BACKUP_BACKUP_JOBS_H */

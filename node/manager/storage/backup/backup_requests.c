@@ -204,7 +204,7 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
     if (v->backup.job != NULL && v->backup.job->command.is_companion && !volume_is_restored(v))
         backup_drop_job(v);
     if (volume_check_begin(p->store, v, ACTIVITY_BACKUP, why) < 0 ||
-        backup_check_source(p, v, why) < 0)
+        backup_check_own_source(p, v, why) < 0)
         return ERR_CONFLICT;
     if (r->settings != NULL)
         backup_configure(p, v, r->settings);

@@ -85,7 +85,7 @@ static struct group volumes_of_stack(struct plan *p, const char *stack)
     return g;
 }
 
-static int check_volume(const struct plan *p, const struct stack *st, const struct volume *v,
+static int check_volume(struct plan *p, const struct stack *st, const struct volume *v,
                         struct errmsg *why)
 {
     const struct backup_settings *own = v->backup.settings;
@@ -113,6 +113,8 @@ static int check_volume(const struct plan *p, const struct stack *st, const stru
     if (volume_check_begin(p->store, v, ACTIVITY_BACKUP, why) < 0 ||
         backup_check_source(p, v, why) < 0)
         return ERR_UNAVAILABLE;
+    if (backup_awaits_hook_task(p, v, own->hook))
+        return errmsg_set(why, ERR_UNAVAILABLE, "the task that runs its hook is starting");
     return part_check_node(plan_get_node(p, &v->node_id), why);
 }
 

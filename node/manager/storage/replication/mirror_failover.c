@@ -535,7 +535,7 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
     const bool is_before_refusal = m->fsck.outcome == FSCK_FAILED && !str_is_empty(m->failure) &&
                                    s->fsck.number < m->fsck.number;
 
-    if (m->growth >= GROWTH_RESIZING && s->has_grown) {
+    if (m->growth >= GROWTH_RESIZING && s->has_grown && s->is_mounted) {
         m->growth = GROWTH_NONE;
         str_clear(&m->failure);
     } else if (m->growth == GROWTH_RESIZING && s->cannot_grow_mounted) {

@@ -185,7 +185,7 @@ NODISCARD int backup_begin_saving(struct plan *p, const struct volume *v, struct
 /* Makes one set of the jobs that the volumes have. */
 void backup_join(struct plan *p, const struct group *g);
 void backup_drop_job(struct volume *v); /* without a result */
-/* An error of the next function, and of a job. A backup that nobody waits for, or a stack's, then begins again. */
+/* An error of the next function, and of a job. A stack's backup then begins again. */
 #define BACKUP_MET_GROWTH "it is unmounted while it grows; try again in a moment"
 NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why);
 /* Begins a backup that is due, or ends a claim that was made only for a job. True: the claim is removed. */

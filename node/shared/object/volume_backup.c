@@ -70,6 +70,7 @@ static const struct {
     { "another key than --host-key", "the server of its repository has another key" },
     { "does not match --host-key", "the server of its repository has another key" },
     { "has refused the request", "the server of its repository has refused the request" },
+    { "of an unknown authority", "its repository has a certificate of an unknown authority" },
     { "is locked by another restic", "its repository is locked" },
     { "no space left", "no space left" },
     { "restic is not installed", "restic is not installed" },

@@ -7,6 +7,8 @@
 #define KEY_ID        "aws_access_key_id"
 #define SECRET_KEY    "aws_secret_access_key"
 #define SESSION_TOKEN "aws_session_token"
+#define PEM_BEGIN     "-----BEGIN CERTIFICATE-----"
+#define PEM_END       "-----END CERTIFICATE-----"
 #define UTF8_BOM      "\xef\xbb\xbf"
 
 static bool is_among(uint8_t byte, const char *bytes)
@@ -138,5 +140,30 @@ int s3_credentials_write(const struct s3_credentials *c, struct buf *out)
     put_setting(out, SECRET_KEY, c->secret_key);
     if (c->session_token.len > 0)
         put_setting(out, SESSION_TOKEN, c->session_token);
+    return buf_error(out);
+}
+
+int s3_credentials_write_authorities(struct slice file, struct buf *out)
+{
+    struct slice rest = skip(file, begins_with(file, UTF8_BOM) ? strlen(UTF8_BOM) : 0);
+    size_t whole_len = out->len;
+    bool is_inside = false;
+
+    while (rest.len > 0) {
+        const struct slice whole = before(rest, "\n"), line = trim(whole);
+
+        rest = skip(rest, whole.len + 1);
+        if (is(line, PEM_BEGIN)) {
+            out->len = whole_len;
+            is_inside = true;
+        }
+        if (is_inside && line.len > 0 && is_literal(line))
+            buf_putf(out, "%.*s\n", (int)line.len, (const char *)line.ptr);
+        if (is_inside && is(line, PEM_END)) {
+            whole_len = out->len;
+            is_inside = false;
+        }
+    }
+    out->len = whole_len;
     return buf_error(out);
 }

@@ -23,4 +23,8 @@ NODISCARD int s3_credentials_parse(const char *name, struct slice file, struct s
 /* Appends the file for restic. `c` comes from s3_credentials_parse(). Fails as buf_reserve(). */
 NODISCARD int s3_credentials_write(const struct s3_credentials *c, struct buf *out);
 
+/* Appends the certificates that the file has in PEM form, if any, and nothing else of it. They are the
+ * authorities for the storage's own certificate. Fails as buf_reserve(). */
+NODISCARD int s3_credentials_write_authorities(struct slice file, struct buf *out);
+
 #endif /* NODE_SHARED_OBJECT_TEXT_S3_CREDENTIALS_H */

@@ -18,6 +18,7 @@
 #include "base/sys/process.h"
 #include "base/text/encoding.h"
 #include "base/text/parse.h"
+#include "base/time/timer_scale.h"
 #include "node/shared/object/text/s3_credentials.h"
 #include "node/shared/object/volume_copy.h"
 #include "node/worker/storage/data_dir.h"
@@ -33,6 +34,12 @@
 #define LISTING_LEN_MAX (64 * MIB)
 #define RESUME_ROOM     (8 * MIB)
 #define TELL_NS         (5 * NS_PER_S) /* each complaint costs the managers a log entry */
+
+/* restic renews its lock every 5 minutes, under a new name, and may take as long to find that it cannot. */
+#define LOCK_RENEWAL_NS  (300 * NS_PER_S)
+#define LOCK_IS_DEAD_NS  timer_scaled(2 * LOCK_RENEWAL_NS + 60 * NS_PER_S)
+#define LOCK_CHECK_NS    timer_scaled(15 * NS_PER_S)
+#define LOCK_WAIT_NS_MAX (3600 * NS_PER_S)
 
 /* ssh refuses a key that others may read, or whose last line is not ended. */
 static int memory_file(const char *prefix, struct slice bytes)
@@ -74,13 +81,28 @@ static int s3_file(const char *name, struct slice secret, struct errmsg *why)
     return rc;
 }
 
-static int credentials_file(const struct restic *r, const char *name, struct slice secret)
+static int open_authorities(struct restic *r, struct slice secret)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, secret.len + KIB);
+    rc = s3_credentials_write_authorities(secret, &text);
+    if (rc == 0 && text.len > 0)
+        rc = r->authorities_fd = memory_file("", buf_slice(&text));
+    buf_wipe(&text);
+    return rc;
+}
+
+static int credentials_file(struct restic *r, const char *name, struct slice secret)
 {
     struct buf text;
     int rc;
 
     buf_init(&text, 2 * secret.len + 1);
     rc = text_decode_key(secret, &text);
+    if (rc >= 0 && r->kind == REPOSITORY_S3)
+        rc = open_authorities(r, buf_slice(&text));
     if (rc >= 0)
         rc = r->kind == REPOSITORY_S3 ? s3_file(name, buf_slice(&text), &r->job->errmsg)
                                       : memory_file("", buf_slice(&text));
@@ -166,6 +188,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
                           .password_fd = -1,
                           .former_password_fd = -1,
                           .credentials_fd = -1,
+                          .authorities_fd = -1,
                           .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
     rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
     if (rc < 0)
@@ -187,7 +210,8 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
 
 void restic_close(struct restic *r)
 {
-    const int fds[] = { r->password_fd, r->former_password_fd, r->credentials_fd, r->host_key_fd };
+    const int fds[] = { r->password_fd, r->former_password_fd, r->credentials_fd, r->host_key_fd,
+                        r->authorities_fd };
 
     for (size_t i = 0; i < ARRAY_LEN(fds); i++)
         fd_close(fds[i]);
@@ -257,6 +281,7 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
                  int errors_fd, pid_t *out)
 {
     struct path password = path_of_fd(r->password_fd), ssh = ssh_option(r, errors_fd);
+    struct path authorities = path_of("--cacert=%s", path_of_fd(r->authorities_fd).text);
     struct path temporary = path_of("TMPDIR=%s", r->dir);
     struct path s3 = path_of("AWS_SHARED_CREDENTIALS_FILE=%s", path_of_fd(r->credentials_fd).text);
     const char *variables[PROCESS_VARIABLES_MAX + 1] = { temporary.text };
@@ -273,6 +298,8 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
         variables[1] = s3.text;
         add_proxies(variables, 2);
     }
+    if (r->authorities_fd >= 0)
+        argv[n++] = authorities.text;
     if (r->kind == REPOSITORY_SFTP) {
         argv[n++] = "--option";
         argv[n++] = ssh.text;
@@ -306,6 +333,7 @@ struct run {
     const struct disk_limit *min_free; /* only of a restore */
     bool is_look;                      /* the first at the repository, which has a time limit */
     bool deletes;                      /* it is stopped if the storage refuses that */
+    bool was_killed;                   /* by a signal, so that its lock may remain */
     bool was_stopped;                  /* by has_said_enough() */
     enum restic_cause cause;           /* of its failure */
     int errors_fd;
@@ -342,6 +370,8 @@ static bool has_said_enough(const struct run *run, mono_ns elapsed)
 {
     return (run->is_look && restic_output_is_hopeless(&run->errors, elapsed)) ||
            (run->deletes && run->errors.cannot_delete) ||
+           /* Another machine will take its lock for dead. */
+           (run->deletes && run->errors.cannot_lock && elapsed >= LOCK_RENEWAL_NS) ||
            (strcmp(run->args[0], "check") == 0 && run->errors.damage.is_index_wrong);
 }
 
@@ -412,6 +442,12 @@ static int explain(struct run *run, int status)
             f, ERR_UNAUTHENTICATED,
             "the server of repository %.400s has a key that does not match --host-key", repository);
     case RESTIC_REFUSED:
+        if (strstr(words, "signed by unknown authority") != NULL)
+            return errmsg_set(
+                f, ERR_FORBIDDEN,
+                "repository %.150s%s has a certificate of an unknown authority; append "
+                "that authority's certificate to the file of credentials: %s",
+                repository, proxy, words);
         return errmsg_set(
             f, ERR_FORBIDDEN,
             "repository %.150s%s has refused the request; check its address and credentials: %s",
@@ -479,6 +515,7 @@ static int perform_once(struct run *run, struct buf *output)
         rc = err_errno();
     if (rc >= 0)
         rc = run_in_turn(run, output_fd, &status);
+    run->was_killed = rc == 0 && !run->was_stopped && WIFSIGNALED(status);
     if (rc == 0 && status == 0 && output != NULL)
         rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
     if (rc == 0 && !run->was_stopped)
@@ -495,7 +532,7 @@ static int perform_once(struct run *run, struct buf *output)
     return rc;
 }
 
-static int perform(struct run *run, struct buf *output)
+static int perform_with_either_password(struct run *run, struct buf *output)
 {
     const struct run fresh = *run;
     struct restic former = *run->restic; /* borrows */
@@ -509,6 +546,81 @@ static int perform(struct run *run, struct buf *output)
     run->restic = &former;
     rc = perform_once(run, output);
     run->restic = fresh.restic;
+    return rc;
+}
+
+/* Runs a command about locks, and keeps the job's error message. */
+static int tend_locks(const struct restic *r, const char *const *args, struct buf *output)
+{
+    const struct errmsg cause = r->job->errmsg;
+    const int rc = perform_with_either_password(
+        &(struct run){ .restic = r, .args = args, .deletes = true }, output);
+
+    r->job->errmsg = cause;
+    return rc;
+}
+#define TEND_LOCKS(r, output, ...) tend_locks(r, (const char *const[]){ __VA_ARGS__, NULL }, output)
+
+struct lock_watch {
+    struct buf names; /* of the locks, as last listed */
+    mono_ns since;    /* they have been the same */
+};
+
+/* Pauses, and then removes the locks that are dead. Fails if there is no use in waiting. */
+static int await_lock(struct run *run, struct lock_watch *w)
+{
+    const struct restic *r = run->restic;
+    const mono_ns until = uv_hrtime() + LOCK_CHECK_NS;
+    struct buf names;
+    int rc;
+
+    tell(run, "another restic has locked the repository");
+    while (uv_hrtime() < until && !r->job->is_cancelled)
+        uv_sleep(CANCEL_CHECK_MS);
+    buf_init(&names, LISTING_LEN_MAX);
+    rc = TEND_LOCKS(r, &names, "list", "locks", "--no-lock");
+    if (rc == 0 && names.len > 0 && slice_equal(buf_slice(&names), buf_slice(&w->names)) &&
+        uv_hrtime() - w->since >= LOCK_IS_DEAD_NS)
+        rc = TEND_LOCKS(r, NULL, "unlock", "--remove-all");
+    else if (rc == 0)
+        rc = TEND_LOCKS(r, NULL, "unlock");
+    if (!slice_equal(buf_slice(&names), buf_slice(&w->names)))
+        w->since = uv_hrtime();
+    buf_deinit(&w->names);
+    w->names = names;
+    return rc;
+}
+
+/* These commands share the repository, so only a lock for deleting stops them. The second begins a repair. */
+static bool waits_for_locks(const struct run *run)
+{
+    return !run->is_look &&
+           (strcmp(run->args[0], "backup") == 0 || strcmp(run->args[0], "cat") == 0);
+}
+
+/* restic itself removes a dead lock at once only on the machine that has made it, and elsewhere after 30 minutes. */
+static int perform(struct run *run, struct buf *output)
+{
+    const struct run fresh = *run;
+    const struct restic *r = run->restic;
+    const mono_ns deadline = uv_hrtime() + LOCK_WAIT_NS_MAX;
+    struct lock_watch watch = { .since = uv_hrtime() };
+    int rc = perform_with_either_password(run, output);
+
+    buf_init(&watch.names, LISTING_LEN_MAX);
+    while (run->cause == RESTIC_LOCKED && waits_for_locks(run) && uv_hrtime() < deadline) {
+        const int waited = await_lock(run, &watch);
+
+        tell(run, "");
+        if (waited < 0)
+            break;
+        r->job->errmsg.text[0] = '\0';
+        *run = fresh;
+        rc = perform_with_either_password(run, output);
+    }
+    buf_deinit(&watch.names);
+    if (run->was_killed && !r->job->is_cancelled)
+        IGNORE(TEND_LOCKS(r, NULL, "unlock"));
     return rc;
 }
 

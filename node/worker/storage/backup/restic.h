@@ -23,6 +23,7 @@ struct restic {
     struct slice host; /* as the queue counts its connections */
     mono_ns since;     /* the queue prefers the older job */
     int password_fd, credentials_fd, host_key_fd;
+    int authorities_fd; /* the certificates in the credentials for S3, or -1 */
     /* Before 0.16, restic got a password in UTF-16 with one more byte, and so read another one.
      * This file has that form, which is tried second. -1 for other passwords. */
     int former_password_fd;

@@ -18,6 +18,7 @@ static const struct {
     { "wrong password", "", RESTIC_WRONG_PASSWORD },
     { "Host key verification failed", "", RESTIC_WRONG_HOST_KEY },
     { "no space left", "", RESTIC_NO_SPACE },
+    { "SSH_FX_FAILURE", "Write", RESTIC_NO_SPACE }, /* restic 0.14 does not ask the server why */
     { "repository is already locked", "", RESTIC_LOCKED },
     { "unsupported repository version", "", RESTIC_TOO_OLD },
     { "Access Key Id", "", RESTIC_REFUSED },
@@ -157,6 +158,8 @@ static void end_line(struct restic_output *o)
         line = str_or(json_string_value(json_object_get(object, "message")), line);
     retry = strstr(line, " returned error, retrying after ");
     note_damage(&o->damage, line);
+    if (HAS_ANY(line, "Save(<lock/", "unable to refresh lock"))
+        o->cannot_lock = !has(line, " operation successful after ");
     if (is_refused_deletion(line)) {
         o->cannot_delete = true;
     } else if (retry != NULL && (retry = strstr(retry, ": ")) != NULL) {

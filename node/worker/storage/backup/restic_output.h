@@ -60,6 +60,7 @@ struct restic_output {
     mono_ns retried_at;
     enum restic_cause cause, retry_cause;
     bool cannot_delete; /* the storage has refused that */
+    bool cannot_lock;   /* the last attempt to write its lock has failed */
     struct restic_damage damage;
     char line[2048]; /* that has not ended yet */
     size_t line_len;

@@ -4,6 +4,19 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
+static void check_authorities(struct slice file)
+{
+    struct buf first, again;
+
+    buf_init(&first, file.len + 256);
+    buf_init(&again, file.len + 256);
+    CHECK(s3_credentials_write_authorities(file, &first) == 0);
+    CHECK(s3_credentials_write_authorities(buf_slice(&first), &again) == 0);
+    CHECK(slice_equal(buf_slice(&first), buf_slice(&again)));
+    buf_deinit(&first);
+    buf_deinit(&again);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct s3_credentials first, again;
@@ -11,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct buf text;
     size_t lines = 0;
 
+    check_authorities(slice_of(data, len));
     if (s3_credentials_parse("s3", slice_of(data, len), &first, &why) < 0)
         return 0;
     buf_init(&text, len + 256);

@@ -75,11 +75,37 @@ TEST(test_a_file_that_leads_to_other_credentials_is_refused)
     }
 }
 
+#define PEM(text) "-----BEGIN CERTIFICATE-----\n" text "\n-----END CERTIFICATE-----\n"
+
+TEST(test_only_whole_certificates_are_written_as_authorities)
+{
+    static const char *const cases[][2] = {
+        { ONLY_ID, "" },
+        { ONLY_ID PEM("AA=="), PEM("AA==") },
+        { "\xef\xbb\xbf" PEM("AA==") ONLY_ID PEM("BB=="), PEM("AA==") PEM("BB==") },
+        { "  -----BEGIN CERTIFICATE----- \r\n\r\n AA==\r\n-----END CERTIFICATE-----", PEM("AA==") },
+        { "-----BEGIN CERTIFICATE-----\n" ONLY_ID, "" },
+        { "-----BEGIN CERTIFICATE-----\n" ONLY_ID PEM("AA=="), PEM("AA==") },
+        { "-----BEGIN PRIVATE KEY-----\nAA==\n-----END PRIVATE KEY-----\n", "" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct buf text;
+
+        buf_init(&text, 1024);
+        assert_int_equal(s3_credentials_write_authorities(slice_of_str(cases[i][0]), &text), 0);
+        if (!slice_equal(buf_slice(&text), slice_of_str(cases[i][1])))
+            fail_msg("%s", cases[i][0]);
+        buf_deinit(&text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_keys_of_the_default_profile_are_written),
         cmocka_unit_test(test_a_file_that_leads_to_other_credentials_is_refused),
+        cmocka_unit_test(test_only_whole_certificates_are_written_as_authorities),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,15 +9,12 @@
 #include "node/manager/admission/issuer.h"
 #include "node/manager/orchestrator/canary.h"
 #include "node/manager/orchestrator/followed.h"
-#include "node/manager/orchestrator/periodic.h"
 #include "node/manager/orchestrator/replica_count.h"
 #include "node/manager/orchestrator/revisions.h"
-#include "node/manager/orchestrator/suspended.h"
 #include "node/manager/orchestrator/update.h"
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/policy/removed.h"
 #include "node/shared/object/kept_mounts.h"
-#include "node/shared/object/labels.h"
 
 struct change_of {
     const struct service *old;
@@ -163,64 +160,6 @@ static bool shrinks_while_failing(const struct admit *a, const struct service *o
     return true;
 }
 
-static bool is_backup_setting(const char *key)
-{
-    return strncmp(key, LABEL_BACKUP_PREFIX, strlen(LABEL_BACKUP_PREFIX)) == 0;
-}
-
-static bool has_other_labels_of(const struct str_map *a, const struct str_map *b)
-{
-    for (size_t i = 0; i < b->count; i++) {
-        const char *value = str_map_get(a, b->items[i].key);
-
-        if (!is_backup_setting(b->items[i].key) &&
-            (value == NULL || strcmp(value, b->items[i].value) != 0))
-            return false;
-    }
-    return true;
-}
-
-/* Leaves out the platforms, which follow from the image. The result borrows. */
-static struct placement placement_of(const struct service_spec *spec)
-{
-    struct placement p = { 0 };
-
-    if (spec->task.placement != NULL)
-        p = *spec->task.placement;
-    p.platforms.count = 0;
-    return p;
-}
-
-static bool differs_only_in_backups(const struct service_spec *old, const struct service_spec *spec)
-{
-    const struct placement was = placement_of(old), is = placement_of(spec);
-    struct service_spec same = *spec; /* borrows */
-    bool is_equal;
-
-    if (update_specs_differ(&old->task, &spec->task) || !fields_equal(&placement_type, &was, &is))
-        return false;
-    same.task = old->task;               /* which may lack members that are empty */
-    same.image_login = old->image_login; /* a deploy may bring a new token each time */
-    is_equal = fields_equal(&service_spec_type, old, &same);
-    same.labels = old->labels;
-    return !is_equal && fields_equal(&service_spec_type, old, &same) &&
-           has_other_labels_of(&old->labels, &spec->labels) &&
-           has_other_labels_of(&spec->labels, &old->labels);
-}
-
-/* Takes back the run that service_take_spec() has begun. A run that has failed is repeated, as by any deploy. */
-static void keep_run(struct change_of *c)
-{
-    const struct service *old = c->old;
-
-    if (!differs_only_in_backups(&old->spec, &c->next.spec) || outcome_is_bad(c->before.state) ||
-        periodic_is_wanted(&old->spec) || service_is_suspended(old))
-        return;
-    c->next.skips_run = old->skips_run;
-    if (old->job_status != NULL)
-        *c->next.job_status = *old->job_status;
-}
-
 static int update(struct admit *a, const struct id *id, uint64_t version,
                   const struct service_spec *spec, enum revision_cause cause)
 {
@@ -241,8 +180,6 @@ static int update(struct admit *a, const struct id *id, uint64_t version,
                    !service_is_job(spec) && !update_specs_differ(&c.old->spec.task, &spec->task));
     if (rc == 0)
         rc = service_take_spec(a, spec, &c.next);
-    if (rc == 0 && a->keeps_run)
-        keep_run(&c);
     if (rc == 0 && cause == REVISION_UPDATE)
         rc = follow_note(c.old, follow_digest_of(spec), &c.next);
     if (rc == 0 &&

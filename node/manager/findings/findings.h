@@ -463,6 +463,9 @@
     F(FINDING_STACK_BACKUPS_ENDED, "stack_backup", SEVERITY_NOTE, \
       "A stack that was backed up has had no backup settings for more than a day.", \
       "put `backup` back into `x-shoal` at the top of the stack's Compose file, and deploy it") \
+    F(FINDING_STACK_BACKUPS_REMOVED, "stack_backup", SEVERITY_NOTE, \
+      "A stack that was backed up has been removed, and its volumes remain.", \
+      "deploy the stack again, or remove its volumes") \
     F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
       "A stack's new backup settings (repository, password or credentials) do not work.", \
       "correct the backup settings and deploy the stack again; the deploy shows the whole error") \

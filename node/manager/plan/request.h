@@ -21,8 +21,6 @@ struct admit {
     void *voter_ctx;
     bool sees_removed; /* specs may use what is kept for a rollback: policy/removed.h */
     bool skips_run;    /* a service gets its spec, and starts no task until its next change */
-    bool
-        keeps_run; /* an update of nothing but the backup settings of a stack repeats no finished work */
 };
 
 /* False for objects of other kinds. */

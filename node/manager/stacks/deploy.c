@@ -21,6 +21,7 @@
  *
  *     move data         for a clone, or a rollback with data: see data.c
  *     remove services   first, because a renamed service needs the ports of the old service
+ *     relabel           rewrite the backup settings of services that need no other change
  *     send specs        one, or in a large stack several that cannot conflict with each other
  *     hand over         take a port or host name from one service, because another needs it
  *     watch             read the outcomes of the services whose specs were sent
@@ -309,6 +310,11 @@ static int advance(struct run *r)
         return advance_data(r);
     if (r->st.deploy.removals.count > 0)
         return deploy_remove_services(r);
+    rc = follows_tag(r) ? 0 : relabel_services(r->a, &r->st, r->wanted);
+    if (rc < 0 || r->a->out->changes.count > 0) {
+        r->st.sequence++;
+        return rc;
+    }
     rc = deploy_start_next(r);
     if (rc == 0)
         rc = watch(r);

@@ -73,6 +73,26 @@ NODISCARD int past_keep(struct admit *a, const struct stack *st);
 /* Deletes the specs that past_keep() has saved, once the removed stack has no rewind points left to
  * clone from. Each call handles at most one stack. */
 NODISCARD int past_sweep(struct admit *a);
+/* Returns when a stack's backups ended with its services, as long as their volumes remain; else 0. */
+wall_ns past_backups_ended_at(const struct store *s, const char *name);
+
+/* --- storage/stack_backup/relabel.c: changes a stack's backup settings without a change of its services */
+
+/* Returns 1 if `wanted` is valid, and differs from the service in backup labels and nothing else. */
+NODISCARD int relabel_suffices(const struct admit *a, const struct service *live,
+                               const struct service_spec *wanted);
+
+/* Appends changes of services whose labels are not yet those of the deploy, as many as fit into one
+ * transaction. It includes the services that the deploy has left out, and the specs to which
+ * `service rollback` returns. */
+NODISCARD int relabel_services(struct admit *a, const struct stack *st,
+                               const struct stack_content *wanted);
+
+/* --- storage/stack_backup/settings.c */
+
+/* Records in `st` that the backups of a removed stack of its name have ended, unless `deploy` resumes them. */
+void backups_inherit_end(const struct store *s, const struct stack_service_list *deploy,
+                         struct stack *st);
 
 /* --- content.c */
 
@@ -204,5 +224,7 @@ NODISCARD int deploy_advance(struct admit *a, const struct stack *st, wall_ns li
 
 /* Frees the slots whose task has failed and is not restarted, so that each gets a new one. */
 NODISCARD int service_reopen_slots(struct admit *a, const struct service *s);
+/* Whether the service is suspended, or has such a task. */
+bool service_stands_still(const struct store *store, const struct service *s);
 
 #endif /* NODE_MANAGER_STACKS_IMPL_H */

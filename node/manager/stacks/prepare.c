@@ -37,6 +37,7 @@ static int add_step(struct admit *a, struct stack *st, const struct stack_servic
 {
     const struct service *live = service_named(a->store, wanted->name);
     struct stack_step *s;
+    int rc;
 
     if (steps_find(&st->deploy.steps, wanted->name) != NULL)
         return refuse(a, ERR_INVALID, "Services: %s is listed twice", wanted->name);
@@ -49,6 +50,12 @@ static int add_step(struct admit *a, struct stack *st, const struct stack_servic
     s->is_new = live == NULL;
     s->is_changed = wanted->spec != NULL;
     s->is_job = service_is_job(wanted->spec != NULL ? wanted->spec : &live->spec);
+    /* A service that stands still needs its spec in any case, which starts it. */
+    if (live != NULL && s->is_changed && !service_stands_still(a->store, live)) {
+        if ((rc = relabel_suffices(a, live, wanted->spec)) < 0)
+            return rc;
+        s->is_changed = rc == 0;
+    }
     /* A restore has a spec for every service. Send only the specs that differ, so that the services
      * that the failed deploy never reached are left alone. */
     if (live != NULL && s->is_changed && aim == AIM_RESTORE)

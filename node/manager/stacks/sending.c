@@ -135,7 +135,6 @@ static int put_service(struct run *r, const struct service *live, const struct s
     else if (rc == 0 && (live == NULL || wanted != &live->spec))
         rc = spec_find_data(r->a, &spec);
     r->a->skips_run = rc == 0 && skips_run(r, live, &spec);
-    r->a->keeps_run = !restores(r);
     /* If the spec has no registry credentials, keep the service's current ones, as an update
      * through the API does. The exception is the undoing of a failed deploy, because the current
      * credentials may have come from that deploy. */
@@ -193,7 +192,7 @@ static int start(struct run *r, struct stack_step *s, const struct service_spec 
     int rc = s->is_changed ? put_service(r, live, spec) : 0;
 
     s->skips_run = r->a->skips_run;
-    r->a->skips_run = r->a->keeps_run = false;
+    r->a->skips_run = false;
     if (rc < 0 && rc != -ENOMEM && sent > 0) {
         while (changes->count > sent)
             fields_deinit(&change_type, &changes->items[--changes->count]);

@@ -44,7 +44,7 @@ static bool is_given_up(const struct service *s, const struct task *t)
            !restart_is_allowed(s, t);
 }
 
-static bool has_given_up(const struct store *store, const struct service *s)
+bool service_stands_still(const struct store *store, const struct service *s)
 {
     struct store_iter it;
 
@@ -60,7 +60,7 @@ int stack_list_given_up(const struct store *s, const char *name, struct str_list
     int rc = 0;
 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        if (rc == 0 && is_of_stack(&service->spec.labels, name) && has_given_up(s, service))
+        if (rc == 0 && is_of_stack(&service->spec.labels, name) && service_stands_still(s, service))
             rc = str_list_append(out, service->spec.name);
     return rc;
 }

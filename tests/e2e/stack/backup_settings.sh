@@ -35,7 +35,11 @@ before=$(tasks)
 
 say "-- another setting"
 expect_exit 0 deploy x-shoal 6
+! grep -q 'shop_db: ' <<<"$OUT" || fail "the deploy has waited for a service: $OUT"
 expect_match_within 30 '^6$' keeps
+expect_success 'no changes' deploy x-shoal 6
+expect_exit 0 shoal 1 stack rollback shop
+expect_match_within 30 '^5$' keeps
 expect_prints "$before" tasks
 expect_prints $'migrated\nseeded' shoal 1 exec shop_db.1 cat /data/rows /data/seeds
 
@@ -52,4 +56,6 @@ expect_match_within 30 'stack shop is no longer backed up' shoal 1 doctor
 expect_exit 0 deploy x-shoal 7 again
 expect_prints null jq .Backups.StoppedAt <(api 1 GET /stacks/shop)
 expect_prints $'migrated\nagain\nseeded' shoal 1 exec shop_db.1 cat /data/rows /data/seeds
+expect_success 'this ends the backups of stack shop' shoal 1 stack rm shop
+expect_match_within 30 'volumes of stack shop are no longer backed up' shoal 1 doctor
 say "backup settings change by themselves"

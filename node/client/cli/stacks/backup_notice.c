@@ -87,3 +87,11 @@ void backup_notice_print(const json_t *wanted, const struct stack_status *before
     printable_printf(stdout, " --password-file PASSWORD%s %s ssh://root@HOST\n\n",
                      credentials[0] == '\0' ? "" : " --credentials-file CREDENTIALS", name);
 }
+
+void backup_notice_print_end(const char *name, const json_t *removed)
+{
+    if (find_spec(removed) != NULL)
+        (void)stack_report("note: this ends the backups of stack %s; the existing backups stay in "
+                           "their repository, and `shoal stack restore` needs its address and keys",
+                           name);
+}

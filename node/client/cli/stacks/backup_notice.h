@@ -14,4 +14,7 @@ bool backup_notice_check(const json_t *wanted, const struct stack_status *before
  * this deploy sets or changes the backup repository, its password, credentials or host key. */
 void backup_notice_print(const json_t *wanted, const struct stack_status *before);
 
+/* Says that the backups have ended, if the stack that was `removed` had some. */
+void backup_notice_print_end(const char *name, const json_t *removed);
+
 #endif /* NODE_CLIENT_CLI_STACKS_BACKUP_NOTICE_H */

@@ -611,6 +611,7 @@ static int run_remove(struct invocation *in)
         }
         (void)puts(in->args.positional[i]);
         way_out_print_volumes(&api, at(removed, "services"));
+        backup_notice_print_end(in->args.positional[i], removed);
     }
     return result;
 }

@@ -21,6 +21,7 @@
 #include "node/manager/plan/nodes.h"
 #include "node/manager/stacks/impl.h"
 #include "node/manager/storage/claims/wanted.h"
+#include "node/manager/storage/protection/protection.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/volume_mirror.h"
@@ -304,12 +305,46 @@ static struct last_reading last_reading_of(const struct store *s, const struct s
     return (struct last_reading){ 0 };
 }
 
-/* Whether a new stack from the same files needs the last specs: to be read in the same way, or to find its data. */
+/* Whether the last services were backed up with their stack, and have left a volume. */
+static bool has_left_saved_volume(const struct store *s, const struct states *all)
+{
+    const struct stack_content *last = all->count == 0 ? NULL : all->items[all->count - 1].content;
+    bool was_saved = false;
+    struct store_iter it;
+
+    for (size_t i = 0; last != NULL && i < last->services.count; i++)
+        was_saved |= last->services.items[i].spec != NULL &&
+                     protection_is_of_stack(last->services.items[i].spec);
+    if (!was_saved)
+        return false;
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->state != VOLUME_UNBOUND && content_has_used(last, v))
+            return true;
+    return false;
+}
+
+wall_ns past_backups_ended_at(const struct store *s, const char *name)
+{
+    const struct stack_content *record = find_record(s, name);
+    const struct stack *st = stack_named(s, name);
+    struct states all = { 0 };
+
+    add_record(s, record, &all);
+    add_revisions(s, st, &all);
+    if (!has_left_saved_volume(s, &all) || stack_has_services(s, name))
+        return 0;
+    return st != NULL && st->good != 0 ? st->backups.stopped_at
+           : record != NULL            ? record->created_at
+                                       : 0;
+}
+
+/* Whether a new stack from the same files needs the last specs: to be read in the same way, to find its data, or to
+ * be told that it lacks their backups. */
 static bool is_needed_by_successor(const struct store *s, const struct states *all)
 {
     const struct last_reading last = last_reading_of(s, all);
 
-    return last.is_compose || last.survives;
+    return last.is_compose || last.survives || has_left_saved_volume(s, all);
 }
 
 const char *stack_former_reading(const struct store *s, const char *name)

@@ -50,6 +50,20 @@ static void check_stopped(const struct store *s, const struct stack *st, wall_ns
                 st->name, time);
 }
 
+static void check_removed(const struct store *s, const char *name, const struct id *id,
+                          struct cluster_health *out)
+{
+    const wall_ns since = past_backups_ended_at(s, name);
+    char time[TIME_TEXT_MAX];
+
+    if (since == 0)
+        return;
+    time_format(since - since % (int64_t)NS_PER_S, time);
+    finding_add(out, FINDING_STACK_BACKUPS_REMOVED, id,
+                "the volumes of stack %s are no longer backed up: its services were removed at %s",
+                name, time);
+}
+
 int health_check_stack_backups(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
@@ -57,6 +71,11 @@ int health_check_stack_backups(const struct store *s, wall_ns now, struct cluste
     STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
         check_stack(st, now, out);
         check_stopped(s, st, now, out);
+        if (st->backups.stopped_at != 0)
+            check_removed(s, st->name, &st->id, out);
     }
+    STORE_EACH (&it, s, OBJECT_STACK_CONTENT, struct stack_content, c)
+        if (!str_is_empty(c->removed_stack) && stack_named(s, c->removed_stack) == NULL)
+            check_removed(s, c->removed_stack, &c->id, out);
     return out->err;
 }

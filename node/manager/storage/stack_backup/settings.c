@@ -45,26 +45,39 @@ const struct service *settings_find_service(const struct store *s, const struct 
     return NULL;
 }
 
+static bool lacks_settings(const struct store *s, const struct stack_service_list *deploy)
+{
+    for (size_t i = 0; i < deploy->count; i++) {
+        const struct stack_service *asked = &deploy->items[i];
+        const struct service *live = service_named(s, asked->name);
+
+        if (asked->spec != NULL ? protection_is_of_stack(asked->spec)
+                                : live != NULL && protection_is_of_stack(&live->spec))
+            return false;
+    }
+    return deploy->count > 0;
+}
+
+void backups_inherit_end(const struct store *s, const struct stack_service_list *deploy,
+                         struct stack *st)
+{
+    if (st->backups.stopped_at == 0 && lacks_settings(s, deploy))
+        st->backups.stopped_at = past_backups_ended_at(s, st->name);
+}
+
 int stack_backup_warn_of_end(const struct store *s, const char *stack,
                              const struct stack_service_list *deploy, struct str_list *out)
 {
     const struct stack *st = stack_named(s, stack);
+    const bool has_backups = st != NULL && st->backups.settings != NULL;
     struct errmsg text;
 
-    if (st == NULL || st->backups.settings == NULL || deploy->count == 0)
+    if (!lacks_settings(s, deploy) || (!has_backups && past_backups_ended_at(s, stack) == 0))
         return 0;
-    for (size_t i = 0; i < deploy->count; i++) {
-        const struct stack_service *asked = &deploy->items[i];
-
-        if (asked->spec != NULL ? protection_is_of_stack(asked->spec)
-                                : has_settings(service_named(s, asked->name), st))
-            return 0;
-    }
     errmsg_set(&text, 0,
-               "this ends the backups of stack %s, because it has no `backup` in `x-shoal` at the "
-               "top of its "
-               "Compose file; the existing backups stay in their repository",
-               stack);
+               "this %s the backups of stack %s, because it has no `backup` in `x-shoal` at the "
+               "top of its Compose file; the existing backups stay in their repository",
+               has_backups ? "ends" : "does not resume", stack);
     return str_list_append(out, text.text);
 }
 

@@ -409,6 +409,56 @@ TEST(test_doctor_keeps_saying_that_backups_have_ended_until_the_services_are_gon
     assert_finding(NULL);
 }
 
+static const struct service *service_of(const char *name)
+{
+    return object_service(store_find_name(site.w.store, OBJECT_SERVICE, name));
+}
+
+TEST(test_a_new_setting_is_no_change_of_a_service_and_reaches_all_their_specs)
+{
+    const uint64_t version = service_of("s_a")->spec_version;
+
+    assert_int_equal(
+        create_from(&site.w, "'Name':'s_left','Labels':{" OF_STACK "}", &(struct id){ "" }), 0);
+    site_deploy(LABEL_BACKUP_KEEP_LAST, "6");
+    site_run(20);
+    assert_operation("deploy:s", OUTCOME_DONE);
+    assert_int_equal(site_backups()->settings->keep_last, 6);
+    assert_int_equal(service_of("s_a")->spec_version, version);
+    assert_int_equal(site_stack()->deploy.steps.items[0].state, STEP_SKIPPED);
+    assert_int_equal(
+        label_number(&service_of("s_a")->previous_spec->labels, LABEL_BACKUP_KEEP_LAST), 6);
+    assert_int_equal(label_number(&service_of("s_left")->spec.labels, LABEL_BACKUP_KEEP_LAST), 6);
+}
+
+TEST(test_doctor_keeps_saying_that_a_removed_stack_is_not_backed_up_also_after_its_return)
+{
+    struct service_spec spec;
+    struct stack_service asked = { .name = unconst("s_a"), .spec = &spec };
+    const struct stack_request r = { .services = { &asked, 1 } };
+    struct str_list warnings = { 0 };
+
+    assert_int_equal(fields_copy(&service_spec_type, &service_of("s_a")->spec, &spec), 0);
+    assert_int_equal(world_apply(&site.w, admit_stack_remove(world_admit(&site.w), "s")), 0);
+    remove_named("s_a");
+    remove_named("s_b");
+    wait_minutes(20);
+    assert_int_equal(severity_of_finding(), SEVERITY_NOTE);
+    assert_int_equal(stack_backup_warn_of_end(site.w.store, "s", &r.services, &warnings), 0);
+    assert_int_equal(warnings.count, 0);
+    str_map_clear(&spec.labels);
+    assert_int_equal(str_map_set(&spec.labels, STACK_LABEL, "s"), 0);
+    assert_int_equal(stack_backup_warn_of_end(site.w.store, "s", &r.services, &warnings), 0);
+    assert_int_equal(warnings.count, 1);
+    assert_int_equal(
+        world_apply(&site.w, admit_stack_deploy(world_admit(&site.w), "s", &r, &(uint64_t){ 0 })),
+        0);
+    site_run(20);
+    assert_int_equal(severity_of_finding(), SEVERITY_WARNING);
+    str_list_clear(&warnings);
+    fields_deinit(&service_spec_type, &spec);
+}
+
 TEST(test_backups_end_with_their_labels)
 {
     assert_int_equal(create_from(&site.w,
@@ -717,6 +767,8 @@ int main(void)
         CASE(test_a_new_password_counts_only_after_it_has_opened_the_repository),
         CASE(test_a_new_repository_gets_a_backup_at_once_and_a_new_schedule_does_not),
         CASE(test_doctor_keeps_saying_that_backups_have_ended_until_the_services_are_gone),
+        CASE(test_a_new_setting_is_no_change_of_a_service_and_reaches_all_their_specs),
+        CASE(test_doctor_keeps_saying_that_a_removed_stack_is_not_backed_up_also_after_its_return),
         CASE(test_backups_end_with_their_labels),
         CASE(test_a_pipeline_cannot_choose_the_repository_or_the_password),
         CASE(test_a_pipeline_can_only_lengthen_the_life_of_backups),

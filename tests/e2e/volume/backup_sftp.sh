@@ -11,6 +11,10 @@ make_image
 cluster_join 1
 db_create 1 'exec sleep 1d'
 tree_fill "$(data_on 1)"
+# restic 0.14 loses both the target and the xattr of this link.
+ln -s $'caf\xe9' "$(data_on 1)/kinds/latin"
+chown -h 74:75 "$(data_on 1)/kinds/latin"
+python3 -c 'import os, sys; os.setxattr(sys.argv[1], "trusted.kind", b"\0link", follow_symlinks=False)' "$(data_on 1)/kinds/latin"
 tree_describe "$(data_on 1)" >"$WORK/before"
 
 sftp_start

@@ -13,6 +13,7 @@
 #include "node/shared/object/catalog.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
+#include "node/worker/storage/backup/links.h"
 #include "node/worker/storage/backup/repair.h"
 #include "node/worker/storage/backup/retention.h"
 #include "node/worker/storage/btrfs.h"
@@ -29,7 +30,6 @@
 #define SECRET_POLL_US 100000
 #define SECRET_WAIT_S  300
 #define BOOT_ID_LEN    36
-#define LABELS_LEN_MAX MIB
 #define TAGS_LEN_MAX   (128 * KIB) /* of one argument */
 
 /* --- On the loop */
@@ -368,6 +368,8 @@ static int save(struct copy *c, const struct restic *r)
         rc = set_meet(c); /* another member's hook may write to this volume */
     if (rc == 0)
         rc = make_consistent(c, &view);
+    if (rc == 0 && (rc = links_save(c->dir.text, &c->job.is_cancelled)) < 0)
+        errmsg_system(&c->job.errmsg, rc, "cannot record the symbolic links");
     if (rc == 0)
         rc = upload(c, r, lineage_of(c, &view).text, &repair);
     rc = mirror_unmount_after_backup(c, &view, rc);
@@ -436,6 +438,8 @@ static int fetch_snapshot(struct copy *c, const struct restic *r, const struct s
     int rc = command->skips_damaged ? restic_salvage(r, s->id, min_free, &skipped)
                                     : restic_restore(r, s->id, min_free);
 
+    if (rc == 0 && (rc = links_restore(c->dir.text)) < 0)
+        errmsg_system(&c->job.errmsg, rc, "cannot restore the symbolic links");
     if (rc == 0)
         rc = remark(c, skipped.text);
     c->taken_at = MAX(s->time, 1);

@@ -170,9 +170,33 @@ TEST(test_a_lock_that_cannot_be_deleted_is_no_refusal_of_the_keys)
     assert_false(restic_output_is_hopeless(&o, RESTIC_PROBE_FAILING_NS));
 }
 
+TEST(test_a_full_sftp_server_is_recognised_without_restic_saying_so)
+{
+    struct restic_output o = { 0 };
+    const char *words;
+
+    restic_output_add(&o, slice_of_str("Save(<data/e888189258>) returned error, retrying after "
+                                       "552ms: Write: sftp: \"Failure\" (SSH_FX_FAILURE)\n"));
+    assert_int_equal(restic_output_end(&o, 1, &words), RESTIC_NO_SPACE);
+}
+
+TEST(test_a_lock_cannot_be_written_until_a_retry_succeeds)
+{
+    struct restic_output o = { 0 };
+
+    restic_output_add(&o, slice_of_str("Save(<data/1>) returned error, retrying after 1s: EOF\n"));
+    assert_false(o.cannot_lock);
+    restic_output_add(&o, slice_of_str("Save(<lock/1>) returned error, retrying after 1s: EOF\n"));
+    assert_true(o.cannot_lock);
+    restic_output_add(&o, slice_of_str("Save(<lock/1>) operation successful after 1 retries\n"));
+    assert_false(o.cannot_lock);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_full_sftp_server_is_recognised_without_restic_saying_so),
+        cmocka_unit_test(test_a_lock_cannot_be_written_until_a_retry_succeeds),
         cmocka_unit_test(test_lost_and_changed_files_of_a_repository_are_told_apart),
         cmocka_unit_test(test_each_file_that_a_restore_lacks_is_named_once),
         cmocka_unit_test(test_a_lock_that_cannot_be_deleted_is_no_refusal_of_the_keys),

@@ -23,8 +23,9 @@
  * that it does not delay the application's flushes. */
 #define PORTION_WRITES 4
 /* Each portion costs a round trip. So portions grow between distant nodes, while that makes a round no longer. */
-#define DISTANT_NS    (20 * NS_PER_MS)
-#define DOUBLINGS_MAX 6
+#define DISTANT_NS         (20 * NS_PER_MS)
+#define DOUBLINGS_MAX      6
+#define SPARE_ROUND_MAX_NS (6 * NS_PER_S)
 
 bool past_is_exchanged(const struct replica *r, const struct session *s)
 {
@@ -128,14 +129,25 @@ static void answer(struct replica *r, struct session *s, enum point_answer how)
                                    slice_of(data, how == POINT_SENT ? sizeof(data) : 0) });
 }
 
-/* A round must stay below SILENCE_NS, or take_sender() would take the transfer for dead. */
-static void adapt_portion(struct past_exchange *x, mono_ns round)
+/* Returns how long a round may take if the next portion is to be larger. The mirror's rounds must stay below
+ * SILENCE_NS, or take_sender() would take its transfer for dead. A drain or move waits for the spare's. */
+static mono_ns longest_round(const struct replica *r, const struct session *s)
 {
-    const mono_ns usual = x->plain_round;
+    const mono_ns usual = s->past.plain_round;
+
+    return s == &r->session ? MIN(usual + usual / 4, SILENCE_NS / 2)
+                            : MIN(2 * usual, SPARE_ROUND_MAX_NS);
+}
+
+static void adapt_portion(const struct replica *r, struct session *s)
+{
+    struct past_exchange *x = &s->past;
+    const mono_ns round = r->now - x->granted_at, usual = x->plain_round;
+    const bool may_grow = MIN(usual, round) >= DISTANT_NS && round <= longest_round(r, s);
 
     if (x->doublings == 0)
         x->plain_round = round;
-    if (MIN(usual, round) >= DISTANT_NS && round <= usual + usual / 4 && round < SILENCE_NS / 2)
+    if (may_grow)
         x->doublings = MIN(x->doublings + 1, DOUBLINGS_MAX);
     else if (x->doublings > 0)
         x->doublings--;
@@ -298,7 +310,7 @@ bool past_receive(struct replica *r, struct session *s, const struct message *m)
     case MESSAGE_ANSWER:
         return receive_answer(r, s, m);
     case MESSAGE_MORE:
-        adapt_portion(x, r->now - x->granted_at);
+        adapt_portion(r, s);
         grant_portion(r, s);
         return m->at == x->answered && x->is_sending;
     default:

@@ -164,6 +164,43 @@ TEST(test_portions_grow_while_distance_and_not_their_size_sets_the_time_of_a_rou
     assert_int_equal(portion_after(200), usual);
 }
 
+static size_t spare_portion_after(unsigned ms, struct message m)
+{
+    uint8_t bytes[REPLICA_HEAD_LEN + 48];
+    uint8_t *data = be_put(be_put(be_put(bytes, m.kind, 1), m.at, 8), m.value, 8);
+
+    memcpy(data, m.data.ptr, m.data.len);
+    pair.now += ms * NS_PER_MS;
+    HOLDER_REPLICA->spare.session.was_heard = true;
+    pair_settle(&pair.holder);
+    pair_forget_costs();
+    replica_receive(HOLDER_REPLICA, LINK_SPARE, slice_of(bytes, REPLICA_HEAD_LEN + m.data.len));
+    pair_settle(&pair.holder);
+    return pair.holder.costs.sent[MESSAGE_RECORD];
+}
+
+TEST(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds)
+{
+    const struct message more = { MESSAGE_MORE, 7, 0, slice_of(zeros, 0) };
+    uint8_t data[48] = { 0 };
+    uint64_t since;
+    size_t usual;
+
+    begin(128);
+    (void)pair_write(0, 128, 2);
+    take();
+    since = (uint64_t)newest_point(pair.holder.log)->since;
+    (void)be_put(be_put(be_put(be_put(data, since, 8), 1, 8), since, 8), 1, 8);
+    HOLDER_REPLICA->cfg.write_len_max = SECTOR_LEN;
+    pair.is_cut = true;
+    HOLDER_REPLICA->spare.session = HOLDER_REPLICA->session;
+    (void)spare_portion_after(1000, (struct message){ MESSAGE_ASK, 7, 0, slice_of(data, 48) });
+    usual = spare_portion_after(1500, more);
+    assert_int_equal(spare_portion_after(1500, more), 2 * usual);
+    assert_int_equal(spare_portion_after(3000, more), 4 * usual);
+    assert_int_equal(spare_portion_after(3100, more), 2 * usual);
+}
+
 TEST(test_more_is_asked_for_once_and_only_when_the_records_are_synced)
 {
     struct side *s = &pair.mirror;
@@ -702,6 +739,8 @@ int main(void)
         cmocka_unit_test_teardown(
             test_portions_grow_while_distance_and_not_their_size_sets_the_time_of_a_round,
             pair_end),
+        cmocka_unit_test_teardown(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds,
+                                  pair_end),
         cmocka_unit_test_teardown(test_more_is_asked_for_once_and_only_when_the_records_are_synced,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_mirror_may_lack_points_until_it_has_caught_up, pair_end),

@@ -17,6 +17,8 @@ struct mirror_image;
  *   - The requested rewind point is missing or damaged.
  *   - Saving the current data, for a later --undo, needs more space than the rewind may use. */
 enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
+/* The exit code of `shoal-mirror trim` when it has stopped at its limit. */
+#define MIRROR_EXIT_HAS_MORE 2
 
 /* The descriptors that `shoal-mirror serve` is started with. */
 enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
@@ -57,7 +59,8 @@ FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
     X(S, 5, STR, LEN(64), release, NULL, OPTIONAL)                                                 \
     /* In a MIRROR_COMMAND, the free bytes above the disk's reserve. It is 0 if `is_disk_low` */   \
     /* is set, or if the daemon is older than 0.15.0. */                                           \
-    X(S, 6, U64, ANY, disk_room, NULL, OPTIONAL)
+    X(S, 6, U64, ANY, disk_room, NULL, OPTIONAL)                                                   \
+    X(S, 7, U64, ANY, disk_floor, NULL, OPTIONAL) /* in a MIRROR_COMMAND: see space_floor() */
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
 /* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <inttypes.h>
 #include <linux/fsmap.h>
 #include <linux/loop.h>
 #include <sched.h>
@@ -20,6 +21,7 @@
 #include "base/byte_order.h"
 #include "base/sys/process.h"
 #include "base/text/parse.h"
+#include "base/units.h"
 
 #define BLOCK_LEN 4096
 /* The byte offset in the disk image at which the ext4 superblock stores the block count. That field
@@ -29,7 +31,12 @@
  * no effect, because ext4 leaves out the last block group if that group is too small. */
 #define GROWTH_MIN 2048
 #define RESIZE     _IOW('f', 16, uint64_t)
-#define OPTIONS    "errors=remount-ro,noinit_itable"
+#define TRIM       _IOWR('X', 121, struct trim_range)
+/* Freeing less at once would only fragment the image. */
+#define TRIMMED_LEN_MIN (64 * KIB)
+/* ext4 keeps so many free blocks for its own records, and files never get them. */
+#define KEPT_BLOCKS_MIN 1024
+#define OPTIONS         "errors=remount-ro,noinit_itable"
 /* The most dirty bytes that a volume may have in the page cache at any moment. One syncfs() may
  * send twice this amount to the mirror, because programs refill the cache while it runs. */
 #define DIRTY_BYTES "16777216"
@@ -46,6 +53,11 @@
 #define VANISHED_MAX      16
 #define SIZE_ATTEMPTS_MAX 1000
 #define EXTENTS_PER_CALL  1024
+
+/* As struct fstrim_range, whose header conflicts with <sys/mount.h>. */
+struct trim_range {
+    uint64_t start, len, least_len;
+};
 
 static int run(const char *const argv[], int worst_exit, struct errmsg *why)
 {
@@ -65,16 +77,26 @@ static int run(const char *const argv[], int worst_exit, struct errmsg *why)
 
 /* Runs mkfs.ext4 with a fixed list of features, so that any node can mount the volume. This
  * machine's defaults might be too new for Linux 5.12, the oldest supported kernel. */
-int ext4_format(const char *file, const char *contents, struct errmsg *why)
+static int format(const char *file, const char *option, const char *other, struct errmsg *why)
 {
     static const char features[] =
         "-Onone,has_journal,ext_attr,dir_index,filetype,extent,64bit,flex_bg,sparse_super,"
         "large_file,huge_file,dir_nlink,extra_isize,metadata_csum,resize_inode";
 
     return run((const char *[]){ "mkfs.ext4", "-qF", "-b4096", "-I256", "-i8192", "-m0", features,
-                                 "-Enodiscard,lazy_itable_init,lazy_journal_init", file,
-                                 contents == NULL ? NULL : "-d", contents, NULL },
+                                 "-Enodiscard,lazy_itable_init,lazy_journal_init", file, option,
+                                 other, NULL },
                0, why);
+}
+
+int ext4_format(const char *file, const char *contents, struct errmsg *why)
+{
+    return format(file, contents == NULL ? NULL : "-d", contents, why);
+}
+
+int ext4_format_thin(const char *file, struct errmsg *why)
+{
+    return format(file, "-G4096", "-Jsize=32", why);
 }
 
 /* Attaches `file` to the loop device `number`, and returns the device's descriptor, or -EBUSY if
@@ -465,12 +487,39 @@ int ext4_find_unused(const char *target, uint8_t *bits, uint64_t count)
     return rc == 0 && ext4_examine(target).has_errors ? -EIO : rc;
 }
 
-/* --- Errors */
+/* --- Thin images */
 
 static unsigned percent_used(uint64_t free_count, uint64_t count)
 {
     return count == 0 ? 0 : (unsigned)((count - MIN(free_count, count)) * 100 / count);
 }
+
+/* Unlike the blocks that are reserved for root, these clusters are denied to every user. Data that a write has
+ * already put into the page cache keeps its blocks. */
+unsigned ext4_limit_free_space(const char *target, const struct ext4_state *now, uint64_t len)
+{
+    const uint64_t kept = MAX((now->free - MIN(now->free, len)) / BLOCK_LEN, KEPT_BLOCKS_MIN);
+    const uint64_t available = now->free - MIN(now->free, kept * BLOCK_LEN);
+
+    if (available != now->available)
+        IGNORE(file_write(
+            path_of("/sys/fs/ext4/%s/reserved_clusters", ext4_device_of(target).text).text,
+            slice_of_str(path_of("%" PRIu64, kept).text), 0));
+    return MAX(percent_used(available, now->used + available), now->inodes_percent);
+}
+
+/* A last group that is too small is not part of the file system, and EINVAL answers for it. */
+int64_t ext4_trim(const char *target, uint64_t offset, uint64_t len)
+{
+    struct trim_range range = { offset, len, TRIMMED_LEN_MIN };
+    const int root = open(target, O_RDONLY | O_CLOEXEC);
+    const int64_t rc = root < 0 || ioctl(root, TRIM, &range) < 0 ? -errno : (int64_t)range.len;
+
+    fd_close(root);
+    return rc == -EINVAL ? 0 : rc;
+}
+
+/* --- Errors */
 
 struct ext4_state ext4_examine(const char *target)
 {
@@ -484,8 +533,11 @@ struct ext4_state ext4_examine(const char *target)
                        leading_uint(count) > 0;
     if (statvfs(target, &fs) < 0)
         return state;
-    state.used_percent =
-        MAX(percent_used(fs.f_bavail, fs.f_blocks), percent_used(fs.f_favail, fs.f_files));
+    state.used = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize;
+    state.free = (uint64_t)fs.f_bfree * fs.f_frsize;
+    state.available = (uint64_t)fs.f_bavail * fs.f_frsize;
+    state.inodes_percent = percent_used(fs.f_favail, fs.f_files);
+    state.used_percent = MAX(percent_used(fs.f_bavail, fs.f_blocks), state.inodes_percent);
     state.is_throttled = (fs.f_flag & ST_NODIRATIME) != 0;
     state.syncs_writes = !state.is_throttled && (fs.f_flag & ST_SYNCHRONOUS) != 0;
     return state;

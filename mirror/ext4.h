@@ -17,6 +17,9 @@
  * directory `contents`, unless that is NULL. */
 NODISCARD int ext4_format(const char *file, const char *contents, struct errmsg *why);
 
+/* The same for an empty, thin image. Its records lie close together, so they take little space. */
+NODISCARD int ext4_format_thin(const char *file, struct errmsg *why);
+
 /* Moves the calling thread into a mount namespace of its own, and mounts a FUSE file over the file
  * `target` there. Returns the descriptor of /dev/fuse, for the process that is to serve the file. */
 NODISCARD int ext4_mount_fuse_file(const char *target, struct errmsg *why);
@@ -81,11 +84,21 @@ struct ext4_state {
     uint32_t write_delay_s; /* at least 1 */
     bool has_errors;        /* ext4 has found errors since the last e2fsck, and refuses writes */
     unsigned used_percent;  /* the share of blocks or of inodes in use, whichever is higher */
+    unsigned inodes_percent;
+    uint64_t used, free, available; /* bytes; the last are those free ones that files may take */
 };
 
 /* Returns the state of the file system that is mounted on `target`. This function does no I/O on
  * that file system, so a stalled flush cannot block the caller. */
 struct ext4_state ext4_examine(const char *target);
+
+/* Lets the files grow by only `len` bytes beyond what `now` has found. Programs then see that as the free
+ * space, and get ENOSPC beyond it. Does no I/O either. Returns the share in use, as df(1) would count it, or
+ * that of the inodes if it is higher. Without a writable /sys there is no limit. */
+unsigned ext4_limit_free_space(const char *target, const struct ext4_state *now, uint64_t len);
+
+/* Discards the free blocks in a range of the device. Returns how many bytes they have, or an error. */
+NODISCARD int64_t ext4_trim(const char *target, uint64_t offset, uint64_t len);
 
 enum ext4_check { EXT4_IF_FLAGGED, EXT4_SAFE_REPAIRS, EXT4_ALL_REPAIRS };
 enum { EXT4_CLEAN, EXT4_REPAIRED, EXT4_DAMAGED };

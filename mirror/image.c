@@ -17,6 +17,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/unconst.h"
+#include "mirror/thin_files.h"
 
 #define HEADER_LEN 512 /* one sector, which a disk writes whole or not at all */
 #define SUM_LEN    16
@@ -29,11 +30,13 @@
 #define CHECKSUMS_AT MIRROR_MARKS_LEN
 /* The space limit for the file `replaced`. That file keeps blocks that were overwritten with the
  * version from the volume's other copy. */
-#define KEPT_LEN_MAX (64 * MIB)
+#define KEPT_LEN_MAX         (64 * MIB)
+#define CACHED_LEN_MAX       (512 * MIB) /* of the image, whose checksums one call loads */
+#define EXTENT_CHECKSUMS_LEN (MIRROR_EXTENT_LEN / MIRROR_SECTOR_LEN * REPLICA_CHECKSUM_LEN)
 
 FIELDS_DEFINE(mirror_header, MIRROR_HEADER_FIELDS);
 
-/* Converts the result of a read or write to 0 or -errno. The files are allocated in full, so a
+/* Converts the result of a read or write to 0 or -errno. The space was allocated before, so a
  * short transfer is a disk error. */
 static int result_of(ssize_t done, size_t len)
 {
@@ -115,14 +118,16 @@ uint64_t mirror_image_room(const char *dir)
 }
 
 /* Durably extends the file to at least `len` bytes. After a failure it has its former length. */
-static int extend(int fd, uint64_t len)
+static int extend(int fd, uint64_t len, bool is_thin)
 {
     struct stat st;
     int rc = 0;
 
     if (fstat(fd, &st) < 0)
         return -errno;
-    if ((off_t)len > st.st_size)
+    if ((off_t)len > st.st_size && is_thin)
+        rc = ftruncate(fd, (off_t)len) < 0 ? -errno : 0;
+    else if ((off_t)len > st.st_size)
         rc = -posix_fallocate(fd, st.st_size, (off_t)len - st.st_size);
     if (rc < 0)
         return ftruncate(fd, st.st_size) < 0 ? -errno : rc;
@@ -137,7 +142,7 @@ static uint64_t checksums_len(uint64_t size)
 int mirror_image_allocate(const char *dir, uint64_t size)
 {
     int fd = open(path_of("%s/image", dir).text, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    int rc = fd < 0 ? -errno : extend(fd, size);
+    int rc = fd < 0 ? -errno : extend(fd, size, thin_files_exist(dir));
 
     fd_close(fd);
     return rc;
@@ -146,6 +151,18 @@ int mirror_image_allocate(const char *dir, uint64_t size)
 int mirror_image_shorten(const char *dir, uint64_t size)
 {
     return truncate(path_of("%s/image", dir).text, (off_t)size) < 0 ? -errno : 0;
+}
+
+static int allocate_checksums(int fd, const uint8_t *written)
+{
+    int rc = 0;
+
+    for (uint64_t i = 0; i < 8 * MIRROR_MARKS_LEN && rc == 0; i++)
+        if ((written[i / 8] >> (i % 8) & 1) != 0)
+            rc = thin_files_allocate((struct thin_need){ fd, checksums_len(i * MIRROR_EXTENT_LEN),
+                                                         EXTENT_CHECKSUMS_LEN },
+                                     -1, 0, /*may_take_all=*/true);
+    return rc;
 }
 
 /* Creates the file `checksums`. Every checksum starts as 0, the correct value for an all-zero
@@ -158,22 +175,25 @@ static int make_checksums(const char *dir, const uint8_t *written)
     int fd = rc < 0 ? -1 : open(path_of("%s/checksums", dir).text, O_RDWR | O_CLOEXEC);
 
     if (rc == 0)
-        rc = fd < 0 ? -errno : extend(fd, checksums_len(mirror_image_room(dir)));
+        rc = fd < 0 ? -errno
+                    : extend(fd, checksums_len(mirror_image_room(dir)), thin_files_exist(dir));
+    if (rc == 0 && thin_files_exist(dir))
+        rc = allocate_checksums(fd, written);
     fd_close(fd);
     return rc;
 }
 
-/* Marks each extent that may have data. SEEK_DATA may report zeros as data, but never reports
- * data as a hole, so no data is missed. */
-static int mark_data(int fd, uint8_t *marks)
+/* Marks each extent that may have data. From `first` on, the file has `unit` bytes for each extent. SEEK_DATA
+ * may report zeros as data, but never reports data as a hole, so no data is missed. */
+static int mark_data(int fd, uint64_t first, uint64_t unit, uint8_t *marks)
 {
-    for (off_t at = lseek(fd, 0, SEEK_DATA); at >= 0;) {
-        uint64_t extent = (uint64_t)at / MIRROR_EXTENT_LEN;
+    for (off_t at = lseek(fd, (off_t)first, SEEK_DATA); at >= 0;) {
+        uint64_t extent = ((uint64_t)at - first) / unit;
 
         if (extent / 8 >= MIRROR_MARKS_LEN)
             return ERR_TOO_LARGE;
         marks[extent / 8] |= (uint8_t)(1u << (extent % 8));
-        at = lseek(fd, (off_t)((extent + 1) * MIRROR_EXTENT_LEN), SEEK_DATA);
+        at = lseek(fd, (off_t)(first + (extent + 1) * unit), SEEK_DATA);
     }
     return errno == ENXIO ? 0 : -errno;
 }
@@ -189,7 +209,9 @@ int mirror_image_complete(const char *dir)
         return -ENOMEM;
     randombytes_buf(header.secret, sizeof(header.secret));
     fd = open(path_of("%s/image", dir).text, O_RDONLY | O_CLOEXEC);
-    rc = fd < 0 || syncfs(fd) < 0 || fsync(fd) < 0 ? -errno : mark_data(fd, state + MARKS_AT);
+    rc = fd < 0 || syncfs(fd) < 0 || fsync(fd) < 0
+             ? -errno
+             : mark_data(fd, 0, MIRROR_EXTENT_LEN, state + MARKS_AT);
     if (rc == 0)
         rc = make_checksums(dir, state + MARKS_AT);
     if (rc == 0)
@@ -318,7 +340,7 @@ void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct sli
 
 int mirror_image_extend_checksums(const struct mirror_image *m, uint64_t size)
 {
-    return m->checksums_fd < 0 ? 0 : extend(m->checksums_fd, checksums_len(size));
+    return m->checksums_fd < 0 ? 0 : extend(m->checksums_fd, checksums_len(size), m->is_thin);
 }
 
 static int forget_checksums(struct mirror_image *m)
@@ -336,6 +358,10 @@ int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t
     m->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (m->dir_fd < 0)
         return -errno;
+    m->margin_fd = thin_files_open_margin(m->dir_fd);
+    m->is_thin = m->margin_fd >= 0;
+    if (!m->is_thin && m->margin_fd != -ENOENT)
+        return m->margin_fd;
     m->checksums_fd =
         openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_NOATIME | O_CLOEXEC, 0600);
     if (m->checksums_fd < 0)
@@ -396,7 +422,7 @@ bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t of
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len)
 {
     /* Errors are ignored here; they recur when the checksums are actually read. */
-    (void)touch_checksums(m, offset, len, 0);
+    (void)touch_checksums(m, offset, MIN(len, CACHED_LEN_MAX), 0);
 }
 
 int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
@@ -408,6 +434,28 @@ int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
 int mirror_image_save_checksums(const struct mirror_image *m)
 {
     return m->checksums_fd >= 0 && fdatasync(m->checksums_fd) < 0 ? -errno : 0;
+}
+
+/* --- Thin copies */
+
+int mirror_image_find_used(const struct mirror_image *m, uint8_t *out_used)
+{
+    return m->checksums_fd < 0
+               ? 0
+               : mark_data(m->checksums_fd, CHECKSUMS_AT, EXTENT_CHECKSUMS_LEN, out_used);
+}
+
+int mirror_image_provide(const struct mirror_image *m, uint64_t offset, size_t len,
+                         bool is_for_holder)
+{
+    const struct thin_need of_image = { m->image_fd, offset, len };
+    const struct thin_need of_checksums = { m->checksums_fd, checksums_len(offset),
+                                            checksums_len(offset + len) - checksums_len(offset) };
+    const int rc = thin_files_allocate(of_image, m->margin_fd, m->disk_floor, is_for_holder);
+
+    return rc < 0 || m->checksums_fd < 0
+               ? rc
+               : thin_files_allocate(of_checksums, m->margin_fd, 0, /*may_take_all=*/true);
 }
 
 /* --- Reading while another process serves the copy */

@@ -6,8 +6,10 @@
  *     checksums   the dirty bits, and a checksum for each sector; a copy of an older release gets it later
  *     point-N     the past: points/point_file.h
  *     replaced    blocks that may have been right when a comparison replaced them, at their offsets
+ *     margin      only in a thin copy: thin_files.h
  *
- * The first three are allocated in full and overwritten in place, so that they work on a full disk. */
+ * The first three are overwritten in place. Unless the copy is thin, they are allocated in full, so that they
+ * work on a full disk. */
 #ifndef MIRROR_IMAGE_H
 #define MIRROR_IMAGE_H
 
@@ -35,6 +37,10 @@ FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 struct mirror_image {
     int image_fd, state_fd;
     int dir_fd, checksums_fd; /* only for the process that serves the copy */
+    /* For that process too. */
+    bool is_thin;
+    int margin_fd;
+    _Atomic uint64_t disk_floor;
     /* Reads and writes of the disk image bypass the page cache. */
     bool is_direct;
     struct mirror_header header;
@@ -72,6 +78,12 @@ NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *di
 /* Makes room for the checksums of an image of that size. */
 NODISCARD int mirror_image_extend_checksums(const struct mirror_image *m, uint64_t size);
 
+/* For a thin copy. The first sets a bit in `out_used`, which is MIRROR_MARKS_LEN zeroed bytes, for each extent that may
+ * have a checksum other than 0. The second carries out a VERB_ALLOCATE. */
+NODISCARD int mirror_image_find_used(const struct mirror_image *m, uint8_t *out_used);
+NODISCARD int mirror_image_provide(const struct mirror_image *m, uint64_t offset, size_t len,
+                                   bool is_for_holder);
+
 /* Opens the volume copy in `dir` for reading. No lock is taken, so this works even while another
  * process serves the copy. The files stay open until the calling process exits. */
 NODISCARD int mirror_image_open_to_read(const char *dir, struct mirror_image *out);
@@ -91,7 +103,8 @@ void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t 
 /* These functions act on the checksums for `len` bytes of the disk image at `offset`:
  *   - mirror_image_has_cached_checksums() returns whether they are in the page cache. It also
  *     returns true if the file system cannot tell.
- *   - mirror_image_cache_checksums() loads them into the page cache. */
+ *   - mirror_image_cache_checksums() loads them into the page cache, but no more than
+ *     one question about blank extents reads. */
 bool mirror_image_has_cached_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_cache_checksums(const struct mirror_image *m, uint64_t offset, size_t len);
 

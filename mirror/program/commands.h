@@ -28,6 +28,11 @@ NODISCARD int unmount_copy(const char *dir, const char *target, const char *name
 /* Checks the file system of a copy that is not mounted. Returns what ext4_check() does. */
 NODISCARD int check_copy(const char *dir, enum ext4_check how, struct errmsg *why);
 
+/* Frees the space of deleted files in the thin volume that is mounted on `target`. Returns TRIM_HAS_MORE if it
+ * has stopped after about `most` bytes. */
+enum { TRIM_HAS_MORE = 1 };
+NODISCARD int trim_copy(const char *dir, const char *target, uint64_t most, struct errmsg *why);
+
 struct rewind_order {
     wall_ns target, undo_point;
     uint64_t budget; /* the most bytes that the volume's points may take */

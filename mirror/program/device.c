@@ -3,7 +3,8 @@
  * A flush fails only when the session is ending, and never with ENOSYS. After that answer, the
  * kernel would report all later flushes as successful without asking.
  *
- * There is no fallocate(), so the kernel writes zeros itself, and never frees the image's space.
+ * Only a thin image has fallocate(), by which the loop device discards and writes zeros. For any other, the
+ * kernel writes zeros itself, and never frees the image's space.
  *
  * A write is answered when the replica has flushed it, so that a flush has nothing to wait for. A flush that waits would
  * stop the whole volume: the loop device sends it from the thread that also sends the reads, and FUSE locks the file
@@ -35,7 +36,7 @@ struct open_read {
 struct open_write {
     fuse_req_t request;
     uint64_t number;
-    size_t len; /* 0: a flush */
+    size_t len; /* 0: a flush or a discard */
 };
 
 static struct {
@@ -50,6 +51,11 @@ static struct {
     struct open_read reads[REQUESTS_MAX];
     struct open_write writes[REQUESTS_MAX];
     size_t read_count, write_count;
+    /* The rest of a discard, which the replica takes in parts. No request is read meanwhile. */
+    struct {
+        fuse_req_t request;
+        uint64_t offset, len;
+    } discard;
 } device;
 
 /* The results of libfuse's reply functions are ignored. A reply fails only when the session is
@@ -156,6 +162,40 @@ static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data
     replica_flush(device.replica);
 }
 
+static void continue_discard(void)
+{
+    uint64_t taken = 1;
+
+    while (device.discard.len > 0 && taken > 0 && !device.is_ending) {
+        if (!replica_can_write(device.replica))
+            return;
+        taken = replica_discard(device.replica, device.discard.offset, device.discard.len);
+        device.discard.offset += taken;
+        device.discard.len -= taken;
+    }
+    if (device.discard.len > 0) {
+        (void)fuse_reply_err(device.discard.request, EIO);
+    } else {
+        device.writes[device.write_count++] =
+            (struct open_write){ device.discard.request, replica_accepted(device.replica), 0 };
+        replica_flush(device.replica);
+    }
+    device.discard.request = NULL;
+}
+
+static void on_fallocate(fuse_req_t req, UNUSED fuse_ino_t ino, int mode, off_t offset, off_t len,
+                         UNUSED struct fuse_file_info *file)
+{
+    if ((mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) == 0) {
+        (void)fuse_reply_err(req, EOPNOTSUPP);
+        return;
+    }
+    device.discard.request = req;
+    device.discard.offset = (uint64_t)offset;
+    device.discard.len = (uint64_t)len;
+    continue_discard();
+}
+
 /* Discards libfuse's log messages. This program's output is shown to the user as an error message,
  * and libfuse would print a line even for a normal unmount. */
 static void drop_message(UNUSED enum fuse_log_level level, UNUSED const char *format,
@@ -193,14 +233,15 @@ int device_handle_request(struct fuse_session *session)
     return 0;
 }
 
-void device_attach(struct replica *r, int fd)
+void device_attach(struct replica *r, int fd, bool is_thin)
 {
-    static const struct fuse_lowlevel_ops ops = { .init = on_init,
-                                                  .getattr = on_getattr,
-                                                  .open = on_open,
-                                                  .read = on_read,
-                                                  .write = on_write,
-                                                  .fsync = on_fsync };
+    const struct fuse_lowlevel_ops ops = { .fallocate = is_thin ? on_fallocate : NULL,
+                                           .init = on_init,
+                                           .getattr = on_getattr,
+                                           .open = on_open,
+                                           .read = on_read,
+                                           .write = on_write,
+                                           .fsync = on_fsync };
     struct fuse_session *session = device.session == NULL && replica_status(r).is_serving
                                        ? device_open_session(&ops, fd)
                                        : NULL;
@@ -228,8 +269,9 @@ void device_detach(void)
 
 int device_fd(void)
 {
-    return device_is_attached() && device.read_count < REQUESTS_MAX &&
-                   device.write_count < REQUESTS_MAX && replica_can_write(device.replica)
+    return device_is_attached() && device.discard.request == NULL &&
+                   device.read_count < REQUESTS_MAX && device.write_count < REQUESTS_MAX &&
+                   replica_can_write(device.replica)
                ? fuse_session_fd(device.session)
                : -1;
 }
@@ -248,12 +290,17 @@ void device_read(void)
 
 bool device_step(void)
 {
+    uint64_t accepted;
+
     if (device.session == NULL)
         return false;
+    accepted = replica_accepted(device.replica);
     answer_reads();
+    if (device.discard.request != NULL)
+        continue_discard();
     answer_writes();
     if (!device.is_ending)
-        return replica_needs_step(device.replica);
+        return replica_needs_step(device.replica) || replica_accepted(device.replica) != accepted;
     /* Call answer_reads() again to fail all remaining reads. The call above may have left some
      * pending, because the device can be detached while that call runs. */
     answer_reads();

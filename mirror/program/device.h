@@ -30,7 +30,7 @@ NODISCARD int device_handle_request(struct fuse_session *session);
 
 /* Starts to serve the replica on `fd`, a descriptor of /dev/fuse. Takes ownership of `fd`, and
  * closes it on failure. A process can serve only one device. */
-void device_attach(struct replica *r, int fd);
+void device_attach(struct replica *r, int fd, bool is_thin);
 bool device_is_attached(void);
 
 /* Stops serving: no further write is acknowledged, and the next device_step() fails all I/O. May be

@@ -5,7 +5,7 @@
  * refuses a request that would block, for example on an update of the file's timestamp. A thread
  * then resubmits that request without the flag.
  *
- * Threads also run syncs, save the copy's bitmaps and state, and read uncached checksums. They take
+ * Threads also run syncs, allocate and free space, save the copy's bitmaps and state, and read uncached checksums. They take
  * over all reads and writes in these cases:
  *   - AIO is unavailable.
  *   - The file system lacks RWF_NOWAIT or direct I/O. tmpfs has no direct I/O before Linux 6.6. */
@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "mirror/point_files.h"
+#include "mirror/thin_files.h"
 
 #define AIO_DEPTH   256
 #define BATCH       64
@@ -100,6 +101,10 @@ static int perform(struct disk_request *q)
         return read_now(q);
     case VERB_WRITE:
         return write_now(q);
+    case VERB_PUNCH:
+        return thin_files_punch(disk.image->image_fd, q->offset, q->len) ? 0 : write_now(q);
+    case VERB_ALLOCATE:
+        return mirror_image_provide(disk.image, q->offset, q->len, q->is_for_holder);
     case VERB_SYNC:
         return sync_now(q->with_checksums);
     case VERB_SYNC_POINTS:

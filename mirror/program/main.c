@@ -40,6 +40,13 @@ static int rewind_to(const char *dir, char **numbers, bool has_no_undo, struct e
     return MIRROR_EXIT_DAMAGED;
 }
 
+static int trim(const char *dir, const char *target, uint64_t most, struct errmsg *why)
+{
+    const int rc = trim_copy(dir, target, most, why);
+
+    return rc == TRIM_HAS_MORE ? MIRROR_EXIT_HAS_MORE : rc;
+}
+
 static int write_back(const char *dir, const char *target, struct errmsg *why)
 {
     (void)setsid();
@@ -78,6 +85,9 @@ int main(int argc, char **argv)
         rc = set_write_delay(argv[2], argv[3], (uint32_t)number, &why);
     else if (argc == 4 && strcmp(argv[1], "write-back") == 0)
         rc = write_back(argv[2], argv[3], &why);
+    else if (argc == 5 && strcmp(argv[1], "trim") == 0 &&
+             parse_uint(argv[4], 1, INT64_MAX, &number))
+        rc = trim(argv[2], argv[3], number, &why);
     else if (argc == 5 && strcmp(argv[1], "unmount") == 0)
         rc = unmount_copy(argv[2], argv[3], argv[4], &why);
     else if (argc == 5 && strcmp(argv[1], "shut-down") == 0)

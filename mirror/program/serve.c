@@ -33,11 +33,12 @@
 #include "mirror/program/disk.h"
 #include "mirror/program/network.h"
 
-#define EXTENT_BLOCKS 64
-#define BLOCK_SECTORS (MIRROR_EXTENT_LEN / EXTENT_BLOCKS / MIRROR_SECTOR_LEN)
-#define SYNC_EVERY    (16 * MIB)
-#define CLOSE_NS      (1500 * NS_PER_MS)
-#define CLIENTS_MAX   8
+#define EXTENT_BLOCKS  64
+#define BLOCK_SECTORS  (MIRROR_EXTENT_LEN / EXTENT_BLOCKS / MIRROR_SECTOR_LEN)
+#define SYNC_EVERY     (16 * MIB)
+#define CLOSE_NS       (1500 * NS_PER_MS)
+#define MAPPED_LEN_MIN (128 * 1024)
+#define CLIENTS_MAX    8
 /* The write queue is large enough for all of a volume's dirty pages; see DIRTY_BYTES in ext4.c. */
 #define QUEUE_LEN      (20 * MIB)
 #define QUEUE_DEPTH    512
@@ -65,7 +66,7 @@ static struct {
     struct mirror_image image;
     struct point_files point_files;
     struct point_log *points;
-    uint8_t (*bitmaps)[MIRROR_MARKS_LEN];
+    uint8_t (*bitmaps)[MIRROR_MARKS_LEN]; /* the replica's, and that of used extents */
     struct replica *replica;
     struct network networks[LINK_COUNT];
     struct client clients[CLIENTS_MAX];
@@ -220,10 +221,11 @@ static void read_client(struct client *c)
     else if (packet.kind == MIRROR_RELAY_SPARE && fd >= 0)
         network_accept_relay(&server.networks[LINK_SPARE], fd);
     else if (packet.kind == MIRROR_ATTACH && fd >= 0)
-        device_attach(server.replica, fd);
+        device_attach(server.replica, fd, server.image.is_thin);
     else
         fd_close(fd);
     if (packet.kind == MIRROR_COMMAND) {
+        server.image.disk_floor = packet.disk_floor;
         take_command(c, &packet.command);
         point_log_set_disk_low(server.points, packet.is_disk_low);
         point_log_set_disk_room(server.points,
@@ -255,8 +257,8 @@ static void inform(struct client *c)
     s.spare.is_relayed = network_is_relayed(&server.networks[LINK_SPARE]);
     if (!c->has_asked && s.wish == c->told.wish && s.spare.wish == c->told.spare.wish &&
         s.is_attached == c->told.is_attached && s.is_connected == c->told.is_connected &&
-        s.is_behind == c->told.is_behind && s.comparison == c->told.comparison &&
-        s.points.current == c->told.points.current &&
+        s.is_behind == c->told.is_behind && s.lacks_room == c->told.lacks_room &&
+        s.comparison == c->told.comparison && s.points.current == c->told.points.current &&
         s.points.mark_served == c->told.points.mark_served &&
         s.points.lacks_past == c->told.points.lacks_past)
         return;
@@ -364,6 +366,8 @@ static void lock_code(void)
 {
     (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     (void)mallopt(M_ARENA_MAX, 1);
+    /* Else glibc raises it, and large bitmaps are cleared by writes, which lock their pages. */
+    (void)mallopt(M_MMAP_THRESHOLD, MAPPED_LEN_MIN);
     (void)mlockall(MCL_CURRENT);
 }
 
@@ -416,7 +420,7 @@ static int open_replica(const char *dir)
                                   .bitmap_len = MIRROR_MARKS_LEN };
     int rc;
 
-    server.bitmaps = calloc(BITMAP_COUNT, sizeof(*server.bitmaps));
+    server.bitmaps = calloc(BITMAP_COUNT + 1, sizeof(*server.bitmaps));
     if (server.bitmaps == NULL)
         return -ENOMEM;
     for (enum replica_bitmap which = 0; which < BITMAP_COUNT; which++)
@@ -426,6 +430,8 @@ static int open_replica(const char *dir)
     rc = mirror_image_load(&server.image, server.bitmaps[BITMAP_MARKS]);
     if (rc == 0)
         rc = mirror_image_open_checksums(&server.image, dir, server.bitmaps[BITMAP_DIRTY]);
+    if (rc == 0 && server.image.is_thin)
+        rc = mirror_image_find_used(&server.image, cfg.used = server.bitmaps[BITMAP_COUNT]);
     if (rc == 0)
         rc = open_points();
     cfg.points = server.points;

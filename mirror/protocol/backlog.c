@@ -29,21 +29,31 @@ bool backlog_has_room(const struct replica *r)
            pool_has_room(r, POOL_WRITES, r->cfg.write_len_max);
 }
 
-/* Appends a copy of the message to the backlog. Returns false if there is no room for it. */
+/* Appends a copy of the message to the backlog; MESSAGE_ZEROS becomes a write. Returns false if there is
+ * no room for it. */
 bool backlog_append(struct replica *r, const struct message *m)
 {
+    const uint64_t len = m->kind == MESSAGE_ZEROS ? m->value : m->data.len;
     struct entry e = { .message = *m };
 
-    if (r->backlog.count == r->cfg.queue_depth || m->data.len > r->cfg.write_len_max)
+    if (r->backlog.count == r->cfg.queue_depth || len > r->cfg.write_len_max)
         return false;
-    if (m->data.len > 0) {
-        e.data = buffer_new(r, POOL_WRITES, m->data.len);
+    if (len > 0) {
+        e.data = buffer_new(r, POOL_WRITES, (size_t)len);
         if (e.data == NULL)
             return false;
-        e.message.data.ptr = memcpy(e.data->data, m->data.ptr, m->data.len);
+        e.message.data =
+            slice_of(m->kind == MESSAGE_ZEROS ? memset(e.data->data, 0, (size_t)len)
+                                              : memcpy(e.data->data, m->data.ptr, (size_t)len),
+                     (size_t)len);
     }
-    if (m->kind == MESSAGE_WRITE)
+    if (m->kind == MESSAGE_ZEROS) {
+        e.message.kind = MESSAGE_WRITE;
+        e.is_hole = is_thin(r);
+    } else if (m->kind == MESSAGE_WRITE) {
         e.stream_len = streams_follow(r, m->at, m->data.len);
+        thin_note_use(r, m->at, m->data.len);
+    }
     *entry_at(r, r->backlog.count++) = e;
     return true;
 }
@@ -94,7 +104,7 @@ enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t
     return e->load == NULL ? LACKS_MEMORY : NOT_YET_KNOWN;
 }
 
-/* Starts the disk I/O that must precede the write `e`: saving the bitmaps, reading the checksums,
+/* Starts the disk I/O that must precede the write `e`: allocating space, saving the bitmaps, reading the checksums,
  * and reading the old content for the undo log.
  *
  * Writes ahead of `e` in the queue may be reading old content too. `earlier` is the buffer of the
@@ -104,6 +114,7 @@ static enum readiness prepare_write(struct replica *r, struct entry *e,
 {
     const uint64_t offset = e->message.at;
     const size_t len = e->message.data.len;
+    const bool has_space = thin_prepare(r, e);
     const bool has_bits = replica_prepare_bits(r, offset, len);
     enum readiness is = entry_load_checksums(r, e, offset, len);
 
@@ -114,6 +125,8 @@ static enum readiness prepare_write(struct replica *r, struct entry *e,
         return NOT_YET_KNOWN;
     if (is == READY)
         is = points_prepare(r, e);
+    if (!has_space && is != LACKS_MEMORY)
+        return NOT_YET_KNOWN;
     return is == READY && !has_bits ? AWAITS_DISK : is;
 }
 

@@ -15,13 +15,13 @@
 
 #define SEQUENTIAL_EXTENTS 8
 
-/* Copies a bitmap into zeroed memory. Zero bytes are skipped, so that the untouched pages of a
+/* Sets the bits of `bits` in `to`. Zero bytes are skipped, so that the untouched pages of a
  * sparse bitmap take no memory. */
-void bits_copy(uint8_t *zeros, const uint8_t *bits, size_t len)
+void bits_copy(uint8_t *to, const uint8_t *bits, size_t len)
 {
     for (size_t i = 0; i < len; i++)
         if (bits[i] != 0)
-            zeros[i] = bits[i];
+            to[i] |= bits[i];
 }
 
 static void note_change(struct saved_bitmap *b, size_t from, size_t to)

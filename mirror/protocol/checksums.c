@@ -138,14 +138,16 @@ void losses_add(struct replica *r, uint64_t offset)
 
 /* --- Writing */
 
-static bool write_in_extent(struct replica *r, uint64_t offset, struct slice data)
+static bool write_in_extent(struct replica *r, uint64_t offset, struct slice data, bool is_hole)
 {
     const size_t len = r->cfg.sector_len, count = data.len / len;
+    /* Such checksums may have no space on the disk. */
+    const bool stay_blank = is_hole && checksums_are_blank(r, offset, data.len);
     bool has_ended_loss = false;
 
     for (size_t i = 0; i < count; i++)
         set_entry(r, i, checksum_of(r, data.ptr + i * len));
-    if (!write_entries(r, offset, count))
+    if (!stay_blank && !write_entries(r, offset, count))
         return false;
     for (size_t i = 0; i < count; i++) {
         if (is_tombstone(r, offset + i * len, data.ptr + i * len)) {
@@ -171,13 +173,17 @@ bool checksums_write(struct replica *r, struct entry *e)
 
     DCHECK(replica_covers(r, offset, data.len));
     DCHECK(bits_are_durable(r, BITMAP_DIRTY, offset, data.len));
+    DCHECK(e->is_hole || thin_is_allocated(r, offset, data.len));
     if (!points_save(r, e))
         return false;
+    if (e->is_hole)
+        thin_note_hole(r, offset, data.len);
+    e->data->is_hole = e->is_hole;
     queue_write(r, e->data, offset, data.len);
     e->data = NULL;
     for (size_t at = 0, len; at < data.len; at += len) {
         len = MIN(data.len - at, extent_len(r));
-        if (!write_in_extent(r, offset + at, slice_of(data.ptr + at, len)))
+        if (!write_in_extent(r, offset + at, slice_of(data.ptr + at, len), e->is_hole))
             return false;
     }
     return true;
@@ -260,7 +266,8 @@ bool checksums_confirm(struct replica *r, uint64_t offset, const uint8_t *sector
 
 bool checksums_are_cached(const struct replica *r, uint64_t offset, size_t len)
 {
-    return r->cfg.io->has_cached_checksums(r->cfg.ctx, offset, len);
+    return thin_is_unused(r, offset, len) ||
+           r->cfg.io->has_cached_checksums(r->cfg.ctx, offset, len);
 }
 
 /* Returns whether the checksums show that the range is all zeros. The disk image itself is not
@@ -269,6 +276,8 @@ bool checksums_are_blank(struct replica *r, uint64_t offset, size_t len)
 {
     for (uint64_t at = offset, part; at < offset + len; at += part) {
         part = MIN(offset + len - at, extent_len(r) - at % extent_len(r));
+        if (!thin_is_used(r, at / extent_len(r)))
+            continue;
         if (is_stale(r, at / extent_len(r)) || !read_entries(r, at, part / r->cfg.sector_len) ||
             !is_all_zeros(r->checksums.entries, part / r->cfg.sector_len * REPLICA_CHECKSUM_LEN))
             return false;
@@ -298,11 +307,13 @@ static bool sum_extent(struct replica *r, uint64_t extent)
     const uint64_t start = extent * extent_len(r);
     const size_t sector_len = r->cfg.sector_len;
     struct buffer **load = &r->checksums.load;
-    bool has_old_entries;
+    const size_t entries_len = extent_sectors(r) * REPLICA_CHECKSUM_LEN;
+    bool has_old_entries, was_blank;
 
     if (!load_range(r, POOL_BACKGROUND, load, start, extent_len(r)))
         return false;
     has_old_entries = read_entries(r, start, extent_sectors(r));
+    was_blank = has_old_entries && is_all_zeros(r->checksums.entries, entries_len);
     for (size_t i = 0; i < extent_sectors(r); i++) {
         const bool is_lost = mirror_losses_have(&r->losses, start / sector_len + i);
 
@@ -314,7 +325,9 @@ static bool sum_extent(struct replica *r, uint64_t extent)
             set_entry(r, i, CHECKSUM_UNKNOWN);
     }
     load_release(r, load);
-    return write_entries(r, start, extent_sectors(r));
+    /* In a thin image, the checksums of a blank extent may have no space on the disk. */
+    return (is_thin(r) && was_blank && is_all_zeros(r->checksums.entries, entries_len)) ||
+           write_entries(r, start, extent_sectors(r));
 }
 
 /* Computes the checksums of the next extent whose checksums are missing or may be outdated.
@@ -328,7 +341,7 @@ static bool sum_next(struct replica *r)
             c->next_stale++;
         if (c->next_stale < extent_count(r) && !sum_extent(r, c->next_stale))
             return false;
-        c->stale[c->next_stale / 8] &= (uint8_t) ~(1u << (c->next_stale % 8));
+        clear_bit(c->stale, c->next_stale);
         c->stale_count--;
         /* The dirty bit must stay until the new checksums are on disk. */
         set_bit(c->written, c->next_stale);

@@ -65,8 +65,22 @@ void compare_begin(struct replica *r, struct session *s, uint64_t extent)
     *c = (struct comparison){ .next = extent,
                               .end = extent_count(r),
                               .is_full = s->stage == STAGE_CAUGHT_UP };
-    for (uint64_t i = extent; i < c->end; i++)
+    for (uint64_t i = extent; i < c->end; i++) {
         c->remaining += is_to_compare(r, s, i);
+        c->used_left += is_to_compare(r, s, i) && thin_is_used(r, i);
+    }
+}
+
+static void count_as_compared(const struct replica *r, struct comparison *c, uint64_t extent)
+{
+    c->remaining--;
+    c->used_left -= c->used_left > 0 && thin_is_used(r, extent);
+}
+
+/* The space that a thin image has never used takes no time, so it is left out. */
+uint64_t compare_bytes_left(const struct replica *r, const struct session *s)
+{
+    return MIN(s->comparison.remaining, MAX(s->comparison.used_left, 1u)) * extent_len(r);
 }
 
 /* Releases the comparison's buffers when the connection closes. */
@@ -192,6 +206,8 @@ static void send_differing_block(struct replica *r, struct session *s, struct co
         return;
     if (damaged != 0 && s->protocol < 2)
         send_intact_sectors(r, s, offset, damaged);
+    else if (is_thin(r) && is_all_zeros(r->block, block_len(r)))
+        holder_send_hole(r, s, offset, slice_of(r->block, block_len(r)));
     else
         holder_send_write(r, s, offset, slice_of(r->block, block_len(r)));
     if (s->comparison.is_full) {
@@ -250,8 +266,9 @@ static void skip_extents(struct replica *r, struct session *s, uint64_t count)
 {
     struct comparison *c = &s->comparison;
 
-    for (; count > 0; count--)
-        c->remaining -= is_to_compare(r, s, c->next++);
+    for (; count > 0; count--, c->next++)
+        if (is_to_compare(r, s, c->next))
+            count_as_compared(r, c, c->next);
 }
 
 bool compare_receive(struct replica *r, struct session *s, const struct message *m)
@@ -278,8 +295,9 @@ bool compare_receive(struct replica *r, struct session *s, const struct message 
 static bool ask_about_blanks(struct replica *r, struct session *s)
 {
     struct comparison *c = &s->comparison;
-    const uint64_t offset = c->next * extent_len(r), most = MIN(c->end - c->next, BLANK_RUN_MAX);
-    size_t len = most * extent_len(r);
+    const uint64_t offset = c->next * extent_len(r);
+    const uint64_t most = MIN(c->end - c->next, s->protocol >= 5 ? UINT64_MAX : BLANK_RUN_MAX);
+    size_t len = thin_longest_run(r, c->next, most) * extent_len(r);
 
     if (c->is_peer_written || s->protocol < 2)
         return false;
@@ -348,8 +366,8 @@ static void advance_window(struct replica *r, struct session *s)
         has_hashed = true;
     }
     while (c->count > 0 && c->window[0].state == EXTENT_IS_DONE) {
+        count_as_compared(r, c, c->window[0].extent);
         memmove(c->window, c->window + 1, --c->count * sizeof(*c->window));
-        c->remaining--;
     }
     if (c->is_full)
         r->scrub.next_extent = first_unfinished(c);

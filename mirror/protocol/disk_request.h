@@ -30,6 +30,10 @@ enum disk_verb {
     /* These two requests complete only when the saved data is durable. */
     VERB_SAVE_BITS,
     VERB_SAVE_STATE,
+    /* Only for a thin image. The first gets space for a range and its checksums, changes no data, and may
+     * fail with -ENOSPC. The second is a write whose `data` is zeros, and frees their space. */
+    VERB_ALLOCATE,
+    VERB_PUNCH,
 };
 
 struct replica_state;
@@ -43,6 +47,7 @@ struct disk_request {
     union {
         bool is_durable; /* the write is durable when it ends */
         bool with_checksums;
+        bool is_for_holder; /* the allocation may take the disk's last space */
         struct point_sync points;
         enum replica_bitmap bitmap;
         const struct replica_state *state;

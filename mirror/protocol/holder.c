@@ -96,6 +96,7 @@ void holder_begin(struct replica *r)
 {
     r->is_serving = r->generations.is_trusted = true;
     r->has_mirror_left = r->spare.has_left = false;
+    thin_forget_lack(r);
     r->repair = (struct repair){ .count = r->repair.count };
     points_begin(r);
     r->first_flush = holder_request_flush(r);
@@ -193,6 +194,8 @@ enum mirror_wish holder_wish(const struct replica *r)
      * it. */
     if (r->now - r->session.moved_at >= HOLDER_LAG_NS || queue_hangs(r, HOLDER_LAG_NS))
         return WISH_RESIGN;
+    if (r->thin.lacks_room && r->now - r->thin.lacking_since >= HOLDER_LAG_NS)
+        return WISH_RESIGN;
     return WISH_NONE;
 }
 
@@ -271,6 +274,21 @@ void holder_send_write(struct replica *r, struct session *s, uint64_t offset, st
     send_data(r, s, offset, data);
 }
 
+static void send_hole(struct replica *r, struct session *s, uint64_t offset, struct slice zeros)
+{
+    if (s->protocol < 5)
+        send_data(r, s, offset, zeros);
+    else if (session_is_open(s))
+        session_send(r, s,
+                     (struct message){ .kind = MESSAGE_ZEROS, .at = offset, .value = zeros.len });
+}
+
+void holder_send_hole(struct replica *r, struct session *s, uint64_t offset, struct slice zeros)
+{
+    r->paced_len += zeros.len;
+    send_hole(r, s, offset, zeros);
+}
+
 bool replica_can_write(const struct replica *r)
 {
     return backlog_has_room(r);
@@ -297,8 +315,10 @@ bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
         return false;
     r->has_written = r->parting.has_written_since = true;
     repair_note_write(r, e->message.at, e->message.data.len);
-    holder_send_write(r, &r->session, e->message.at, e->message.data);
-    send_data(r, &r->spare.session, e->message.at, e->message.data);
+    r->paced_len += e->message.data.len;
+    for (enum replica_link link = 0; link < LINK_COUNT; link++)
+        (e->is_hole ? send_hole : send_data)(r, session_of(r, link), e->message.at,
+                                             e->message.data);
     return true;
 }
 

@@ -20,7 +20,7 @@
 #define IN_USE_NS         (100 * NS_PER_MS)
 #define BLOCK_HASH_LEN    16
 #define EXTENT_BLOCKS_MAX 64
-#define BLANK_RUN_MAX     256 /* the maximum number of extents in one MESSAGE_BLANK */
+#define BLANK_RUN_MAX     256 /* the most extents whose checksums one MESSAGE_BLANK looks at */
 #define COMPARE_WINDOW    4   /* the maximum number of extents that are compared at once */
 
 /* The messages between the holder and the mirror. The enum values are part of the wire format.
@@ -96,6 +96,9 @@ enum message_kind {
      * time. `data`: the epoch (holder's term) in which the point was saved. `value`: the amount by
      * which to shift the time. */
     MESSAGE_REDATE = 21,
+    /* Since protocol version 5, in which a MESSAGE_BLANK may also have more than BLANK_RUN_MAX extents: */
+
+    MESSAGE_ZEROS = 22, /* a write of `value` zeros at offset `at`, whose space may be freed */
     MESSAGE_KINDS
 };
 
@@ -136,6 +139,7 @@ struct comparison {
      * zeros, and need no comparison. */
     uint64_t end;
     uint64_t remaining; /* the number of extents still to compare */
+    uint64_t used_left; /* about how many of those are used */
     uint64_t blank_run; /* the number of extents in the unanswered MESSAGE_BLANK; 0: none */
     struct buffer *checksums_load, *unwritten_load;
     /* The mirror could not confirm that extent `next` is all zeros, so that extent must be compared
@@ -368,6 +372,15 @@ struct saved_bitmap {
     bool is_save_outdated;
 };
 
+/* thin.c */
+struct thin {
+    uint8_t *allocated;
+    struct operation allocation;
+    bool is_ahead; /* `allocation` asks for more than its write needs */
+    bool lacks_room;
+    mono_ns lacking_since, retry_at, short_until;
+};
+
 /* A write or a received message that waits in the backlog until it can be applied (backlog.c). */
 struct entry {
     struct message message;
@@ -376,6 +389,7 @@ struct entry {
     uint64_t stream_len;  /* the length of the sequential run that this write continues */
     size_t unwritten_len; /* of a MESSAGE_BLANK in a full comparison: see load_unwritten() */
     bool has_checksums;
+    bool is_hole;
     /* All disk requests that the entry needs have been issued. */
     bool has_asked;
 };
@@ -412,6 +426,7 @@ struct replica {
     struct backlog backlog;
     struct saved_bitmap bitmaps[BITMAP_COUNT];
     struct streams streams;
+    struct thin thin;
     struct session session;
     struct spare spare;
     struct parting parting;
@@ -494,6 +509,22 @@ static inline void set_bit(uint8_t *bits, uint64_t i)
     bits[i / 8] |= (uint8_t)(1u << (i % 8));
 }
 
+static inline void clear_bit(uint8_t *bits, uint64_t i)
+{
+    bits[i / 8] &= (uint8_t) ~(1u << (i % 8));
+}
+
+static inline bool is_thin(const struct replica *r)
+{
+    return r->cfg.used != NULL;
+}
+
+/* All extents of an image that is not thin count as used. */
+static inline bool thin_is_used(const struct replica *r, uint64_t extent)
+{
+    return !is_thin(r) || has_bit(r->cfg.used, extent);
+}
+
 static inline bool is_all_zeros(const uint8_t *bytes, size_t len)
 {
     return bytes[0] == 0 && memcmp(bytes, bytes + 1, len - 1) == 0;
@@ -547,7 +578,7 @@ void replica_stop_serving(struct replica *r);
 void replica_wake_at(struct replica *r, mono_ns at);
 
 /* bits.c */
-void bits_copy(uint8_t *zeros, const uint8_t *bits, size_t len);
+void bits_copy(uint8_t *to, const uint8_t *bits, size_t len);
 bool bits_prepare(struct replica *r, enum replica_bitmap which, uint8_t *recent, uint64_t offset,
                   size_t len);
 void bits_save_soon(struct replica *r, enum replica_bitmap which);
@@ -565,6 +596,18 @@ void backlog_step(struct replica *r);
 enum readiness entry_load(struct replica *r, struct entry *e, uint64_t offset, size_t len);
 enum readiness entry_load_checksums(struct replica *r, struct entry *e, uint64_t offset,
                                     size_t len);
+
+/* thin.c */
+void thin_init(struct replica *r);
+void thin_note_use(struct replica *r, uint64_t offset, size_t len);
+bool thin_is_unused(const struct replica *r, uint64_t offset, size_t len);
+uint64_t thin_longest_run(const struct replica *r, uint64_t extent, uint64_t count);
+bool thin_is_allocated(const struct replica *r, uint64_t offset, size_t len);
+void thin_note_hole(struct replica *r, uint64_t offset, size_t len);
+bool thin_prepare(struct replica *r, const struct entry *e);
+void thin_allocated(struct replica *r, int err);
+void thin_forget_lack(struct replica *r);
+bool thin_keeps_mirror_away(const struct replica *r);
 
 /* streams.c */
 uint64_t streams_follow(struct replica *r, uint64_t offset, size_t len);
@@ -645,6 +688,7 @@ bool holder_can_send_write(const struct replica *r);
 bool holder_can_send_to(const struct replica *r, const struct session *s);
 bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now);
 void holder_send_write(struct replica *r, struct session *s, uint64_t offset, struct slice data);
+void holder_send_hole(struct replica *r, struct session *s, uint64_t offset, struct slice zeros);
 bool holder_has_whole_mirror(const struct replica *r);
 bool holder_may_count_mirror(const struct replica *r);
 
@@ -671,6 +715,7 @@ void compare_end_early(struct replica *r, struct session *s);
 void compare_note_unrepaired(struct replica *r, uint64_t block);
 bool compare_receive(struct replica *r, struct session *s, const struct message *m);
 void compare_step(struct replica *r, struct session *s);
+uint64_t compare_bytes_left(const struct replica *r, const struct session *s);
 bool compare_is_equal(const struct replica *r, uint64_t offset);
 
 void repair_begin(struct replica *r, uint64_t block);

@@ -71,8 +71,9 @@ static void answer_compare(struct replica *r, const struct message *m, const str
 static void answer_blank(struct replica *r, const struct entry *e)
 {
     const struct message *m = &e->message;
-    const uint64_t most =
-        r->session.stage == STAGE_CAUGHT_UP ? e->unwritten_len / extent_len(r) : m->value;
+    const uint64_t most = r->session.stage == STAGE_CAUGHT_UP
+                              ? e->unwritten_len / extent_len(r)
+                              : thin_longest_run(r, m->at, m->value);
 
     replica_send(r, (struct message){ .kind = MESSAGE_BLANK,
                                       .at = m->at,
@@ -119,10 +120,14 @@ static bool is_valid(const struct replica *r, const struct message *m)
     switch (m->kind) {
     case MESSAGE_WRITE:
         return replica_covers(r, m->at, m->data.len);
+    case MESSAGE_ZEROS:
+        return r->session.protocol >= 5 && m->value <= r->cfg.write_len_max &&
+               replica_covers(r, m->at, (size_t)m->value);
     case MESSAGE_COMPARE:
         return m->at < extent_count(r) && m->data.len == r->cfg.extent_blocks * BLOCK_HASH_LEN;
     case MESSAGE_BLANK:
-        return m->at < extent_count(r) && m->value <= MIN(extent_count(r) - m->at, BLANK_RUN_MAX);
+        return m->at < extent_count(r) && m->value <= extent_count(r) - m->at &&
+               (m->value <= BLANK_RUN_MAX || r->session.protocol >= 5);
     case MESSAGE_FETCH:
         return m->at % block_len(r) == 0 && replica_covers(r, m->at, block_len(r));
     case MESSAGE_POINT:
@@ -163,7 +168,7 @@ static enum readiness prepare_compare(struct replica *r, struct entry *e)
 static enum readiness prepare_blank(struct replica *r, struct entry *e)
 {
     const uint64_t offset = e->message.at * extent_len(r);
-    size_t len = e->message.value * extent_len(r);
+    size_t len = thin_longest_run(r, e->message.at, e->message.value) * extent_len(r);
 
     if (e->has_checksums || r->session.stage != STAGE_CAUGHT_UP)
         return entry_load_checksums(r, e, offset, len);
@@ -255,6 +260,7 @@ static bool become_whole(struct replica *r)
         return false;
     r->session.stage = STAGE_CAUGHT_UP;
     r->generations.is_trusted = true;
+    thin_forget_lack(r);
     next.is_partial = next.is_behind = next.went_back = false;
     return generation_save(r, next);
 }
@@ -272,7 +278,7 @@ static void answer_flush(struct replica *r)
     s->syncing.kind = 0;
 }
 
-/* Tells the holder to continue alone, because this mirror is shutting down. The mirror will miss
+/* Tells the holder to continue alone, because this mirror is shutting down or lacks space. The mirror will miss
  * writes, so it first records on disk that it is behind. That keeps it from taking over as the
  * holder until it has caught up. The managers are not asked, because they may be shutting down
  * too. */
@@ -295,7 +301,8 @@ void mirror_step(struct replica *r)
     backlog_step(r);
     /* Protocol version 1 has no MESSAGE_LEAVE. If the holder speaks that version, a mirror that is
      * shutting down keeps working until its process is stopped. */
-    if (r->is_departing && s->protocol >= 2 && s->stage != STAGE_LEFT)
+    if ((r->is_departing || thin_keeps_mirror_away(r)) && s->protocol >= 2 &&
+        s->stage != STAGE_LEFT)
         leave(r);
     if (r->is_syncing || s->stage == STAGE_LEFT)
         return;

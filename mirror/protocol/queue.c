@@ -116,7 +116,7 @@ static bool can_replace_sync(const struct replica *r, const struct buffer *b)
 {
     const struct queue *q = &r->queue;
 
-    return r->cfg.joins_syncs && b->is_before_sync && q->writes_before_sync == 1 &&
+    return r->cfg.joins_syncs && b->is_before_sync && !b->is_hole && q->writes_before_sync == 1 &&
            q->is_image_synced && !q->sync.request.with_checksums;
 }
 
@@ -126,7 +126,9 @@ static void submit_part(struct replica *r, struct buffer *b, uint64_t offset, si
     DCHECK(count_blockers(&r->queue, b) == 0);
     DCHECK(r->disk_error < 0 || b->hold == 0 || point_log_has_synced(r->cfg.points, b->hold));
     b->operation.request = (struct disk_request){
-        .verb = b->state == BUFFER_WRITES ? VERB_WRITE : VERB_READ,
+        .verb = b->is_hole                  ? VERB_PUNCH
+                : b->state == BUFFER_WRITES ? VERB_WRITE
+                                            : VERB_READ,
         .offset = offset,
         .len = len,
         .data = b->state == BUFFER_FETCHES_CHECKSUMS ? NULL : b->data + (offset - b->offset),
@@ -278,8 +280,9 @@ static bool join_last_write(struct replica *r, const struct buffer *b)
     struct buffer *last = link == NULL ? NULL : BUFFER_AT(link);
 
     if (last == NULL || last->state != BUFFER_WRITES || last->operation.is_running ||
-        last->is_before_sync || last->hold != b->hold || last->offset + last->len != b->offset ||
-        last->len + b->len > extent_len(r) / 2 || !buffer_absorb(r, last, b))
+        last->is_before_sync || last->is_hole != b->is_hole || last->hold != b->hold ||
+        last->offset + last->len != b->offset || last->len + b->len > extent_len(r) / 2 ||
+        !buffer_absorb(r, last, b))
         return false;
     last->len += b->len;
     list_remove(&last->link);
@@ -290,6 +293,17 @@ static bool join_last_write(struct replica *r, const struct buffer *b)
 bool queue_takes_writes(const struct replica *r)
 {
     return r->queue.unwritten < r->queue.window;
+}
+
+bool queue_has_hole(const struct replica *r, uint64_t offset, size_t len)
+{
+    LIST_EACH (it, &r->queue.unfinished) {
+        const struct buffer *b = BUFFER_AT(it);
+
+        if (b->is_hole && b->offset < offset + len && offset < b->offset + b->len)
+            return true;
+    }
+    return false;
 }
 
 void queue_write(struct replica *r, struct buffer *b, uint64_t offset, size_t len)
@@ -399,7 +413,7 @@ static bool has_overdue_request(const struct replica *r)
 
 /* Returns whether the disk is hung, which means one of the following:
  *   - A request of any kind has been running for REQUEST_NS.
- *   - A request to read data or to save a bitmap has been running for `patience`, and no other
+ *   - A request to read data, save a bitmap or allocate space has been running for `patience`, and no other
  *     request has completed in that time.
  *
  * The timeout `patience` does not apply to writes and syncs. Instead, holder.c detects stalled
@@ -415,7 +429,8 @@ bool queue_hangs(const struct replica *r, mono_ns patience)
     LIST_EACH (it, &q->running) {
         const struct operation *o = CONTAINER_OF(it, const struct operation, link);
 
-        if (o->request.verb == VERB_READ || o->request.verb == VERB_SAVE_BITS)
+        if (o->request.verb == VERB_READ || o->request.verb == VERB_SAVE_BITS ||
+            o->request.verb == VERB_ALLOCATE)
             return r->now - o->began_at >= patience;
     }
     return false;
@@ -424,8 +439,10 @@ bool queue_hangs(const struct replica *r, mono_ns patience)
 /* Returns whether the completion of the disk request `o` counts as progress towards a flush. A read
  * counts only if a queued write or message waits for it (POOL_BACKLOG). Other reads prove nothing,
  * because they can succeed while all writes hang, for example on a frozen host file system. */
-static bool brings_flush_nearer(struct operation *o)
+static bool brings_flush_nearer(struct operation *o, int err)
 {
+    if (o->request.verb == VERB_ALLOCATE)
+        return err == 0;
     if (o->request.verb == VERB_READ)
         return CONTAINER_OF(o, const struct buffer, operation)->pool == POOL_BACKLOG;
     return o->request.verb != VERB_SAVE_STATE;
@@ -456,12 +473,13 @@ void replica_end_request(struct replica *r, struct disk_request *request, int er
     list_remove(&o->link);
     r->queue.has_ended_any = true;
     adjust_window(r, o);
-    r->queue.progress += brings_flush_nearer(o) && !has_overdue_request(r);
+    r->queue.progress += brings_flush_nearer(o, err) && !has_overdue_request(r);
     switch (request->verb) {
     case VERB_READ:
         end_read(r, CONTAINER_OF(o, struct buffer, operation), err);
         break;
     case VERB_WRITE:
+    case VERB_PUNCH:
         end_write(r, CONTAINER_OF(o, struct buffer, operation), err);
         break;
     case VERB_SYNC:
@@ -476,6 +494,9 @@ void replica_end_request(struct replica *r, struct disk_request *request, int er
         break;
     case VERB_SAVE_STATE:
         generation_saved(r, err);
+        break;
+    case VERB_ALLOCATE:
+        thin_allocated(r, err);
         break;
     }
 }

@@ -55,6 +55,7 @@ struct buffer {
      * if there is none; see point_log_hold(). */
     uint64_t hold;
     bool is_before_sync;     /* the pending sync covers this write */
+    bool is_hole;            /* the write frees its space (thin.c) */
     bool has_failed;         /* a part of the read has failed */
     bool measures_unwritten; /* as in struct disk_request */
     bool is_released;        /* free the buffer as soon as the disk has finished with it */
@@ -119,6 +120,7 @@ void queue_begin(struct replica *r);
 void queue_step(struct replica *r);
 void queue_submit(struct replica *r, struct operation *o);
 bool queue_takes_writes(const struct replica *r);
+bool queue_has_hole(const struct replica *r, uint64_t offset, size_t len); /* that is unfinished */
 bool queue_hangs(const struct replica *r, mono_ns patience);
 
 /* Reads a range of the disk image asynchronously into `*load`, and returns whether the data has

@@ -194,6 +194,14 @@ static bool load_block(struct replica *r)
     return load_range(r, POOL_BACKGROUND, &r->repair.load, r->repair.block, block_len(r));
 }
 
+static bool may_write_block(struct replica *r, uint64_t block)
+{
+    const struct entry e = { .message = { .at = block,
+                                          .data = slice_of(r->fetched, block_len(r)) } };
+
+    return thin_prepare(r, &e) && replica_prepare_bits(r, block, block_len(r));
+}
+
 /* Overwrites the block's damaged sectors with the intact data from the mirror. Does nothing until
  * the local block has been read, and the on-disk bitmaps record that the block will change.
  *
@@ -211,7 +219,7 @@ static void use_answer(struct replica *r)
         return;
     damaged = checksums_read(r, r->repair.load, block, r->block, block_len(r));
     usable = damaged & ~s->fetched_damage & ~s->overwritten;
-    if (!r->is_serving || (usable != 0 && !replica_prepare_bits(r, block, block_len(r))))
+    if (!r->is_serving || (usable != 0 && !may_write_block(r, block)))
         return;
     s->fetch = FETCH_NONE;
     now = points_take_due(r);

@@ -57,7 +57,7 @@ int replica_new(const struct replica_config *cfg, struct replica **out)
     const size_t one_block = cfg->sector_len * cfg->block_sectors;
     struct replica *r = calloc(1, sizeof(*r) + backlog_len + buffers_memory_len(cfg) +
                                       (3 + SUBSTITUTE_BLOCKS) * one_block + entries_len +
-                                      (5 + 2 * BITMAP_COUNT) * cfg->bitmap_len);
+                                      (6 + 2 * BITMAP_COUNT) * cfg->bitmap_len);
     uint8_t *at;
 
     if (r == NULL)
@@ -78,6 +78,7 @@ int replica_new(const struct replica_config *cfg, struct replica **out)
     r->checksums.unproven = take_bytes(&at, cfg->bitmap_len);
     r->checksums.written = take_bytes(&at, cfg->bitmap_len);
     r->recent = take_bytes(&at, cfg->bitmap_len);
+    r->thin.allocated = take_bytes(&at, cfg->bitmap_len);
     r->to_compare = take_bytes(&at, cfg->bitmap_len);
     for (enum replica_bitmap which = 0; which < BITMAP_COUNT; which++) {
         r->bitmaps[which].durable = take_bytes(&at, cfg->bitmap_len);
@@ -86,6 +87,7 @@ int replica_new(const struct replica_config *cfg, struct replica **out)
     }
     queue_begin(r);
     checksums_init(r);
+    thin_init(r);
     generation_init(r);
     *out = r;
     return 0;
@@ -100,8 +102,10 @@ void replica_free(struct replica *r)
 
 void replica_stop_serving(struct replica *r)
 {
-    if (r->is_serving)
+    if (r->is_serving) {
         r->cfg.io->detach(r->cfg.ctx);
+        thin_forget_lack(r);
+    }
     r->is_serving = false;
     replica_disconnect(r, LINK_PEER);
     replica_disconnect(r, LINK_SPARE);
@@ -318,7 +322,8 @@ struct mirror_status replica_status(const struct replica *r)
                                .is_connected = reports_connection(r),
                                .is_partial = r->cfg.state.is_partial,
                                .disk_error = r->disk_error,
-                               .remaining = r->session.comparison.remaining * extent_len(r),
+                               .remaining = compare_bytes_left(r, &r->session),
+                               .lacks_room = r->thin.lacks_room,
                                .comparison = r->comparison_done,
                                .mended = r->mended,
                                .undecided = r->undecided,
@@ -355,7 +360,7 @@ void session_send(struct replica *r, struct session *s, struct message m)
     /* A disk error may have ended the connection while the message was put together. */
     if (s->stage == STAGE_ALONE)
         return;
-    s->write_count += m.kind == MESSAGE_WRITE;
+    s->write_count += m.kind == MESSAGE_WRITE || m.kind == MESSAGE_ZEROS;
     put_head(head, &m);
     r->cfg.io->send(r->cfg.ctx, link_of(r, s), head, m.data);
 }
@@ -406,7 +411,7 @@ bool replica_wants_to_dial(const struct replica *r, enum replica_link link)
 bool replica_misses_holder(const struct replica *r)
 {
     return r->session.stage == STAGE_ALONE && is_own(r, &r->cfg.state.set.mirror) &&
-           r->disk_error == 0 && !r->is_departing && !r->is_closing;
+           r->disk_error == 0 && !r->is_departing && !r->is_closing && !thin_keeps_mirror_away(r);
 }
 
 static void begin_session(struct replica *r, enum replica_link link, unsigned protocol,
@@ -443,7 +448,7 @@ bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[RE
     /* This check fences a former holder: its epoch is older, so it gets no connection. The refusal
      * carries this replica's epoch, which tells the former holder to stop serving. */
     if (r->disk_error < 0 || r->is_closing || be_get(hello, 8) != s->epoch ||
-        !is_own(r, &s->mirror))
+        !is_own(r, &s->mirror) || thin_keeps_mirror_away(r))
         return false;
     if (!generation_accepts_holder(r, protocol))
         return false;

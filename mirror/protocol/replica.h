@@ -11,7 +11,7 @@
 #include "mirror/state/set.h"
 
 /* The newest protocol version that this release supports. Shoal 0.13.1 supports only version 1. */
-#define REPLICA_PROTOCOL     4
+#define REPLICA_PROTOCOL     5
 #define REPLICA_HEAD_LEN     17 /* the length of a message's header */
 #define REPLICA_DATA_LEN_MAX (60 * KIB)
 #define REPLICA_SALT_LEN     16
@@ -122,6 +122,9 @@ struct replica_config {
      * extent, so their length limits the size of the volume. */
     uint8_t *bitmaps[BITMAP_COUNT];
     size_t bitmap_len;
+    /* NULL, unless the image is thin (thin.c). Then it is one more such bitmap, with at least the extents
+     * that have a checksum other than 0. */
+    uint8_t *used;
 };
 
 struct replica;
@@ -171,6 +174,9 @@ bool replica_can_write(const struct replica *r);
 /* Copies `data` and queues the write. Returns the write's sequence number, which counts from 1, or
  * 0 on error. Later calls of replica_step() apply the queued writes in order. */
 NODISCARD uint64_t replica_write(struct replica *r, uint64_t offset, struct slice data);
+/* Does the same with zeros for a first part of the range, and frees its space in thin images. Returns the length
+ * of that part, or 0 on error. A part that was never written needs no write. */
+NODISCARD uint64_t replica_discard(struct replica *r, uint64_t offset, uint64_t len);
 void replica_flush(struct replica *r); /* flushes all writes so far */
 /* A write passes three stages: it is accepted into the queue, applied (visible to reads), and
  * flushed. Each function returns the sequence number of the last write to complete that stage. */

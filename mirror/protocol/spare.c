@@ -97,5 +97,5 @@ struct spare_status spare_status(const struct replica *r)
     return (struct spare_status){ .is_supported = true,
                                   .wish = wish(r),
                                   .is_connected = session_is_open(s),
-                                  .remaining = s->comparison.remaining * extent_len(r) };
+                                  .remaining = compare_bytes_left(r, s) };
 }

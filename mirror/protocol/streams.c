@@ -64,9 +64,11 @@ void streams_forget_lengths(struct replica *r)
 static void begin_fill(struct replica *r, struct write_stream *s)
 {
     const uint64_t from = MAX(s->end, s->filled_end);
-    const size_t len =
-        MIN(MIN(FILL_BLOCKS * block_len(r), extent_len(r)), r->cfg.state.set.size - from);
+    const uint64_t most = extent_len(r) - (is_thin(r) ? from % extent_len(r) : 0);
+    const size_t len = MIN(MIN(FILL_BLOCKS * block_len(r), most), r->cfg.state.set.size - from);
 
+    if (!thin_is_allocated(r, from, len))
+        return;
     s->filled_end = from + len;
     if (len > 0 && checksums_are_cached(r, from, len) && checksums_are_blank(r, from, len))
         (void)load_range(r, POOL_BACKGROUND, &r->streams.fill, from, len);
@@ -99,7 +101,7 @@ void streams_step(struct replica *r)
 
     if (fill == NULL || fill->state != BUFFER_LOADED)
         return;
-    if (is_all_zeros(fill->data, fill->len)) {
+    if (is_all_zeros(fill->data, fill->len) && thin_is_allocated(r, fill->offset, fill->len)) {
         queue_write(r, fill, fill->offset, fill->len);
         r->streams.fill = NULL;
     } else {

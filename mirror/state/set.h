@@ -23,7 +23,8 @@
 #define MIRROR_LOST_FILES_LEN 400
 #define MIRROR_SECTOR_LEN     4096
 #define MIRROR_KEY_LEN        32
-#define MIRROR_EXTENT_LEN     (UINT64_C(2) << 20) /* sizes are multiples of it */
+#define MIRROR_EXTENT_LEN     (UINT64_C(2) << 20)  /* sizes are multiples of it */
+#define MIRROR_MARGIN         (UINT64_C(64) << 20) /* that a thin copy keeps beyond what it holds */
 #define MIRROR_SIZE_MIN       (UINT64_C(32) << 20)
 #define MIRROR_SIZE_MAX       (UINT64_C(8) << 40)
 
@@ -57,7 +58,7 @@ static inline bool mirror_set_waits_for_mirror(const struct mirror_set *s)
     E(WISH_ADD, 1, "add")         /* the mirror has caught up, and flushes wait for it */   \
     E(WISH_DROP, 2, "drop")       /* flushes have waited too long */                        \
     E(WISH_RESTART, 3, "restart") /* the holder has crashed, and needs an epoch to go on */ \
-    E(WISH_RESIGN, 4, "resign")   /* the holder's disk fails or hangs */
+    E(WISH_RESIGN, 4, "resign")   /* the holder's disk fails, hangs or is full */
 FIELDS_ENUM(mirror_wish, MIRROR_WISH_LIST);
 
 #define FSCK_OUTCOME_LIST(E)                            \
@@ -76,35 +77,38 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
 /* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
  * so not match the command. */
-#define MIRROR_COMMAND_FIELDS(X, S)                                                              \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                             \
-    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */           \
-    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */       \
-    /* A timestamp that identifies a request to compare the two copies in full. 0 means no */    \
-    /* request. */                                                                               \
-    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                 \
-    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                   \
-    /* A user is waiting for the full comparison of the two copies. */                           \
-    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                     \
-    /* Used when an ordinary volume is converted to a mirrored one: start copying its files */   \
-    /* into the new disk image while the tasks are still running. */                             \
-    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL)                                                \
-    /* Grow the file system to `set.size`. */                                                    \
-    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                   \
-    /* The sequence number of a request to check the file system; 0 means no request. */         \
-    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                     \
-    /* Allow the file system check to make repairs that may delete files. */                     \
-    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                          \
-    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */      \
-    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */ \
-    /* one second. Only nodes that announce CAPABILITY_WRITE_DELAY apply this setting. */        \
-    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                            \
-    /* As in struct volume_mirror, but at least 1. A leader before 0.16.0 sends 0, and any */    \
-    /* new mirror then counts as a user's choice. */                                             \
-    X(S, 16, U64, ANY, chosen_in, NULL, OPTIONAL)                                                \
-    X(S, 17, LIST_STR, COUNT_LEN(8, 64), spare_addresses, NULL, OPTIONAL)                        \
-    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                     \
+#define MIRROR_COMMAND_FIELDS(X, S)                                                               \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
+    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
+    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
+    /* A timestamp that identifies a request to compare the two copies in full. 0 means no */     \
+    /* request. */                                                                                \
+    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL)                                                 \
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL) /* of this copy */                    \
+    /* A user is waiting for the full comparison of the two copies. */                            \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)                                      \
+    /* Used when an ordinary volume is converted to a mirrored one: start copying its files */    \
+    /* into the new disk image while the tasks are still running. */                              \
+    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL)                                                 \
+    /* Grow the file system to `set.size`. */                                                     \
+    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)                                                    \
+    /* The sequence number of a request to check the file system; 0 means no request. */          \
+    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)                                                      \
+    /* Allow the file system check to make repairs that may delete files. */                      \
+    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
+    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
+    /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */  \
+    /* one second. Only nodes that announce CAPABILITY_WRITE_DELAY apply this setting. */         \
+    X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
+    /* As in struct volume_mirror, but at least 1. A leader before 0.16.0 sends 0, and any */     \
+    /* new mirror then counts as a user's choice. */                                              \
+    X(S, 16, U64, ANY, chosen_in, NULL, OPTIONAL)                                                 \
+    X(S, 17, LIST_STR, COUNT_LEN(8, 64), spare_addresses, NULL, OPTIONAL)                         \
+    /* If not 0, a new image is thin. A thin image keeps at least this much space on the disk. */ \
+    X(S, 18, U64, RANGE(0, MIRROR_SIZE_MAX), reserved, NULL, OPTIONAL)                            \
+    X(S, 19, BOOL, ANY, is_limited, NULL, OPTIONAL) /* its files may not take more than that */   \
+    X(S, 14, STRUCT, points_command, points, NULL, OPTIONAL)                                      \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
@@ -187,6 +191,9 @@ FIELDS_STRUCT(spare_status, SPARE_STATUS_FIELDS);
     X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
     /* The two copies have no direct connection, so the daemons relay their traffic. */            \
     X(S, 52, BOOL, ANY, is_relayed, NULL, OPTIONAL)                                                \
+    /* Its image is thin, and a write has found no space on the disk. */                           \
+    X(S, 54, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                \
+    X(S, 55, U64, ANY, held, NULL, OPTIONAL) /* the space that a thin image takes; else 0 */       \
     X(S, 53, STRUCT, spare_status, spare, NULL, OPTIONAL)                                          \
     X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */

@@ -75,6 +75,40 @@ static int write_image(struct host *h, const struct disk_request *q)
     return err;
 }
 
+static bool has_space(const struct host *h, const struct disk_request *q)
+{
+    for (size_t at = 0; at < q->len; at += SECTOR_LEN)
+        if (!h->disk.has_space[(q->offset + at) / SECTOR_LEN])
+            return false;
+    return true;
+}
+
+static void set_space(struct host *h, const struct disk_request *q, bool has)
+{
+    for (size_t at = 0; at < q->len; at += SECTOR_LEN)
+        h->disk.has_space[(q->offset + at) / SECTOR_LEN] = has;
+}
+
+static int allocate(struct host *h, const struct disk_request *q)
+{
+    if ((h->is_disk_full || h->is_cramped) && !has_space(h, q)) {
+        h->world->refusals++;
+        return -ENOSPC;
+    }
+    set_space(h, q, true);
+    return host_use_disk(h);
+}
+
+static int write_or_punch(struct host *h, const struct disk_request *q)
+{
+    if (q->verb == VERB_PUNCH)
+        set_space(h, q, false);
+    else if (host_is_thin(h))
+        world_demand(h->world, has_space(h, q),
+                     "a write reaches a part of a thin image that has no space");
+    return write_image(h, q);
+}
+
 static int sync_image(struct host *h, bool with_checksums)
 {
     const int err = host_use_disk(h);
@@ -113,7 +147,10 @@ static int perform(struct host *h, struct disk_request *q)
     case VERB_READ:
         return q->data == NULL ? measure_unwritten(h, q) : read_image(h, q);
     case VERB_WRITE:
-        return write_image(h, q);
+    case VERB_PUNCH:
+        return write_or_punch(h, q);
+    case VERB_ALLOCATE:
+        return allocate(h, q);
     case VERB_SYNC:
         return sync_image(h, q->with_checksums);
     case VERB_SYNC_POINTS:
@@ -146,7 +183,8 @@ static void check_bits(struct host *h, const struct disk_request *q)
     for (size_t at = 0; at < q->len; at += SECTOR_LEN) {
         const size_t extent = (q->offset + at) / SECTOR_LEN / (SECTORS / EXTENTS);
 
-        if (memcmp(q->data + at, (uint8_t[SECTOR_LEN]){ 0 }, SECTOR_LEN) == 0)
+        if (q->verb != VERB_PUNCH &&
+            memcmp(q->data + at, (uint8_t[SECTOR_LEN]){ 0 }, SECTOR_LEN) == 0)
             continue;
         world_demand(h->world, has_saved_bit(h, BITMAP_DIRTY, extent),
                      "a write reaches the disk before its dirty bit");
@@ -161,7 +199,7 @@ static void submit(void *ctx, struct disk_request *q)
 
     CHECK(h->request_count < ARRAY_LEN(h->requests));
     h->requests[h->request_count++] = (struct open_request){ .request = q };
-    if (q->verb == VERB_WRITE)
+    if (q->verb == VERB_WRITE || q->verb == VERB_PUNCH)
         check_bits(h, q);
     else if (q->verb == VERB_SYNC)
         h->syncing = h->cache;

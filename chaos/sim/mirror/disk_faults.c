@@ -168,6 +168,10 @@ void add_disk_faults(struct mirror_world *w, struct host *h)
     if (h->is_disk_full ? world_happens(h, 500, "has room again")
                         : world_happens(h, o->full, "has a full disk"))
         h->is_disk_full = !h->is_disk_full;
+    if (host_is_thin(h) &&
+        (h->is_cramped ? world_happens(h, 30, "has space for its image again")
+                       : world_happens(h, o->cramp, "has no space for its image")))
+        h->is_cramped = !h->is_cramped;
     if (o->interval_ms != 0)
         disturb_points(w, h);
     take_points_away(w, h);

@@ -155,6 +155,20 @@ bool host_has_summed(const struct host *h, size_t sector)
     return !has_bit(h->replica->checksums.stale, sector / (SECTORS / EXTENTS));
 }
 
+bool host_is_thin(const struct host *h)
+{
+    return (h->world->options.thin >> (h - h->world->hosts) & 1) != 0;
+}
+
+static uint8_t *find_used(struct host *h)
+{
+    memset(h->used, 0, sizeof(h->used));
+    for (size_t i = 0; i < SECTORS; i++)
+        if (h->cache.checksums.sectors[i] != 0)
+            set_bit(h->used, i / (SECTORS / EXTENTS));
+    return h->used;
+}
+
 static int open_log(struct host *h)
 {
     const struct point_log_config cfg = { .store = { &point_disk_io, h, SECTOR_LEN },
@@ -204,6 +218,7 @@ void host_start_replica(struct host *h)
         return;
     }
     cfg.points = h->log;
+    cfg.used = host_is_thin(h) ? find_used(h) : NULL;
     CHECK(replica_new(&cfg, &h->replica) == 0);
     points_check(h);
 }

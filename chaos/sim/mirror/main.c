@@ -15,13 +15,13 @@ static const struct sim_column columns[] = {
     COLUMN(kill),       COLUMN(disk_error), COLUMN(stall),       COLUMN(reset),    COLUMN(promote),
     COLUMN(replace),    COLUMN(leap),       COLUMN(damage),      COLUMN(snapshot), COLUMN(depart),
     COLUMN(grow),       COLUMN(full),       COLUMN(mark),        COLUMN(clock),    COLUMN(low),
-    COLUMN(forgo),      COLUMN(spare),      { NULL, 0 },
+    COLUMN(forgo),      COLUMN(spare),      COLUMN(thin),        COLUMN(cramp),    { NULL, 0 },
 };
 
 static struct mirror_options options, drawn;
 static struct mirror_world world;
 static uint64_t current_seed, acknowledged, promotions, restores, damages, departures, points_read,
-    thinnings, promises_kept, exchanges;
+    thinnings, promises_kept, exchanges, discards, refusals;
 
 static void draw(uint64_t seed)
 {
@@ -52,6 +52,8 @@ static void draw(uint64_t seed)
     options.low = sim_maybe(&p, 0.4, 1, 32);
     options.forgo = sim_maybe(&p, 0.3, 1, 16);
     options.spare = sim_maybe(&p, 0.6, 1, 64);
+    options.thin = prng_chance(&p, 0.5) ? 0 : prng_chance(&p, 0.7) ? 7 : prng_below(&p, 7);
+    options.cramp = sim_maybe(&p, 0.7, 1, 64);
     drawn = options;
 }
 
@@ -90,6 +92,8 @@ static void count(void)
     restores += world.restores;
     damages += world.damages;
     exchanges += world.exchanges;
+    discards += world.discards;
+    refusals += world.refusals;
     departures += world.departures;
     points_read += world.points_read;
     thinnings += world.thinnings;
@@ -101,9 +105,9 @@ static void totals(void)
     printf("%" PRIu64 " flushes, %" PRIu64 " failovers, %" PRIu64 " exchanged mirrors, %" PRIu64
            " disks put back, %" PRIu64 " damaged sectors, %" PRIu64 " shutdowns, %" PRIu64
            " points read, %" PRIu64 " syncs of merged or fetched points, %" PRIu64
-           " promised points found\n",
+           " promised points found, %" PRIu64 " discards, %" PRIu64 " refusals of space\n",
            acknowledged, promotions, exchanges, restores, damages, departures, points_read,
-           thinnings, promises_kept);
+           thinnings, promises_kept, discards, refusals);
 }
 
 int main(int argc, char **argv)

@@ -31,7 +31,7 @@ void retention_note(struct host *h, const struct point *p)
 /* A copy learns of the room with its next command. */
 static bool is_short_of_room(const struct host *h)
 {
-    return h->is_disk_low || h->log->shortage.is_disk_low;
+    return h->is_disk_low || (h->log != NULL && h->log->shortage.is_disk_low);
 }
 
 static bool has_all(const struct host *h)

@@ -32,6 +32,8 @@ static bool is_crash_state(const struct mirror_world *w, const struct image *ima
     for (size_t i = 0; i < SECTORS; i++) {
         uint32_t write = image->sectors[i];
 
+        if (write == 0 && w->last_discard[i] >= f->next_write)
+            continue;
         if (write != f->view.sectors[i] &&
             (write < f->next_write || write >= w->next_write || w->is_forked[write]))
             return false;
@@ -95,9 +97,27 @@ void world_write(struct host *h, size_t at, size_t count, bool flushes)
     w->is_forked[content] = h->has_successor;
     if (number == 0)
         return;
-    h->writes[h->write_count++] = (struct open_write){ number, at, count, content, flushes };
+    h->writes[h->write_count++] = (struct open_write){ number, at, count, content, flushes, false };
     if (flushes)
         replica_flush(h->replica);
+}
+
+static void discard(struct host *h, size_t at, size_t count)
+{
+    struct mirror_world *w = h->world;
+    const uint64_t before = replica_accepted(h->replica);
+    const size_t taken =
+        replica_discard(h->replica, at * SECTOR_LEN, count * SECTOR_LEN) / SECTOR_LEN;
+
+    if (replica_accepted(h->replica) == before) {
+        for (size_t i = at; i < at + taken; i++)
+            world_demand(w, h->view.sectors[i] == 0, "a discard passes over data");
+        return;
+    }
+    w->discards++;
+    h->writes[h->write_count++] =
+        (struct open_write){ before + 1, at, taken, w->next_write++, true, true };
+    replica_flush(h->replica);
 }
 
 static void note_applied(struct host *h, const struct open_write *write)
@@ -105,7 +125,9 @@ static void note_applied(struct host *h, const struct open_write *write)
     struct mirror_world *w = h->world;
 
     for (size_t i = write->at; i < write->at + write->count; i++) {
-        h->view.sectors[i] = write->content;
+        h->view.sectors[i] = write->is_discard ? 0 : write->content;
+        if (write->is_discard && !h->has_successor)
+            w->last_discard[i] = write->content;
         /* If this write never reached a mirror whose sector is damaged, neither copy would have the
          * former content. Such a loss is for the drills, so here the damage ends. */
         for (struct host *other = w->hosts; other < w->hosts + HOSTS; other++)
@@ -162,7 +184,10 @@ static void use_volume(struct host *h)
     if (prng_chance(&w->random, 0.2))
         return;
     h->last_end = at + count;
-    world_write(h, at, count, prng_chance(&w->random, 0.4));
+    if (host_is_thin(h) && prng_chance(&w->random, 0.25))
+        discard(h, at, count);
+    else
+        world_write(h, at, count, prng_chance(&w->random, 0.4));
 }
 
 static void end_flushes(struct host *h)
@@ -511,13 +536,14 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
     w->options = (struct mirror_options){ .interval_ms = w->options.interval_ms,
                                           .has_room = w->options.has_room,
                                           .long_steps = w->options.long_steps,
+                                          .thin = w->options.thin,
                                           .disk_pace = 100,
                                           .cold = w->options.cold };
     if (w->command.set.size < FULL_SIZE)
         mirror_set_grow(&w->command.set, FULL_SIZE);
     for (size_t i = 0; i < HOSTS; i++) {
         w->hosts[i].good_calls = 0;
-        w->hosts[i].is_disk_full = w->hosts[i].is_disk_low = false;
+        w->hosts[i].is_disk_full = w->hosts[i].is_disk_low = w->hosts[i].is_cramped = false;
         memset(w->hosts[i].is_stalled, 0, sizeof(w->hosts[i].is_stalled));
     }
     world_run_steps(w, SETTLE_STEPS);

@@ -4,7 +4,10 @@
  * Sectors rot or become unreadable, disks go back to a snapshot, mirrors shut down, clocks are set, and the volume grows.
  * A spare is filled, given up, forgotten, or exchanged with the mirror. Disks run low, and a copy gives up points as for a rewind without an undo.
  *
- * Each write puts a new number into its sectors. The rules:
+ * Images may be thin: a full disk then refuses them space, and the file system discards ranges.
+ *
+ * Each write puts a new number into its sectors, and a discard zeros. The rules:
+ *   - No write reaches a part of a thin image that has no space on the disk.
  *   - At all times, the disk of each member of the in-sync list is a state that a crash could leave: each sector
  *     is as at the last acknowledged flush, or from a later write. A copy that has gone back, or has recorded
  *     that it is behind, need not be, but it is never mounted.
@@ -43,9 +46,10 @@ struct mirror_options {
     uint64_t has_room;            /* for the points, so that they are promised */
     uint64_t long_steps;          /* a wrong clock may last for so long that it is followed */
     uint64_t disk_pace,
-        cold; /* percent: of its turns that the disk works, of checksums that are not cached */
+        cold;      /* percent: of its turns that the disk works, of checksums that are not cached */
+    uint64_t thin; /* a bit for each host whose image is */
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
-    uint64_t damage, snapshot, depart, grow, full, mark, clock, low, forgo, spare;
+    uint64_t damage, snapshot, depart, grow, full, mark, clock, low, forgo, spare, cramp;
 };
 
 struct image {
@@ -72,6 +76,7 @@ struct disk {
     struct files files;
     struct replica_state state;
     uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
+    bool has_space[SECTORS]; /* in a thin image */
     /* Damage lasts until the sector is written, unless it is permanent. `files` has the right content all the same. */
     enum damage { DAMAGE_NONE, DAMAGE_ROT, DAMAGE_UNREADABLE, DAMAGE_PERMANENT } damage[SECTORS];
 };
@@ -87,7 +92,7 @@ struct open_write {
     uint64_t number;
     size_t at, count;
     uint32_t content;
-    bool flushes;
+    bool flushes, is_discard;
 };
 
 /* A request first has its effect, and ends at some later time. */
@@ -121,12 +126,12 @@ struct host {
     struct mirror_copy copy;
     struct disk disk;
     struct files cache, syncing;
-    uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
+    uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN], used[MARKS_LEN];
     struct open_request requests[REQUESTS_MAX]; /* oldest first */
     size_t request_count;
     bool is_departing;
     struct point_log *log;
-    bool is_disk_full, is_disk_low;
+    bool is_disk_full, is_disk_low, is_cramped; /* the last refuses only a thin image */
     /* What the running syncs of the records and in the background cover, by the index of the inode */
     struct synced_inode {
         uint64_t sync, name;
@@ -185,6 +190,8 @@ struct mirror_world {
     bool is_drilling;    /* sectors may be lost on purpose */
     uint32_t next_write;
     bool is_forked[2 * STEPS_MAX]; /* by write */
+    uint32_t last_discard[SECTORS];
+    uint64_t discards, refusals;
     struct past_state states[2 * STEPS_MAX];
     size_t state_count;
     uint64_t points_syncs, points_read, thinnings, promises_kept;
@@ -252,6 +259,7 @@ void host_abandon_requests(struct host *h);
 void host_write_back(struct host *h);
 
 /* host.c */
+bool host_is_thin(const struct host *h);
 struct image host_image(const struct host *h); /* with the writes that wait in its queue */
 bool host_has_summed(const struct host *h, size_t sector); /* since its process has started */
 void host_start_replica(struct host *h);

@@ -54,11 +54,11 @@ static bool has_cached_checksums(void *ctx, uint64_t offset, size_t len)
 
 static void submit(void *ctx, struct disk_request *q)
 {
-    if (q->verb == VERB_READ || q->verb == VERB_WRITE)
+    if (q->verb == VERB_READ || q->verb == VERB_WRITE || q->verb >= VERB_ALLOCATE)
         keep(ctx, q->offset, slice_of(image, q->len));
     if (q->verb == VERB_READ)
         memcpy(q->data, image + q->offset, q->len);
-    else if (q->verb == VERB_WRITE)
+    else if (q->verb == VERB_WRITE || q->verb == VERB_PUNCH)
         memcpy(image + q->offset, q->data, q->len);
     else if (q->verb == VERB_SAVE_BITS)
         CHECK(save_bits(ctx, q->bitmap, q->offset, slice_of(q->data, q->len)) == 0);
@@ -169,7 +169,7 @@ static struct point_log *open_points(void)
 /* --- The replica */
 
 /* Each message follows a byte with its length. */
-static void feed(uint8_t key, enum replica_link link, const uint8_t *data, size_t len)
+static void feed(uint8_t key, enum replica_link link, bool is_thin, const uint8_t *data, size_t len)
 {
     static const struct replica_io io = { .submit = submit,
                                           .has_cached_checksums = has_cached_checksums,
@@ -184,7 +184,9 @@ static void feed(uint8_t key, enum replica_link link, const uint8_t *data, size_
                                           .disconnect = disconnect,
                                           .detach = ignore,
                                           .wall_time = wall_time };
+    uint8_t used[sizeof(bitmaps[0])] = { 2 };
     const struct replica_config cfg = { .io = &io,
+                                        .used = is_thin ? used : NULL,
                                         .key = { key },
                                         .sector_len = 4,
                                         .block_sectors = 2,
@@ -226,8 +228,10 @@ static void feed(uint8_t key, enum replica_link link, const uint8_t *data, size_
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    feed(1, LINK_PEER, data, len);
-    feed(1, LINK_SPARE, data, len);
-    feed(2, LINK_PEER, data, len);
+    for (int is_thin = 0; is_thin <= 1; is_thin++) {
+        feed(1, LINK_PEER, is_thin, data, len);
+        feed(1, LINK_SPARE, is_thin, data, len);
+        feed(2, LINK_PEER, is_thin, data, len);
+    }
     return 0;
 }

@@ -232,6 +232,16 @@ TEST(test_writes_count_as_written_back_only_after_a_flush)
     expect_flush(NULL, "syncfs */volume", NULL);
 }
 
+TEST(test_deletions_are_committed_before_a_trim)
+{
+    mount_volume();
+    assert_int_equal(file_write("image", slice_of_str(""), 0600), 0);
+    flushes_watch();
+    assert_int_equal(trim_copy(".", in_top("volume").text, 1, &why), 0);
+    assert_int_equal(umount2("volume", MNT_DETACH), 0);
+    expect_flush(NULL, "syncfs */volume", NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -242,6 +252,7 @@ int main(void)
         FLUSH_TEST(test_writes_become_durable_with_aio_and_with_threads),
         FLUSH_TEST(test_a_sync_of_points_reaches_each_file_and_their_names),
         FLUSH_TEST(test_a_rewind_puts_its_marker_on_disk_first_and_the_superblock_last),
+        FLUSH_TEST(test_deletions_are_committed_before_a_trim),
         FLUSH_TEST(test_the_names_of_lost_files_outlast_a_crash),
         FLUSH_TEST(test_a_volume_is_flushed_before_it_is_unmounted),
         FLUSH_TEST(test_writes_count_as_written_back_only_after_a_flush),

@@ -97,7 +97,15 @@ static int write_image(struct side *s, const struct disk_request *q)
         memcpy(s->image + q->offset, q->data, q->len);
     s->costs.writes++;
     s->costs.written += q->len;
+    s->costs.punched += q->verb == VERB_PUNCH ? q->len : 0;
     return s->write_error;
+}
+
+static int allocate(struct side *s, const struct disk_request *q)
+{
+    s->costs.allocations++;
+    s->last_allocation = *q;
+    return s->allocation_error;
 }
 
 static bool has_cached_checksums(void *side, UNUSED uint64_t offset, UNUSED size_t len)
@@ -176,8 +184,10 @@ static void end_request(struct side *s, struct disk_request *q)
     list_remove(&q->link);
     if (q->verb == VERB_READ)
         err = read_image(s, q);
-    else if (q->verb == VERB_WRITE)
+    else if (q->verb == VERB_WRITE || q->verb == VERB_PUNCH)
         err = write_image(s, q);
+    else if (q->verb == VERB_ALLOCATE)
+        err = allocate(s, q);
     else if (q->verb == VERB_SAVE_BITS)
         err = save_bits(s, q->bitmap, q->offset, slice_of(q->data, q->len));
     else if (q->verb == VERB_SAVE_STATE)
@@ -479,6 +489,7 @@ void pair_restart(struct side *s)
     memcpy(s->bitmaps, s->saved_bitmaps, sizeof(s->bitmaps));
     assert_int_equal(point_log_open(&log, /*is_trusted=*/true, &s->log), 0);
     cfg.points = s->has_no_log ? NULL : s->log;
+    cfg.used = s->is_thin ? s->used : NULL;
     cfg.has_no_checksums = s->has_no_checksums;
     assert_int_equal(replica_new(&cfg, &s->replica), 0);
 }

@@ -48,13 +48,18 @@ struct side {
     int write_error;          /* of the image */
     int checksums_error;      /* when they are read */
     int checksums_write_error, checksums_save_error, state_error, bits_error, sync_error;
-    int files_error, files_sync_error;       /* of the points */
-    bool has_no_log, has_no_checksums;       /* for the next process */
+    int files_error, files_sync_error; /* of the points */
+    bool has_no_log, has_no_checksums; /* for the next process */
+    bool is_thin;                      /* the same */
+    uint8_t used[EXTENTS / 8];
+    int allocation_error;
+    struct disk_request last_allocation;
     struct message last_sent[MESSAGE_KINDS]; /* their data must not be read */
     size_t detaches;
     uint8_t last_kept_byte;
     struct costs {
         size_t read_extents; /* a bit for each */
+        size_t allocations, punched;
         size_t reads, writes, written, syncs, files_syncs, saves, kept, sent[MESSAGE_KINDS];
     } costs;
     size_t releases; /* of memory */

@@ -1,0 +1,64 @@
+/* Decides how a thin copy shares its disk. */
+#include "mirror/protocol/space.h"
+
+/* This part of the margin is never offered to files. It is for the journal, inodes and pending writes. */
+#define CUSHION (MIRROR_MARGIN / 2)
+/* Trimming looks at all the image's data, so it waits for this much to gain. */
+#define TRIM_MIN       (64 * (int64_t)MIB)
+#define TRIM_MIN_SHORT (4 * (int64_t)MIB)
+#define TRIM_PAUSE_NS  (5 * NS_PER_S)
+
+static uint64_t above(uint64_t n, uint64_t limit)
+{
+    return n - MIN(n, limit);
+}
+
+uint64_t space_margin(const struct space_facts *f)
+{
+    const uint64_t wanted = MAX(MIRROR_MARGIN, above(f->reserved, f->held));
+
+    return MIN(wanted, f->margin + above(f->disk_free, f->disk_reserve));
+}
+
+/* A file that a program has allocated but not written takes no space yet, and must find it later. */
+uint64_t space_allowance(const struct space_facts *f)
+{
+    const uint64_t of_disk =
+        above(above(f->disk_free, space_floor(f->disk_reserve)) + above(f->margin, CUSHION),
+              above(f->files, f->held));
+
+    return f->is_limited ? MIN(of_disk, above(f->reserved, f->files)) : of_disk;
+}
+
+static bool is_disk_short(const struct space_facts *f)
+{
+    return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;
+}
+
+/* Trimmed data moves to the points. So unless the disk needs the space, trimming must not crowd out the
+ * point that would bring deleted files back. */
+static uint64_t most_to_trim(const struct space_facts *f)
+{
+    return !f->keeps_points || is_disk_short(f) ? UINT64_MAX
+                                                : above(f->points_budget / 2, f->points_used);
+}
+
+uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns now)
+{
+    const int64_t excess = MAX((int64_t)f->held - (int64_t)f->files, 0);
+    const int64_t least = is_disk_short(f) ? TRIM_MIN_SHORT : TRIM_MIN;
+
+    t->overhead = MIN(t->overhead, excess);
+    if (now < t->pauses_until || excess - t->overhead < least || most_to_trim(f) < (uint64_t)least)
+        return 0;
+    t->files_at_start = f->files;
+    return most_to_trim(f);
+}
+
+/* Files that were deleted meanwhile may have been missed, and cause another trim. */
+void trimming_end(struct trimming *t, const struct space_facts *f, bool is_complete, mono_ns now)
+{
+    if (is_complete)
+        t->overhead = MAX((int64_t)f->held - (int64_t)MAX(t->files_at_start, f->files), 0);
+    t->pauses_until = is_complete && is_disk_short(f) ? 0 : now + TRIM_PAUSE_NS;
+}

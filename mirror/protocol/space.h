@@ -1,0 +1,45 @@
+/* mirror/protocol/space.h - Decides how a thin copy shares its disk: its margin, the free space that its file
+ * system shows, and when the space of deleted files goes back. Pure. Reasons: docs/decisions/thin-images.md. */
+#ifndef MIRROR_PROTOCOL_SPACE_H
+#define MIRROR_PROTOCOL_SPACE_H
+
+#include "mirror/state/set.h"
+
+/* In bytes. */
+struct space_facts {
+    uint64_t disk_free, disk_reserve; /* the second is --disk-min-free */
+    uint64_t held, margin;            /* on the disk, by the image and by its margin */
+    uint64_t reserved;                /* for both together, by the command */
+    bool is_limited;                  /* the files may not take more than that */
+    uint64_t files;                   /* in use in the volume's file system */
+    bool keeps_points;
+    uint64_t points_used, points_budget;
+};
+
+/* Volumes leave the disk this much free space, and live on their margins below it. It is less than the
+ * reserve, so points are deleted and the owner is told before a write fails. */
+static inline uint64_t space_floor(uint64_t disk_reserve)
+{
+    return disk_reserve / 2;
+}
+
+/* Returns the length that the margin should have now. It grows only from space above the reserve. */
+uint64_t space_margin(const struct space_facts *f);
+
+/* Returns how much the volume's files may grow. */
+uint64_t space_allowance(const struct space_facts *f);
+
+/* Trimming frees the space of deleted files. The state starts as zeros with each mount. */
+struct trimming {
+    /* What the image holds beyond its files although it is trimmed, such as the journal. */
+    int64_t overhead;
+    uint64_t files_at_start;
+    mono_ns pauses_until;
+};
+
+/* Returns how many bytes to trim now, or 0. Call it only while no trim runs. */
+uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns now);
+/* `is_complete`: it has found nothing more to trim. */
+void trimming_end(struct trimming *t, const struct space_facts *f, bool is_complete, mono_ns now);
+
+#endif /* MIRROR_PROTOCOL_SPACE_H */

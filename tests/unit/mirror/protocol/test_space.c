@@ -1,0 +1,112 @@
+/* How a thin copy shares its disk. The tables count in MiB, and the disk's reserve is 1000. */
+#include "mirror/protocol/space.h"
+#include "tests/support/unit.h"
+
+static struct space_facts facts(uint64_t disk_free, uint64_t held, uint64_t margin, uint64_t files)
+{
+    return (struct space_facts){ .disk_free = disk_free * MIB,
+                                 .disk_reserve = 1000 * MIB,
+                                 .held = held * MIB,
+                                 .margin = margin * MIB,
+                                 .files = files * MIB };
+}
+
+TEST(test_the_margin_is_refilled_only_from_above_the_reserve)
+{
+    static const struct {
+        uint64_t disk_free, held, margin, reserved, wanted;
+    } rows[] = { { 5000, 10, 0, 0, 64 },      { 1010, 10, 20, 0, 30 },   { 900, 10, 20, 0, 20 },
+                 { 5000, 100, 64, 500, 400 }, { 0, 200, 400, 500, 300 }, { 0, 600, 400, 500, 64 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct space_facts f = facts(rows[i].disk_free, rows[i].held, rows[i].margin, 0);
+
+        f.reserved = rows[i].reserved * MIB;
+        assert_int_equal(space_margin(&f), rows[i].wanted * MIB);
+    }
+}
+
+TEST(test_files_get_the_disk_above_its_floor_and_a_part_of_the_margin)
+{
+    static const struct {
+        uint64_t disk_free, held, margin, files, limit, allowance;
+    } rows[] = { { 5000, 100, 64, 50, 0, 4532 },   { 500, 100, 64, 50, 0, 32 },
+                 { 0, 100, 32, 50, 0, 0 },         { 0, 100, 400, 50, 0, 368 },
+                 { 5000, 100, 64, 1100, 0, 3532 }, { 600, 100, 64, 1100, 0, 0 },
+                 { 5000, 100, 400, 50, 500, 450 }, { 500, 100, 64, 50, 500, 32 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct space_facts f =
+            facts(rows[i].disk_free, rows[i].held, rows[i].margin, rows[i].files);
+
+        f.reserved = rows[i].limit * MIB;
+        f.is_limited = rows[i].limit != 0;
+        assert_int_equal(space_allowance(&f), rows[i].allowance * MIB);
+    }
+}
+
+TEST(test_trimming_spares_the_points_unless_the_disk_is_short)
+{
+    static const struct {
+        uint64_t disk_free, held, points_used, most;
+    } rows[] = { { 9000, 163, 0, 0 },
+                 { 9000, 164, 0, 2000 * MIB },
+                 { 9000, 5000, 1900, 100 * MIB },
+                 { 9000, 5000, 1990, 0 },
+                 { 2063, 5000, 4000, UINT64_MAX },
+                 { 2063, 104, 0, UINT64_MAX },
+                 { 2063, 103, 0, 0 },
+                 { 2064, 104, 0, 0 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct space_facts f = facts(rows[i].disk_free, rows[i].held, 64, 100);
+
+        f.keeps_points = true;
+        f.points_used = rows[i].points_used * MIB;
+        f.points_budget = 4000 * (uint64_t)MIB;
+        assert_int_equal(trimming_begin(&(struct trimming){ 0 }, &f, 1), rows[i].most);
+    }
+}
+
+static bool begins(struct trimming *t, uint64_t held, uint64_t files, mono_ns seconds)
+{
+    const struct space_facts f = facts(9000, held, 64, files);
+
+    return trimming_begin(t, &f, seconds * NS_PER_S) != 0;
+}
+
+static void end(struct trimming *t, uint64_t held, uint64_t files, bool is_complete,
+                mono_ns seconds)
+{
+    const struct space_facts f = facts(9000, held, 64, files);
+
+    trimming_end(t, &f, is_complete, seconds * NS_PER_S);
+}
+
+TEST(test_a_trim_is_repeated_only_for_what_it_may_have_missed)
+{
+    struct trimming t = { 0 };
+
+    assert_true(begins(&t, 1000, 500, 0));
+    end(&t, 800, 500, /*is_complete=*/false, 1);
+    assert_false(begins(&t, 800, 500, 5));
+    assert_true(begins(&t, 800, 500, 6));
+    end(&t, 700, 500, /*is_complete=*/true, 7);
+    assert_false(begins(&t, 700, 500, 20)); /* the rest cannot be trimmed */
+    assert_false(begins(&t, 700, 600, 21)); /* files have reused some of it */
+    assert_true(begins(&t, 700, 536, 22));
+    end(&t, 636, 400, /*is_complete=*/true, 23); /* more files went meanwhile */
+    assert_true(begins(&t, 636, 400, 30));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_margin_is_refilled_only_from_above_the_reserve),
+        cmocka_unit_test(test_files_get_the_disk_above_its_floor_and_a_part_of_the_margin),
+        cmocka_unit_test(test_trimming_spares_the_points_unless_the_disk_is_short),
+        cmocka_unit_test(test_a_trim_is_repeated_only_for_what_it_may_have_missed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

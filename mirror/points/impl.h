@@ -222,6 +222,7 @@ void log_drop_damaged(struct point_log *l, uint64_t number);
 bool log_may_drop_oldest(const struct point_log *l);
 void log_drop_all(struct point_log *l);
 void log_give_up(struct point_log *l, int err);
+void log_mark(struct point_log *l, struct point *p, enum point_purpose purpose);
 void log_rewrite_header(struct point_log *l, const struct point *p);
 void writer_reset(const struct point_log *l, struct record_writer *w, uint64_t file);
 uint64_t writer_unsaved(const struct point_log *l, const struct record_writer *w, uint64_t sector,

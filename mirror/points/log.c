@@ -364,15 +364,19 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns 
     return l->all.count > 0 && l->error == 0;
 }
 
-int point_log_mark(struct point_log *l, enum point_purpose purpose)
+void log_mark(struct point_log *l, struct point *p, enum point_purpose purpose)
 {
-    struct point *p = newest_point(l);
-
-    if (point_log_current(l) != NULL && (!p->is_marked || p->purpose < purpose)) {
+    if (!p->is_marked || p->purpose < purpose) {
         p->is_marked = true;
         p->purpose = purpose;
         log_rewrite_header(l, p);
     }
+}
+
+int point_log_mark(struct point_log *l, enum point_purpose purpose)
+{
+    if (point_log_current(l) != NULL)
+        log_mark(l, newest_point(l), purpose);
     return l->error;
 }
 

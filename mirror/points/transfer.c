@@ -58,6 +58,21 @@ bool point_log_was_absent(const struct point_log *l)
     return l->was_absent;
 }
 
+int point_log_note_deploy(struct point_log *l, struct point_name name)
+{
+    const bool has_point = point_log_find_name(l, name) != NULL;
+
+    for (struct point *p = l->all.items; p < l->all.items + l->all.count; p++) {
+        if (has_name(p, name)) {
+            log_mark(l, p, POINT_FOR_DEPLOY);
+        } else if (!has_point && l->cfg.gap_len != 0 && log_may_be_earlier(l, name, name_of(p))) {
+            log_set_lacks_past(l, p, true);
+            break;
+        }
+    }
+    return l->error;
+}
+
 static const struct point *first_confirmed_from(const struct point_log *l, uint64_t number)
 {
     for (const struct point *p = l->all.items; p < l->all.items + l->all.count; p++)

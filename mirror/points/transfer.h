@@ -48,6 +48,9 @@ bool point_log_was_absent(const struct point_log *l);
  * found no point that both copies have. */
 bool point_log_lacks_past(const struct point_log *l);
 
+/* Records that the other copy keeps this point for a deploy. It is marked here too, or fetched if it is missing. */
+NODISCARD int point_log_note_deploy(struct point_log *l, struct point_name name);
+
 /* Begins to fetch a missing point, if one is due. Returns true if the caller must send the request
  * in `*out` to the other copy. */
 bool point_fetch_begin(struct point_log *l, struct point_request *out);

@@ -434,6 +434,7 @@ void compare_step(struct replica *r, struct session *s)
         if (past_is_exchanged(r, s))
             points_take_now(r);
         points_send_current(r, s);
+        past_send_deploys(r, s);
         s->first_whole = holder_request_flush(r);
     } else if (c->is_full) {
         if (substitutes_are_checked(r) && past_end_check(r))

@@ -99,6 +99,8 @@ enum message_kind {
     /* Since protocol version 5, in which a MESSAGE_BLANK may also have more than BLANK_RUN_MAX extents: */
 
     MESSAGE_ZEROS = 22, /* a write of `value` zeros at offset `at`, whose space may be freed */
+    /* The sender's point of time `at` and epoch `value` was taken for a deploy. */
+    MESSAGE_DEPLOYED = 23,
     MESSAGE_KINDS
 };
 
@@ -671,6 +673,7 @@ bool points_save(struct replica *r, const struct entry *e);
 bool past_is_exchanged(const struct replica *r, const struct session *s);
 bool past_is_message(const struct replica *r, const struct message *m);
 bool past_receive(struct replica *r, struct session *s, const struct message *m);
+void past_send_deploys(struct replica *r, struct session *s);
 void past_step(struct replica *r);
 void past_begin_check(struct replica *r);
 bool past_end_check(struct replica *r);

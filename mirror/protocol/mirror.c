@@ -261,6 +261,7 @@ static bool become_whole(struct replica *r)
     r->session.stage = STAGE_CAUGHT_UP;
     r->generations.is_trusted = true;
     thin_forget_lack(r);
+    past_send_deploys(r, &r->session);
     next.is_partial = next.is_behind = next.went_back = false;
     return generation_save(r, next);
 }

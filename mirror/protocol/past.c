@@ -239,6 +239,30 @@ static void send_portion(struct replica *r, struct session *s)
     }
 }
 
+/* --- Deploys */
+
+/* A point can be marked after it was taken, so a copy that was away may have it without the mark, and would thin
+ * it out. A promoted mirror may not know that it has missed one. Each copy therefore names its last deploys once the mirror has caught up. */
+void past_send_deploys(struct replica *r, struct session *s)
+{
+    const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
+
+    for (size_t i = all == NULL || s->protocol < 5 ? 0 : all->count; i-- > 0;) {
+        const struct point *p = &all->items[i];
+
+        if (p->is_precious && p->is_marked && p->purpose == POINT_FOR_DEPLOY)
+            session_send(r, s,
+                         (struct message){ MESSAGE_DEPLOYED, (uint64_t)p->since, p->epoch, { 0 } });
+    }
+}
+
+static bool receive_deploy(struct replica *r, const struct message *m)
+{
+    return m->at <= INT64_MAX &&
+           replica_check(r, point_log_note_deploy(r->cfg.points,
+                                                  (struct point_name){ (wall_ns)m->at, m->value }));
+}
+
 /* --- Checks */
 
 /* Starts to check the local files of the rewind points for damage. The holder does two more things
@@ -289,7 +313,7 @@ bool past_end_check(struct replica *r)
  * before it requests the check, and the request must not overtake the announcement. */
 bool past_is_message(const struct replica *r, const struct message *m)
 {
-    return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) ||
+    return (m->kind >= MESSAGE_ASK && m->kind <= MESSAGE_MORE) || m->kind == MESSAGE_DEPLOYED ||
            (m->kind == MESSAGE_CHECK && replica_is_holder(r));
 }
 
@@ -309,6 +333,8 @@ bool past_receive(struct replica *r, struct session *s, const struct message *m)
         return receive_record(r, s, m);
     case MESSAGE_ANSWER:
         return receive_answer(r, s, m);
+    case MESSAGE_DEPLOYED:
+        return s->protocol >= 5 && receive_deploy(r, m);
     case MESSAGE_MORE:
         adapt_portion(r, s);
         grant_portion(r, s);

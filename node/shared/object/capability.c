@@ -118,6 +118,7 @@ static const struct {
     [CAPABILITY_LEAN_POINTS] = { .name = "lean-points" },
     [CAPABILITY_STACK_BACKUPS] = { .name = "stack-backups" },
     [CAPABILITY_SPARES] = { .name = "mirror-spares" },
+    [CAPABILITY_THIN] = { .name = "thin-images" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

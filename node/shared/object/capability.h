@@ -88,6 +88,7 @@ enum capability {
 
     /* Since 0.16.0 */
     CAPABILITY_SPARES, /* it replaces a mirror by way of a spare: mirror/state/set.h */
+    CAPABILITY_THIN,   /* thin images: `reserved` in mirror/state/set.h */
 
     CAPABILITY_COUNT
 };

@@ -262,12 +262,13 @@ static int describe_verification(struct operation *op, const struct volume *v)
     if (!m->set.is_in_sync)
         return proceed(op, "waiting for the mirror");
     /* Nothing remains both before the holder has begun and after it has ended. */
-    if (operation_count(op, "verifying",
-                        m->remaining == 0 ? 0 : m->set.size - MIN(m->remaining, m->set.size),
-                        m->set.size, "bytes") < 0)
+    if (operation_count(
+            op, "verifying",
+            m->remaining == 0 ? 0 : mirror_content(m) - MIN(m->remaining, mirror_content(m)),
+            mirror_content(m), "bytes") < 0)
         return -ENOMEM;
     return operation_say(op, OUTCOME_IN_PROGRESS, "verifying: %.0f MB to read",
-                         (double)(m->remaining == 0 ? m->set.size : m->remaining) / 1e6);
+                         (double)(m->remaining == 0 ? mirror_content(m) : m->remaining) / 1e6);
 }
 
 static int describe_fsck(struct operation *op, const struct volume *v)
@@ -339,8 +340,8 @@ static int describe_catching_up(struct operation *op, const struct volume_mirror
         return operation_say(op, OUTCOME_IN_PROGRESS, "connecting to the mirror%s%s",
                              dial_error < 0 ? ": " : "",
                              dial_error < 0 ? err_text(dial_error) : "");
-    if (operation_count(op, "catching up", m->set.size - MIN(remaining, m->set.size), m->set.size,
-                        "bytes") < 0)
+    if (operation_count(op, "catching up", mirror_content(m) - MIN(remaining, mirror_content(m)),
+                        mirror_content(m), "bytes") < 0)
         return -ENOMEM;
     return operation_say(op, OUTCOME_IN_PROGRESS, "catching up: %.0f MB to compare",
                          (double)remaining / 1e6);

@@ -97,7 +97,8 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     struct mirror_command wanted = { .set = m->set,
                                      .addresses = m->addresses,
                                      .spare_addresses = m->spare.addresses,
-                                     .room = m->size };
+                                     .room = m->size,
+                                     .reserved = m->cannot_be_thin ? 0 : m->reserved };
     struct copy_command command = { .copy_id = m->set.holder.id,
                                     .volume = at->v->name,
                                     .action =
@@ -116,12 +117,13 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
      * replaces the files, and that point would lack any writes that are still in memory. */
     if (!m->cannot_delay_writes && !volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
+    wanted.is_limited = m->is_limited && wanted.reserved != 0;
     wanted.precopies = m->is_precopying;
     wanted.grows = m->growth >= GROWTH_RESIZING;
     wanted.fsck = m->phase == MIRROR_UNMOUNTING ? m->fsck_due : 0;
     wanted.is_fsck_forced = wanted.fsck != 0 && m->is_fsck_forced;
     if (is_made)
-        wanted.points = points_command_of(&m->points, m->set.size);
+        wanted.points = points_command_of(&m->points, mirror_space(m));
     if (is_made && command.action == COPY_MIRROR)
         wanted.chosen_in = MAX(m->chosen_in, 1u);
     if (is_made || m->phase == MIRROR_FILLING || m->is_precopying)
@@ -129,6 +131,7 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted = (struct mirror_command){ .set = m->set,
                                       .addresses = m->holder_addresses,
                                       .room = m->size,
+                                      .reserved = wanted.reserved,
                                       .images = m->images,
                                       .points = wanted.points };
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);

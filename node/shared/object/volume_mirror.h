@@ -142,6 +142,11 @@ FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
     /* The version of `set` in which a user last chose a holder that may lack writes. */           \
     X(S, 52, U64, ANY, chosen_in, NULL, OPTIONAL)                                                  \
     X(S, 53, STRUCT, spare_record, spare, "Spare", OPTIONAL)                                       \
+    /* Not 0 if the images are thin. They then take `held` on the holder, and at least this. */    \
+    X(S, 54, U64, RANGE(0, MIRROR_SIZE_MAX), reserved, "Reserved", OPTIONAL)                       \
+    X(S, 55, U64, RANGE(0, MIRROR_SIZE_MAX), held, "Held", OPTIONAL)                               \
+    X(S, 56, BOOL, ANY, cannot_be_thin, NULL, OPTIONAL)  /* the node of a copy is too old */       \
+    X(S, 57, BOOL, ANY, is_limited, "Limited", OPTIONAL) /* to `reserved`, by a label's size */    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -206,6 +211,31 @@ void mirror_doubt(struct volume_mirror *m);
 static inline bool mirror_is_in_doubt(const struct volume_mirror *m)
 {
     return m->of_holder.is_in_doubt || m->of_mirror.is_in_doubt;
+}
+
+static inline bool mirror_is_thin(const struct volume_mirror *m)
+{
+    return m->reserved != 0;
+}
+
+/* Returns how much of an image a full copy or comparison has to read. */
+static inline uint64_t mirror_content(const struct volume_mirror *m)
+{
+    return mirror_is_thin(m) ? MAX(m->held, MIRROR_EXTENT_LEN) : m->set.size;
+}
+
+/* Returns the disk space that each copy takes, without its points. */
+static inline uint64_t mirror_space(const struct volume_mirror *m)
+{
+    if (!mirror_is_thin(m))
+        return m->set.size;
+    return m->is_limited ? m->reserved : MAX(m->reserved, m->held + MIRROR_MARGIN);
+}
+
+/* The same, once a requested growth is done. */
+static inline uint64_t mirror_wanted_space(const struct volume_mirror *m)
+{
+    return mirror_is_thin(m) ? mirror_space(m) : m->size;
 }
 
 static inline bool mirror_has_spare(const struct volume_mirror *m)

@@ -114,6 +114,7 @@ static void copy_free(struct copy *c)
     process_child_forget(&c->mounter);
     process_child_forget(&c->loss_finder);
     process_child_forget(&c->write_back);
+    process_child_forget(&c->trimmer);
     free(c);
 }
 
@@ -191,7 +192,9 @@ static void measure_pace(struct copy *c)
     uint64_t done = 0, total = 0;
 
     if (c->is_busy && left > 0) {
-        total = c->report.mirror->set.size;
+        total =
+            MAX(c->report.mirror->held != 0 ? c->report.mirror->held : c->report.mirror->set.size,
+                left);
         done = total - left;
     } else if (c->is_busy && c->report.command.action != COPY_RECEIVE) { /* its sender measures */
         total = c->job.bytes_total;

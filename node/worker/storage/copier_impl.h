@@ -8,6 +8,7 @@
 #include "base/sys/process.h"
 #include "base/threads/background_job.h"
 #include "mirror/protocol/mounting.h"
+#include "mirror/protocol/space.h"
 #include "node/shared/object/labels.h"
 #include "node/worker/storage/backup/restic.h"
 #include "node/worker/storage/copier.h"
@@ -96,12 +97,13 @@ struct copy {
     wall_ns synced_at, captured_at;
 
     /* A mirrored copy */
-    struct process_child server, mounter, loss_finder, write_back;
+    struct process_child server, mounter, loss_finder, write_back, trimmer;
     bool remounts_sync; /* the last remount asked for synchronous writes */
     mono_ns find_losses_at;
     /* After a disk error, the process that serves this copy is not restarted before this time. */
     mono_ns restart_at;
     struct mounting mounting;
+    struct trimming trimming;
     /* Set while a plain volume is converted to a mirrored one, once a first pass has copied all
      * files into the new disk image. Only files that have changed since that pass (see `baseline`)
      * remain to be copied. */
@@ -109,6 +111,7 @@ struct copy {
     /* How many bytes the volume's rewind points occupy on disk, as last reported by the
      * `shoal-mirror` process. */
     uint64_t points_used;
+    uint64_t points_budget; /* as that process was last told */
     bool has_reported;
     bool is_urgent; /* its next report may start a failover */
     /* If the volume is waiting for free disk space so that it can grow, this is how many bytes it
@@ -164,6 +167,12 @@ void copier_repeat_urgent(struct copier *c);
 /* Returns whether a job is replacing the files of a mirrored volume. `image` is the volume's
  * replica (disk image) on its holder. The volume must stay mounted while that job runs. */
 bool copy_is_being_filled(const struct copy *image);
+
+/* Whether the managers will answer the job's `needed_size` with a larger volume. */
+static inline bool copy_may_grow(const struct copy *c)
+{
+    return c->report.command.may_grow && c->needed_size != 0;
+}
 /* Lets a job retry at once if it has failed to replace the files of a mirrored volume. `image` is
  * the struct that manages the volume's disk image. Call this after the volume has been remounted or
  * has grown. */

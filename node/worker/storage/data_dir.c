@@ -187,6 +187,10 @@ int data_dir_refuse_as_too_small(struct background_job *bg, const char *from, co
     c->needed_size = image_size_needed(
         size_of(bg, from), data_dir,
         path_of("%s/" MIRRORS_DIR "/%s/image", c->copier->volumes_dir.text, c->image.text).text);
+    if (c->needed_size == 0)
+        return errmsg_set(&bg->errmsg, -ENOSPC,
+                          "no space left for the files; make room on its disk, or raise the size "
+                          "in its label if it has one");
     return errmsg_set(&bg->errmsg, -ENOSPC,
                       "the files do not fit into the mirrored volume, which has too little space "
                       "or too few inodes. Enlarge the volume with `shoal "
@@ -232,9 +236,8 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
     /* If the mirrored volume is too small but may grow, report no error. The volume will be
      * enlarged before the files are copied into it. */
     if (mirrored_is_set(data_dir))
-        return data_dir_check_image(bg, from, data_dir) < 0 && !copy_of(bg)->report.command.may_grow
-                   ? -ENOSPC
-                   : 0;
+        return data_dir_check_image(bg, from, data_dir) < 0 && !copy_may_grow(copy_of(bg)) ? -ENOSPC
+                                                                                           : 0;
     if (!reserve_has_room(data_dir, coming.bytes - MIN(coming.bytes, present.bytes), NULL))
         return refuse_disk(bg, data_dir, "no space left");
     if (!reserve_has_inodes(data_dir, coming.inodes - MIN(coming.inodes, present.inodes)))

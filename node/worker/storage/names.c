@@ -466,7 +466,7 @@ static int check_source_fits(struct background_job *bg)
         data_dir_check_image(bg, copy_data_dir(c, command->source).text,
                              copy_data_dir(c, command->volume).text) == 0)
         return 0;
-    return command->may_grow ? -EINPROGRESS : -ENOSPC;
+    return copy_may_grow(c) ? -EINPROGRESS : -ENOSPC;
 }
 
 /* Returns -EINPROGRESS if the command must be retried instead of failing. That applies once a

@@ -46,6 +46,15 @@ uint64_t reserve_room(const char *dir, const struct disk_limit *min_free)
     return usage.free_bytes - MIN(usage.free_bytes, disk_limit_bytes(min_free, &usage));
 }
 
+struct disk_space reserve_measure(const char *dir, const struct disk_limit *min_free)
+{
+    struct disk_usage usage;
+
+    return measure(dir, &usage)
+               ? (struct disk_space){ usage.free_bytes, disk_limit_bytes(min_free, &usage) }
+               : (struct disk_space){ .free = INT64_MAX };
+}
+
 struct disk_limit reserve_raised(const char *dir, const struct disk_limit *min_free, uint64_t bytes)
 {
     struct disk_usage usage;

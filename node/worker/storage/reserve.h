@@ -13,6 +13,11 @@ bool reserve_is_still_full(const char *dir, const struct disk_limit *min_free);
 /* The bytes above the reserve on the file system of `dir`, at most INT64_MAX; none if inodes are short. */
 uint64_t reserve_room(const char *dir, const struct disk_limit *min_free);
 
+struct disk_space {
+    uint64_t free, reserve; /* bytes; INT64_MAX and 0 if the file system does not tell */
+};
+struct disk_space reserve_measure(const char *dir, const struct disk_limit *min_free);
+
 /* Returns a limit for the file system of `dir` that leaves `bytes` more than `min_free`. */
 struct disk_limit reserve_raised(const char *dir, const struct disk_limit *min_free,
                                  uint64_t bytes);

@@ -16,7 +16,7 @@ mount -t cgroup2 none /sys/fs/cgroup
 mkdir /dev/pts && mount -t devpts none /dev/pts
 ln -s /proc/self/fd /dev/fd && ln -s fd/0 /dev/stdin && ln -s fd/1 /dev/stdout && ln -s fd/2 /dev/stderr
 mount -t tmpfs none /run
-[ "$SCRIPT" = pressure ] || { modprobe brd rd_nr=1 rd_size=1000000 && mkfs.ext4 -q /dev/ram0 && mount /dev/ram0 /tmp; }
+[ "$SCRIPT" = pressure ] || { modprobe brd rd_nr=1 rd_size=6000000 && mkfs.ext4 -q -N 65536 -J size=16 /dev/ram0 && mount /dev/ram0 /tmp; }
 mount --make-rshared /
 modprobe -a fuse loop tun # udev would make their devices, and the first use would load them
 cat /etc/daemon-oom-score >/proc/self/oom_score_adj

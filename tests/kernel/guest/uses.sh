@@ -215,6 +215,17 @@ host_kill 2
 expect_within 60 db_is_on 1
 expect_prints $'before\nafter\nunsynced' cat "$(mounted_on 1)"/{plain,mirrored,unsynced}
 
+say "-- a thin volume: space that is allocated, limited and trimmed"
+expect_exit 0 create --name thin --label shoal.survive=true --stop-signal KILL --mount type=volume,source=thin,target=/data web:1 sleep 1d
+thin=$(dirname "$(grep -lx thin "$(volumes_of 1)"/.mirrors/*/volume)")
+in_thin() { shoal 1 exec thin.1 sh -c "$1"; }
+takes_under() { [ "$(stat -c %b "$thin/image")" -lt $(($1 * 2048)) ]; } # MIB
+expect_exit 0 grep -qvx 4096 "/sys/fs/ext4/$(basename "$(realpath "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on 1 | sed 's|/data/|/thin/|')")")")/reserved_clusters"
+expect_exit 0 in_thin 'dd if=/dev/zero of=/data/large bs=1M count=72 conv=fsync'
+takes_under 72 && fail "the image has no space for its data"
+expect_exit 0 in_thin 'busybox rm /data/large'
+expect_within 60 takes_under 40
+
 say "-- doctor names a module that the kernel lacks, and a node that cannot mount a mirror"
 modprobe -r nf_conntrack_netlink
 sed -i '/nf_conntrack_netlink.ko:/d' /lib/modules/*/modules.dep

@@ -28,6 +28,7 @@ def parse_arguments():
     parser.add_argument("--minutes", type=float, default=30, help="of random steps (30)")
     parser.add_argument("--seed", type=int, default=1, help="fixes the choices, but not the timing (1)")
     parser.add_argument("--program", type=Path, help="another shoal, for the nodes and the commands")
+    parser.add_argument("--disk", default="6g", help="of each node; with 3g, volumes are not thin (6g)")
     arguments = parser.parse_args()
     try:
         arguments.steps = [parse_step(text) for text in arguments.steps]
@@ -84,7 +85,7 @@ class Run:
             work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="shoal-walk-")))
             (work / "repository").mkdir()
             logs = self.logs / f"from-step-{self.step_count + 1}"
-            lab = stack.enter_context(closing(Lab(build, self.arguments.program, logs)))
+            lab = stack.enter_context(closing(Lab(build, self.arguments.program, self.arguments.disk, logs)))
             client = stack.enter_context(closing(Client()))
             walk = Walk(Owner(lab, client, Project(work / "checkout", work / "repository"), self.dice))
             try:

@@ -11,7 +11,6 @@ from dataclasses import dataclass
 
 NODES = ("h1", "h2", "h3")
 PUBLIC_ADDRESS = "10.99.0.200"  # free in the lab's network
-SCENARIO = f"cluster managers={len(NODES)} workers=0 disk=3g"
 COMMAND_LIMIT_S = 240
 TIMED_OUT = 124  # the status of timeout(1)
 CLONE_NEWNET = 0x40000000
@@ -34,10 +33,11 @@ class Result:
 class Lab:
     """Moves the calling thread, and all that it starts later, into the network of the lab's clients."""
 
-    def __init__(self, build, program, logs):
+    def __init__(self, build, program, disk, logs):
         self.program = program
         self.manager = NODES[0]  # that gets the commands and requests
-        self._process = subprocess.Popen([build / "steered_lab", SCENARIO, program, logs],
+        scenario = f"cluster managers={len(NODES)} workers=0 disk={disk}"
+        self._process = subprocess.Popen([build / "steered_lab", scenario, program, logs],
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         outside, *sockets = self._read_line().split("\t")
         self._sockets = dict(zip(NODES, sockets))

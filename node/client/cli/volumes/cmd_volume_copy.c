@@ -463,8 +463,9 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
     if (m->is_precopying)
         (void)puts("its files are being copied into its first image, while its tasks run");
     else if (m->set.size > 0)
-        printable_printf(stdout, "it has %.0f MiB, and is %s; without a mirror, writes %s\n",
-                         (double)m->set.size / MIB,
+        printable_printf(stdout, "it has %.0f MiB%s, and is %s; without a mirror, writes %s\n",
+                         (double)mirror_space(m) / MIB,
+                         mirror_is_thin(m) && !m->is_limited ? " so far" : "",
                          m->phase != MIRROR_ON ? answer_text(&mirror_phase_names, (int)m->phase)
                          : m->is_mounted       ? "mounted"
                                                : "not mounted",

@@ -149,7 +149,7 @@ static int begin_part(struct plan *p, struct volume *v, uint32_t group, struct s
     return fields_copy(
         &saved_volume_type,
         &(struct saved_volume){ .name = v->name,
-                                .size = volume_is_mirrored(v) ? v->mirror->set.size : 0,
+                                .size = volume_is_mirrored(v) ? mirror_space(v->mirror) : 0,
                                 .group = group,
                                 .services = v->services,
                                 .job = v->backup.job->id,

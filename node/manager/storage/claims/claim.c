@@ -230,6 +230,15 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
     return true;
 }
 
+bool volume_want_thin_mirror(struct plan *p, struct volume *v, uint64_t size, uint64_t files)
+{
+    if (!volume_want_mirror(p, v, size))
+        return false;
+    v->mirror->reserved = MIRROR_MARGIN;
+    v->mirror->held = files;
+    return true;
+}
+
 void volume_discard_mirror(struct plan *p, struct volume *v)
 {
     volume_discard_copy(p, v, v->mirror->set.holder.id, v->mirror->set.holder.node_id);
@@ -322,6 +331,25 @@ int check_converts_to_mirror(const struct node *n, struct errmsg *why)
     return check_mounts_mirrors(n, why);
 }
 
+/* A size in a label is reserved, and is the limit. It never shrinks a volume, so present files keep room to
+ * grow. */
+static void follow_label_of_thin(struct plan *p, const struct volume *seen,
+                                 const struct wanted_volume *w)
+{
+    const struct volume_mirror *m = seen->mirror;
+    const bool limits = !w->is_sized_by_shoal;
+    const uint64_t least =
+        m->is_limited ? m->reserved : MAX(m->reserved, MIN(2 * m->held, m->set.size));
+    const uint64_t reserved = limits ? MAX(least, w->mirror_size) : m->reserved;
+    struct volume *v =
+        limits != m->is_limited || reserved != m->reserved ? plan_edit_volume(p, &seen->id) : NULL;
+
+    if (v == NULL)
+        return;
+    v->mirror->is_limited = limits;
+    v->mirror->reserved = reserved;
+}
+
 void volume_follow_label(struct plan *p, const struct wanted_volume *w, const struct node *n)
 {
     const struct volume *seen =
@@ -335,6 +363,8 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
     if (seen != NULL && seen->mirror != NULL && !volume_is_mirrored(seen) &&
         check_converts_to_mirror(n, &(struct errmsg){ "" }) < 0)
         return;
+    if (seen != NULL && seen->mirror != NULL && mirror_is_thin(seen->mirror))
+        follow_label_of_thin(p, seen, w);
     /* A label creates or grows a mirror, and never shrinks it. A size that the nodes have refused
      * is not requested again, or the attempt would repeat endlessly. */
     if (seen != NULL && volume_may_begin(p->store, seen, ACTIVITY_LABELLED_SIZE) &&
@@ -346,7 +376,8 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
         if (w->is_mirrored_by_service && (!volume_is_mirrored(v) || v->mirror->size == 0))
             v->protection.mirror = ORIGIN_LABELS;
         /* A failure is recorded in p->err. */
-        (void)volume_want_mirror(p, v, w->mirror_size);
+        (void)(w->is_thin ? volume_want_thin_mirror(p, v, w->mirror_size, w->first_bytes)
+                          : volume_want_mirror(p, v, w->mirror_size));
     }
 }
 

@@ -41,6 +41,8 @@ bool volume_changes_online(const struct plan *p, const struct volume *v);
 
 /* Begins to mirror the volume, or changes the size that it is to have; 0 keeps that. False: out of memory. */
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size);
+/* The same for a plain volume with about `files` bytes, whose images are to be thin. */
+bool volume_want_thin_mirror(struct plan *p, struct volume *v, uint64_t size, uint64_t files);
 
 /* Both have the nodes delete the two images. The second also forgets the mirror, if there is one. */
 void volume_discard_mirror(struct plan *p, struct volume *v);

@@ -3,6 +3,7 @@
 #include "node/manager/storage/claims/mirror_size.h"
 
 #include "node/manager/storage/claims/claim.h"
+#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
@@ -27,6 +28,11 @@
 /* How full a volume is when it grows. Both are below the 75 % at which `shoal doctor` warns. */
 #define SMALL_GROWS_AT_PERCENT 50
 #define LARGE_GROWS_AT_PERCENT 70
+
+/* A disk with less to spare is soon filled by other things, and a reservation is then worth more. */
+#define THIN_ROOM_MIN (4 * (uint64_t)GIB)
+/* A disk is too small for a thin volume once its free space is less than this part of the volume. */
+#define CRAMPED_SHARE 4
 
 /* Returns the node's free disk space, or UINT64_MAX (no limit) if the node is gone or has not
  * reported it. */
@@ -78,6 +84,27 @@ static uint64_t size_for_files(uint64_t files, uint64_t room)
     return MIN(size / GRAIN * GRAIN + GRAIN, MIRROR_SIZE_MAX);
 }
 
+/* Rounds up to one of four steps between two powers of two, for the reason of size_within(). */
+static uint64_t thin_size_for(uint64_t bytes)
+{
+    uint64_t step = GRAIN;
+
+    while (step * 8 < bytes)
+        step *= 2;
+    return MIN((bytes + step - 1) / step * step, MIRROR_SIZE_MAX);
+}
+
+/* Any node may get a copy. */
+static bool may_be_thin(const struct plan *p, const struct node *holder, uint64_t files)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (!node_has(&n->description, CAPABILITY_THIN))
+            return false;
+    return room_of(holder) != UINT64_MAX && room_of(holder) + files >= THIN_ROOM_MIN;
+}
+
 struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wanted_volume *w,
                                           const struct node *holder)
 {
@@ -90,6 +117,13 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
             v != NULL && v->clone.files != 0 ? v->clone.files : w->first_bytes;
         const uint64_t files = MIN(MAX(copy == NULL ? 0 : copy->size, expected), MIRROR_SIZE_MAX);
 
+        if (may_be_thin(p, holder, files)) {
+            sized.is_thin = true;
+            sized.first_bytes = files;
+            sized.mirror_size =
+                thin_size_for(MIN(room_of(holder), MIRROR_SIZE_MAX) + files + files / 4);
+            return sized;
+        }
         sized.mirror_size = MAX(size_when_empty(holder), size_for_files(files, room_of(holder)));
         /* A restored volume gets at least the size recorded in its backup, because the files are
          * known to fit into that size. This is skipped if it would take more than half of the free
@@ -137,7 +171,19 @@ uint64_t mirror_size_to_hold(const struct plan *p, const struct volume *v, uint6
     return MIN(MAX(size / GRAIN * GRAIN, needed), MIRROR_SIZE_MAX);
 }
 
-uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
+/* A thin volume grows only if it has come to a much larger disk than its first, and fills up there. */
+static uint64_t next_thin_size(const struct plan *p, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+    const uint64_t room = room_of(plan_get_node(p, &v->node_id));
+
+    if (!is_due_to_grow(m) || room == UINT64_MAX || m->refused_size != 0 ||
+        room < m->set.size - MIN(m->held, m->set.size) + m->set.size / 2)
+        return m->size;
+    return thin_size_for(MIN(room, MIRROR_SIZE_MAX) + m->held);
+}
+
+static uint64_t next_size(const struct plan *p, const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
     const uint64_t size = m->set.size;
@@ -158,8 +204,30 @@ uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
     return MIN(size + step / GRAIN * GRAIN, MIRROR_SIZE_MAX);
 }
 
+uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
+{
+    return mirror_is_thin(v->mirror) ? next_thin_size(p, v) : next_size(p, v);
+}
+
+void mirror_size_follow_holder(struct volume_mirror *m, const struct mirror_status *s)
+{
+    if (s->held == 0)
+        return;
+    m->reserved = mirror_is_thin(m) ? m->reserved : MIRROR_MARGIN;
+    /* Each change costs a log entry. */
+    if (m->held == 0 || MAX(s->held, m->held) - MIN(s->held, m->held) > MAX(m->held / 16, 8 * MIB))
+        m->held = MIN(s->held, MIRROR_SIZE_MAX);
+}
+
+uint64_t mirror_size_spare(const struct volume *v)
+{
+    return MAX(4 * GRAIN, mirror_is_thin(v->mirror) ? 2 * v->mirror->held / CRAMPED_SHARE : 0);
+}
+
 bool mirror_size_is_blocked_by(const struct volume *v, const struct node *n)
 {
+    if (mirror_is_thin(v->mirror))
+        return room_of(n) < v->mirror->held / CRAMPED_SHARE;
     return is_due_to_grow(v->mirror) && room_of(n) / 2 < GRAIN;
 }
 
@@ -167,8 +235,9 @@ const struct node *mirror_size_blocker(const struct plan *p, const struct volume
 {
     const struct node *holder = plan_get_node(p, &v->node_id),
                       *mirror = plan_get_node(p, &v->mirror->set.mirror.node_id);
+    const struct node *fuller = room_of(mirror) < room_of(holder) ? mirror : holder;
 
-    if (!is_due_to_grow(v->mirror) || mirror_size_next(p, v) > v->mirror->size)
-        return NULL;
-    return room_of(mirror) < room_of(holder) ? mirror : holder;
+    if (mirror_is_thin(v->mirror))
+        return mirror_size_is_blocked_by(v, fuller) ? fuller : NULL;
+    return is_due_to_grow(v->mirror) && mirror_size_next(p, v) <= v->mirror->size ? fuller : NULL;
 }

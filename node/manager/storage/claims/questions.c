@@ -57,7 +57,7 @@ bool volume_is_catching_up(const struct volume *v)
 
 uint64_t volume_left_to_copy(const struct volume *v)
 {
-    return v->mirror->remaining == 0 ? v->mirror->set.size : v->mirror->remaining;
+    return v->mirror->remaining == 0 ? mirror_content(v->mirror) : v->mirror->remaining;
 }
 
 const char *volume_missing_writes(const struct volume *v)
@@ -101,8 +101,8 @@ struct volume_footprint volume_footprint(const struct volume *v)
     const struct volume_mirror *m = v->mirror;
 
     return (struct volume_footprint){
-        .size = m->set.size,
-        .wanted_size = m->size,
+        .size = mirror_space(m),
+        .wanted_size = mirror_wanted_space(m),
         .has_used_relay = m->is_relayed || m->relayed_nodes.count > 0,
         .copies = { { &m->set.holder.node_id, mirror_copy_is_made(&m->set.holder) },
                     { &m->set.mirror.node_id, mirror_copy_is_made(&m->set.mirror) },
@@ -124,8 +124,8 @@ uint64_t volume_disk_use(const struct volume *v)
 {
     if (v->mirror == NULL)
         return v->size;
-    return MAX(v->size, v->mirror->size) +
-           points_command_of(&v->mirror->points, v->mirror->size).budget;
+    return MAX(v->size, mirror_wanted_space(v->mirror)) +
+           points_command_of(&v->mirror->points, mirror_wanted_space(v->mirror)).budget;
 }
 
 /* Returns the node's step in a reboot that is in progress, or NULL. */

@@ -14,6 +14,7 @@ struct wanted_volume {
     uint64_t mirror_size;
     /* The total size of the Compose project's files that will be copied into the new volume. */
     uint64_t first_bytes;
+    bool is_thin; /* a new image is; `first_bytes` then has all the files that it gets */
     bool is_mirrored_by_service;
     /* If set, Shoal chooses the size, and `mirror_size` is only the minimum. See mirror_size.h. */
     bool is_sized_by_shoal;

@@ -156,7 +156,8 @@ static uint64_t left_to_mirror(const struct volume_mirror *m)
 {
     if (m->phase != MIRROR_ON || m->is_precopying || m->size != m->set.size)
         return 3 * STAGE;
-    return m->set.is_in_sync ? STAGE : 2 * STAGE + (m->remaining == 0 ? m->set.size : m->remaining);
+    return m->set.is_in_sync ? STAGE
+                             : 2 * STAGE + (m->remaining == 0 ? mirror_content(m) : m->remaining);
 }
 
 /* A missing quorum does not count, because a stack must stay deployable while a manager is down. */

@@ -441,7 +441,7 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         return;
     if (w->is_mounted)
         points_set_limits(points, is_to_be_plain ? 0 : points_wish_keep(w->points), w->points.space,
-                          v->mirror->set.size, p->now.wall);
+                          mirror_space(v->mirror), p->now.wall);
     if (points->aside.keep != 0 &&
         (has_dropped_points_aside(v->mirror) || plan_is_due(p, points->aside.until)))
         points->aside = (struct points_aside){ 0 };

@@ -100,13 +100,30 @@ static const struct node *cramped_node(const struct store *s, const struct volum
     return n;
 }
 
+static void check_thin_space(const struct volume *v, const struct node *cramped,
+                             struct cluster_health *out)
+{
+    if (cramped != NULL)
+        finding_add_with(out, FINDING_MIRROR_CRAMPED, &v->id, PARTICULARS(node_name(cramped)),
+                         "volume %s takes %.0f MiB and soon cannot grow, because node %s has too "
+                         "little free disk space",
+                         v->name, (double)v->mirror->held / MIB, node_name(cramped));
+    else if (v->mirror->used_percent > FULL_PERCENT)
+        finding_add_with(out, FINDING_MIRROR_CRAMPED, &v->id, PARTICULARS(v->node_name),
+                         "volume %s has used %u%% of the space that node %s has for it, or of its "
+                         "limit on the number of files",
+                         v->name, v->mirror->used_percent, v->node_name);
+}
+
 /* A holder of 0.13.1 reports no percentage, only the size of the files. */
 static void check_space(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct volume_mirror *m = v->mirror;
     const struct node *cramped = cramped_node(s, v, out);
 
-    if (cramped != NULL)
+    if (mirror_is_thin(m) && !m->is_limited)
+        check_thin_space(v, cramped, out);
+    else if (cramped != NULL)
         finding_add_with(out, FINDING_MIRROR_CRAMPED, &v->id, PARTICULARS(node_name(cramped)),
                          "volume %s has used %u%% of its %.0f MiB and cannot grow, because node %s "
                          "has too little free disk space",
@@ -115,7 +132,7 @@ static void check_space(const struct store *s, const struct volume *v, struct cl
         finding_add_with(
             out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
             "volume %s has used %u%% of its %.0f MiB, or of its limit on the number of files",
-            v->name, m->used_percent, (double)m->set.size / MIB);
+            v->name, m->used_percent, (double)mirror_space(m) / MIB);
     else if (m->used_percent == 0 && m->set.size > 0 && v->size > m->set.size / 100 * FULL_PERCENT)
         finding_add_with(out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
                          "the files of volume %s take %.0f of its %.0f MiB", v->name,

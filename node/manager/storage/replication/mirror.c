@@ -9,7 +9,7 @@
  *   - Precopying copies the files of a plain volume into its first block image while the tasks run.
  *     Filling copies the rest. Extracting copies the files back out.
  *   - `size` is the requested size, where 0 requests a plain volume. `set.size` is the size that
- *     the images have.
+ *     the images have. Thin images take less than that on their disks: mirror_space().
  *   - A copy is made once its node has created the image and reported the image's key.
  *
  * Invariants:
@@ -80,6 +80,34 @@ static enum activity activity_of(const struct volume *v, const struct mirror_req
     return r->runs_fsck ? ACTIVITY_FSCK : only_grows ? ACTIVITY_GROWTH : ACTIVITY_MIRRORING;
 }
 
+static int check_reservation(const struct plan *p, const struct volume_mirror *m, uint64_t size,
+                             struct errmsg *why)
+{
+    const struct id *nodes[] = { &m->set.holder.node_id, &m->set.mirror.node_id };
+    const uint64_t more = size - MIN(size, mirror_space(m));
+
+    for (size_t i = 0; i < ARRAY_LEN(nodes) && more > 0; i++) {
+        const struct node *n = plan_get_node(p, nodes[i]);
+
+        if (n != NULL && !node_is_down(n) && node_room_for(n, more) == ROOM_LACKING)
+            return errmsg_set(why, ERR_CONFLICT,
+                              "%.0f MB more would leave the disk of %s less than --disk-min-free; "
+                              "free some space, or choose a smaller size",
+                              (double)more / 1e6, node_name(n));
+    }
+    return 0;
+}
+
+/* For a thin volume, a size is the space to reserve. */
+static bool want_size(struct plan *p, struct volume *v, uint64_t size)
+{
+    if (size != 0 && volume_is_mirrored(v) && mirror_is_thin(v->mirror)) {
+        v->mirror->reserved = size;
+        size = MAX(size, v->mirror->set.size);
+    }
+    return volume_want_mirror(p, v, size);
+}
+
 static int check_request(const struct plan *p, const struct volume *v,
                          const struct mirror_request *r, struct errmsg *why)
 {
@@ -109,6 +137,8 @@ static int check_request(const struct plan *p, const struct volume *v,
                                 (double)v->size / 1e6);
     if (mirror_is_in_doubt(v->mirror))
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
+    if (mirror_is_thin(v->mirror))
+        return check_reservation(p, v->mirror, r->size, why);
     /* The image's size was rounded up to whole extents. Repeating the original request must not
      * count as shrinking. */
     return r->size == 0 || r->size + MIRROR_EXTENT_LEN > v->mirror->set.size
@@ -289,7 +319,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return request_end(p, &g, v, why);
     if ((rc = check_request(p, v, r, why)) < 0)
         return rc;
-    if (!volume_want_mirror(p, v, r->size))
+    if (!want_size(p, v, r->size))
         return -ENOMEM;
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
@@ -470,6 +500,13 @@ static void copy_addresses(struct plan *p, const struct node *n, struct str_list
             p->err = -ENOMEM;
 }
 
+static bool lacks_thin(const struct plan *p, const struct mirror_copy *c)
+{
+    const struct node *n = plan_get_node(p, &c->node_id);
+
+    return n != NULL && !node_has(&n->description, CAPABILITY_THIN);
+}
+
 /* Updates the fields that depend on the stored node objects of the holder and the mirror, and not
  * on their reports. These include the addresses at which the holder dials the mirror. */
 static void follow_nodes(struct plan *p, struct volume *v)
@@ -485,6 +522,9 @@ static void follow_nodes(struct plan *p, struct volume *v)
         m->of_mirror.is_in_doubt = false;
     else if (node_is_down(n) && check_copies(n, &why) < 0)
         copy_set_error(p, &m->of_mirror.error, why.text); /* stays until the node's next report */
+    m->cannot_be_thin =
+        mirror_is_thin(m) && (lacks_thin(p, &m->set.holder) || lacks_thin(p, &m->set.mirror) ||
+                              lacks_thin(p, &m->set.spare));
     copy_addresses(p, n, &m->addresses);
     copy_addresses(p, plan_get_node(p, &m->set.spare.node_id), &m->spare.addresses);
     copy_addresses(p, plan_get_node(p, &v->node_id), &m->holder_addresses);

@@ -625,7 +625,8 @@ static void recall_mirror(struct plan *p, struct volume *v, const struct mirror_
 /* Small advances are not stored, or every report would cause a log entry. */
 void mirror_follow_progress(const struct volume_mirror *m, uint64_t *stored, uint64_t remaining)
 {
-    if (remaining == 0 || remaining > *stored || *stored - remaining > m->set.size / PROGRESS_STEPS)
+    if (remaining == 0 || remaining > *stored ||
+        *stored - remaining > mirror_content(m) / PROGRESS_STEPS)
         *stored = remaining;
 }
 
@@ -652,6 +653,7 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     spare_follow_holder(p, v, s);
     follow_damage(p, m, s);
     follow_file_system(m, s);
+    mirror_size_follow_holder(m, s);
     /* Ignore the holder's requests while the state of the two disk images is unknown, as after a
      * restore of the cluster. Both nodes must report that state first. If both images are gone,
      * stop mirroring instead of waiting. */
@@ -754,7 +756,7 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
  * then requests a new mirror. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
-    const uint64_t size = v->mirror->size;
+    const uint64_t size = v->mirror->size, reserved = v->mirror->reserved;
     const bool needs_both = v->mirror->set.needs_both, syncs_writes = v->mirror->syncs_writes;
 
     if (!str_is_empty(error)) {
@@ -769,6 +771,7 @@ static void end_extracting(struct plan *p, struct volume *v, const char *error)
     v->made_at = 0;
     if (size == 0 || !volume_want_mirror(p, v, size))
         return;
+    v->mirror->reserved = reserved;
     v->mirror->set.needs_both = needs_both;
     v->mirror->syncs_writes = syncs_writes;
     copy_set_error(p, &v->mirror->failure, WAS_CANCELLED);
@@ -854,11 +857,11 @@ static void end_conversion(struct plan *p, struct volume *v, uint64_t needed, co
 {
     const bool grows =
         needed > v->mirror->size && needed <= MIRROR_SIZE_MAX && protection_chooses_size(p, v);
+    const uint64_t reserved = v->mirror->reserved;
 
     mirror_give_up(p, v, error);
-    /* The result of volume_want_mirror() can be ignored, because p->err records a failure. */
-    if (grows)
-        (void)volume_want_mirror(p, v, mirror_size_to_hold(p, v, needed));
+    if (grows && volume_want_mirror(p, v, mirror_size_to_hold(p, v, needed)))
+        v->mirror->reserved = reserved;
 }
 
 bool mirror_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,

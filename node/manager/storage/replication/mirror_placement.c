@@ -323,7 +323,7 @@ static struct choice choose_better(struct plan *p, const struct group *g, const 
     }
     if (needs_both(p, g) || has_more_past(p, g))
         return (struct choice){ 0 };
-    c = choose_for(p, g, v, holder, MIRROR_SIZE_SPARE, &(struct errmsg){ "" });
+    c = choose_for(p, g, v, holder, mirror_size_spare(v), &(struct errmsg){ "" });
     return c.rating.mirror_room == ROOM_CERTAIN && !c.rating.is_hindered ? c : (struct choice){ 0 };
 }
 

@@ -44,7 +44,7 @@ void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, 
         m->points.holder_lacks_past = s->points.lacks_past;
         follow_prediction(&m->points, &s->points);
         if (!s->points.lacks_past)
-            follow_usage(&m->points, s->points.used, m->set.size);
+            follow_usage(&m->points, s->points.used, mirror_space(m));
     }
 }
 

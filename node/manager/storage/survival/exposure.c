@@ -332,7 +332,8 @@ static void warn_of_lowering(struct plan *p, const struct service_spec *now,
     }
     if (!ends_mirror && points_wish_keep(after) >= points_wish_keep(before) &&
         (points_wish_keep(before) == 0 ||
-         !points_space_shrinks(&v->mirror->points, before.space, after.space, v->mirror->set.size)))
+         !points_space_shrinks(&v->mirror->points, before.space, after.space,
+                               mirror_space(v->mirror))))
         return;
     duration_format(v->mirror->points.keep, keep);
     warn(p, out,

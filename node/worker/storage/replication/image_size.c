@@ -11,7 +11,9 @@
 
 /* The estimated size is rounded up to a multiple of GRAIN. It also includes one extra GRAIN, which
  * is enough for the journal of a small file system. */
-#define GRAIN               (32 * (uint64_t)MIB)
+#define GRAIN (32 * (uint64_t)MIB)
+/* ext4 keeps no more than this from files, unless ext4_limit_free_space() has told it to. */
+#define KEPT_LEN_MAX        (16 * (uint64_t)MIB)
 #define GROUP_LEN           (128 * (uint64_t)MIB)
 #define BYTES_PER_INODE     8192
 #define INODES_PER_GROUP_AT (1024 + 0x28)
@@ -47,8 +49,15 @@ static uint32_t read_inodes_per_group(const char *image)
 
 uint64_t image_size_needed(struct tree_size files, const char *dir, const char *image)
 {
+    const uint32_t inodes_per_group = image == NULL ? 0 : read_inodes_per_group(image);
     struct statvfs fs;
+    uint64_t size;
 
-    return image_size_for(files, statvfs(dir, &fs) < 0 ? 0 : (uint64_t)fs.f_blocks * fs.f_frsize,
-                          image == NULL ? 0 : read_inodes_per_group(image));
+    if (statvfs(dir, &fs) < 0)
+        return image_size_for(files, 0, inodes_per_group);
+    size = (uint64_t)fs.f_blocks * fs.f_frsize;
+    if ((uint64_t)(fs.f_bfree - fs.f_bavail) * fs.f_frsize > KEPT_LEN_MAX &&
+        files.inodes < fs.f_files)
+        return 0;
+    return image_size_for(files, size, inodes_per_group);
 }

@@ -15,7 +15,8 @@ uint64_t image_size_for(struct tree_size files, uint64_t too_small, uint32_t ino
 
 /* Returns the size in bytes that the file system mounted on `dir` needs in order to hold `files`.
  * The result exceeds the present size. `image` is the path of the disk image, or NULL if the
- * file system will be recreated instead of grown. This call blocks. */
+ * file system will be recreated instead of grown. Returns 0 if a larger size would not help, because the
+ * image is thin and its disk or its label is the limit. This call blocks. */
 uint64_t image_size_needed(struct tree_size files, const char *dir, const char *image);
 
 #endif /* NODE_WORKER_STORAGE_REPLICATION_IMAGE_SIZE_H */

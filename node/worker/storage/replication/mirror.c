@@ -98,6 +98,9 @@ static const char *present_error(const struct watch *w, struct errmsg *text)
     if (w->status.is_behind && holds(w))
         return "this node's copy may lack the latest writes; bring the former holder back, or "
                "accept the loss with `shoal volume mirror VOLUME NODE`";
+    if (w->status.lacks_room)
+        return holds(w) ? "its writes wait, because the disk is full; free some space on that node"
+                        : "its disk is full; free some space on that node";
     if (w->status.is_behind && w->command->set.is_in_sync)
         return "its copy may lack the latest writes, and has to catch up first";
     return str_or(w->room_error.text, w->error.text);
@@ -113,6 +116,7 @@ static bool is_news(const struct mirror_status *told, struct mirror_status now)
         now.remaining = told->remaining;
     if (now.spare.remaining != 0)
         now.spare.remaining = told->spare.remaining;
+    now.held = told->held;
     now.points.used = told->points.used;
     now.points.reach = told->points.reach;
     now.points.needed = told->points.needed;
@@ -196,8 +200,11 @@ static int exchange(struct watch *w)
     int rc, fd;
 
     packet.command.images.count = 0;
-    packet.command.points.budget = mirror_points_budget(w->copy, &w->command->points);
+    packet.command.points.budget = w->copy->points_budget =
+        mirror_points_budget(w->copy, &w->command->points);
     packet.disk_room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
+    packet.disk_floor =
+        space_floor(reserve_measure(w->dir.text, &w->copy->copier->cfg.min_free).reserve);
     packet.is_disk_low = w->command->points.keep != 0 && packet.disk_room == 0;
     rc = mirror_control_send(w->control, &packet);
     for (bool is_answer = false; rc == 0 && !is_answer;) {
@@ -523,6 +530,7 @@ static void refresh(struct watch *w)
                                   !reserve_has_room(w->dir.text, w->status.points.rewind_len, NULL);
     w->status.used_percent = fs.used_percent;
     w->status.syncs_writes = fs.syncs_writes;
+    mirror_follow_space(w->copy, w->data_dir.text, &w->status);
     w->status.is_removed = mirror_is_removed(w->copy);
     w->status.room = mirror_image_room(w->dir.text);
     w->status.was_not_flushed = was_not_flushed(w);

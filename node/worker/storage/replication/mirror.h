@@ -61,6 +61,9 @@ NODISCARD int mirror_extract_removed(struct copy *c);
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
 void mirror_name_losses(struct copy *c, struct mirror_status *s);
 
+/* mirror_space.c. For each round of a copy whose mount would be on `target`; completes `s` if it is thin. */
+void mirror_follow_space(struct copy *c, const char *target, struct mirror_status *s);
+
 /* points.c, on the loop. Accepts NULL. */
 bool copy_serves_points(const struct copy *c);
 

@@ -25,6 +25,7 @@
 #include "mirror/gauges.h"
 #include "mirror/image.h"
 #include "mirror/point_files.h"
+#include "mirror/thin_files.h"
 #include "node/shared/object/takeover.h"
 #include "node/worker/storage/data_dir.h"
 #include "node/worker/storage/queue.h"
@@ -84,6 +85,7 @@ struct transfer {
     int (*run)(struct copy *c, const char *inner);
     bool is_read_only;
     int result;
+    uint64_t host_room;  /* above the reserve, or UINT64_MAX if the image has its space */
     uint64_t files_len;  /* of the files in the image, if `run` has lacked space */
     atomic_int counters; /* those of the image's device while it is written, or -1; see gauges.h */
     int ended;           /* an eventfd */
@@ -98,6 +100,9 @@ static int refuse_as_too_small(struct copy *c, const char *inner, const char *ca
 {
     c->needed_size =
         image_size_needed(changes_size(plain_dir(c).text, &c->job.is_cancelled), inner, NULL);
+    if (c->needed_size == 0)
+        return errmsg_set(&c->job.errmsg, -ENOSPC,
+                          "its disk has no room to copy the files into an image; free some space");
     return errmsg_set(&c->job.errmsg, -ENOSPC,
                       "the size chosen for the mirrored volume is too small for the "
                       "existing files%s; choose a size of %" PRIu64 "M or more",
@@ -169,6 +174,14 @@ static int unmount_when_free(const char *dir)
     return 0;
 }
 
+static void limit_to_disk(const char *target, uint64_t room)
+{
+    const struct ext4_state fs = ext4_examine(target);
+
+    if (room != UINT64_MAX)
+        (void)ext4_limit_free_space(target, &fs, room);
+}
+
 /* The thread ends in another mount namespace. */
 static void run_transfer(void *arg)
 {
@@ -188,8 +201,10 @@ static void run_transfer(void *arg)
     if (t->result == 0) {
         struct gauges gauges = GAUGES_NONE;
 
-        if (!t->is_read_only)
+        if (!t->is_read_only) {
             gauges_follow(&gauges, dir.text);
+            limit_to_disk(dir.text, t->host_room);
+        }
         t->counters = gauges.counters;
         t->result = t->run(t->copy, inner.text);
         if (t->result == -ENOSPC && t->is_read_only)
@@ -247,7 +262,13 @@ static int await_transfer(struct transfer *t)
 
 static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner))
 {
-    return await_transfer(&(struct transfer){ .copy = c, .run = run });
+    const struct path dir = mirror_dir(c);
+
+    return await_transfer(&(struct transfer){
+        .copy = c,
+        .run = run,
+        .host_room = thin_files_exist(dir.text) ? reserve_room(dir.text, &c->copier->cfg.min_free)
+                                                : UINT64_MAX });
 }
 
 /* --- The name */
@@ -306,6 +327,27 @@ int mirror_give_name(struct copy *c, const char *volume)
 
 /* --- Making */
 
+static int check_room(struct copy *c, uint64_t len)
+{
+    if (reserve_has_room(mirror_dir(c).text, len, &c->copier->cfg.min_free))
+        return 0;
+    return errmsg_set(
+        &c->job.errmsg, -ENOSPC,
+        "%.0f MB more would leave its disk less than --disk-min-free; free some space, or "
+        "choose a smaller size",
+        (double)len / 1e6);
+}
+
+static int make_thin(struct copy *c)
+{
+    const struct path dir = mirror_dir(c);
+    int rc = check_room(c, MAX(c->report.command.mirror->reserved, MIRROR_MARGIN));
+
+    if (rc == 0 && (rc = thin_files_set_margin(dir.text, MIRROR_MARGIN)) < 0)
+        errmsg_system(&c->job.errmsg, rc, "cannot allocate %s/margin", dir.text);
+    return rc;
+}
+
 int mirror_allocate(struct copy *c, uint64_t size)
 {
     const struct path dir = mirror_dir(c);
@@ -314,19 +356,18 @@ int mirror_allocate(struct copy *c, uint64_t size)
 
     if (size <= room)
         return 0;
-    if (!reserve_has_room(dir.text, size - room, &c->copier->cfg.min_free))
-        return errmsg_set(
-            &c->job.errmsg, -ENOSPC,
-            "%.0f MB more would leave its disk less than --disk-min-free; free some space, or "
-            "choose a smaller size",
-            (double)(size - room) / 1e6);
+    if (!thin_files_exist(dir.text) && (rc = check_room(c, size - room)) < 0)
+        return rc;
     rc = mirror_image_allocate(dir.text, size);
     return rc < 0 ? errmsg_system(&c->job.errmsg, rc, "cannot allocate %s/image", dir.text) : 0;
 }
 
 static int format(struct copy *c)
 {
-    return ext4_format(path_of("%s/image", mirror_dir(c).text).text, NULL, &c->job.errmsg);
+    const struct path image = path_of("%s/image", mirror_dir(c).text);
+
+    return thin_files_exist(mirror_dir(c).text) ? ext4_format_thin(image.text, &c->job.errmsg)
+                                                : ext4_format(image.text, NULL, &c->job.errmsg);
 }
 
 static int fill_all(void *job)
@@ -378,6 +419,8 @@ static int make_empty_image(struct copy *c)
         rc = dir_make(dir.text, 0700);
     if (rc == 0)
         rc = staging_set_name(dir.text, command->volume, &c->job.errmsg);
+    if (rc == 0 && command->mirror->reserved != 0)
+        rc = make_thin(c);
     return rc < 0 ? rc : mirror_allocate(c, command->mirror->set.size);
 }
 

@@ -160,7 +160,8 @@ int mirror_stop(struct copy *c, const char *volume)
             (void)mirror_kill_users(c, volume);
         if ((told == -ENOENT || told == -ECONNREFUSED) &&
             process_child_poll(&c->server, &ignored) <= 0 &&
-            process_child_poll(&c->mounter, &ignored) <= 0) {
+            process_child_poll(&c->mounter, &ignored) <= 0 &&
+            process_child_poll(&c->trimmer, &ignored) <= 0) {
             const bool is_mounted = has_name && dir_is_mount_point(data_dir.text);
 
             if (!is_mounted && process_child_poll(&c->write_back, &ignored) <= 0)

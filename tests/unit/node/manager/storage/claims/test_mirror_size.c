@@ -1,4 +1,5 @@
 /* The sizes that Shoal chooses for a mirrored volume. The tables count in MiB; a room of 0 is unknown. */
+#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/mirror_size.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/unit/node/manager/support_mirror_sketch.h"
@@ -30,7 +31,7 @@ static void end(void)
     store_free(f.store);
 }
 
-TEST(test_the_first_size_follows_the_files_and_the_free_space)
+TEST(test_beside_an_old_node_the_first_size_follows_the_files_and_the_free_space)
 {
     static const struct {
         const char *change;
@@ -58,7 +59,7 @@ TEST(test_the_first_size_follows_the_files_and_the_free_space)
     struct wanted_volume w = { .name = "v1", .mirror_size = 32 * MIB };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        begin("h1 v1", rows[i].change, rows[i].room);
+        begin("h1 v1 h9.plugins=", rows[i].change, rows[i].room);
         w.first_bytes = rows[i].files * MIB;
         w.is_sized_by_shoal = false;
         assert_int_equal(mirror_size_at_first(&f.p, &w, f.holder).mirror_size, 32 * MIB);
@@ -130,11 +131,91 @@ TEST(test_incoming_files_get_room_to_spare_if_the_disks_have_it)
     }
 }
 
+TEST(test_a_new_volume_is_thin_and_as_large_as_the_free_space_if_all_nodes_know_that)
+{
+    static const struct {
+        uint64_t room, files, size;
+    } rows[] = { { 4095, 0, 128 },    { 4096, 0, 4096 },    { 40000, 0, 40960 },
+                 { 40961, 0, 49152 }, { 1000, 4000, 6144 }, { 4 * LARGEST, 0, LARGEST } };
+    struct wanted_volume w = { .name = "v1", .is_sized_by_shoal = true };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct wanted_volume sized;
+
+        begin("h1 v1", "", rows[i].room);
+        w.first_bytes = rows[i].files * MIB;
+        sized = mirror_size_at_first(&f.p, &w, f.holder);
+        assert_int_equal(sized.is_thin, rows[i].size > 128);
+        assert_int_equal(sized.mirror_size, rows[i].size * MIB);
+        assert_int_equal(sized.first_bytes, w.first_bytes);
+        end();
+    }
+}
+
+static struct volume_mirror *begin_thin(const char *change, uint64_t room, uint64_t held)
+{
+    begin(MIRRORED, change, room);
+    f.v->mirror->size = f.v->mirror->set.size = 4096 * (uint64_t)MIB;
+    mirror_size_follow_holder(f.v->mirror, &(struct mirror_status){ .held = held * MIB });
+    return f.v->mirror;
+}
+
+TEST(test_a_thin_volume_grows_only_on_a_larger_disk_and_is_blocked_by_a_small_one)
+{
+    static const struct {
+        const char *change;
+        uint64_t room, held, percent, next;
+        const char *blocker;
+    } rows[] = {
+        { "", 4000, 16, 0, 4096, "" },      { "", 1096, 3000, 73, 4096, "" },
+        { "", 3143, 3000, 73, 4096, "" },   { "", 3144, 3000, 73, 6144, "" },
+        { "", 100000, 2000, 50, 4096, "" }, { "", 750, 3000, 80, 4096, "" },
+        { "", 749, 3000, 80, 4096, "h1" },  { "h2.disk_room=1048576", 1096, 16, 1, 4096, "h2" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const struct node *blocker;
+
+        begin_thin(rows[i].change, rows[i].room, rows[i].held)->used_percent =
+            (uint32_t)rows[i].percent;
+        assert_int_equal(mirror_size_next(&f.p, f.v), rows[i].next * MIB);
+        blocker = mirror_size_blocker(&f.p, f.v);
+        assert_string_equal(blocker == NULL ? "" : blocker->description.hostname, rows[i].blocker);
+        end();
+    }
+}
+
+TEST(test_the_size_in_a_label_limits_a_thin_volume_but_leaves_its_files_room)
+{
+    struct volume_mirror *m = begin_thin("", 4000, 500);
+    struct wanted_volume w = { .name = "v1", .mirror_size = 100 * MIB };
+
+    volume_follow_label(&f.p, &w, f.holder);
+    assert_true(m->is_limited);
+    assert_int_equal(mirror_space(m), 1000 * MIB);
+    m->held = 900 * MIB;
+    volume_follow_label(&f.p, &w, f.holder);
+    assert_int_equal(mirror_space(m), 1000 * MIB);
+    w.mirror_size = 1500 * MIB;
+    volume_follow_label(&f.p, &w, f.holder);
+    assert_int_equal(mirror_space(m), 1500 * MIB);
+    w.is_sized_by_shoal = true;
+    volume_follow_label(&f.p, &w, f.holder);
+    assert_false(m->is_limited);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_first_size_follows_the_files_and_the_free_space),
+        cmocka_unit_test(
+            test_beside_an_old_node_the_first_size_follows_the_files_and_the_free_space),
         cmocka_unit_test(test_a_volume_grows_ahead_of_its_files_as_far_as_both_disks_allow),
+        cmocka_unit_test(
+            test_a_new_volume_is_thin_and_as_large_as_the_free_space_if_all_nodes_know_that),
+        cmocka_unit_test(
+            test_a_thin_volume_grows_only_on_a_larger_disk_and_is_blocked_by_a_small_one),
+        cmocka_unit_test(test_the_size_in_a_label_limits_a_thin_volume_but_leaves_its_files_room),
         cmocka_unit_test(test_incoming_files_get_room_to_spare_if_the_disks_have_it),
     };
 

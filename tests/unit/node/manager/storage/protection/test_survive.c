@@ -458,8 +458,21 @@ TEST(test_a_volume_begins_large_where_growing_would_restart_its_tasks)
         d.problems.grows_unmounted = true;
         describe_as(node, &d);
     }
+    remove_capability(NODES - 1, CAPABILITY_THIN);
     (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
     assert_int_equal(mirror_of("a")->set.size, 2 * (uint64_t)GIB);
+}
+
+TEST(test_a_thin_volume_takes_only_its_margin_and_no_old_node_is_told_of_it)
+{
+    stack_begin();
+    set_rooms(40 * (uint64_t)GIB);
+    (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+    assert_int_equal(mirror_of("a")->set.size, 40 * (uint64_t)GIB);
+    assert_int_equal(mirror_space(mirror_of("a")), MIRROR_MARGIN);
+    assert_false(mirror_of("a")->cannot_be_thin);
+    remove_capability(mirror_node("a"), CAPABILITY_THIN);
+    assert_true(mirror_of("a")->cannot_be_thin);
 }
 
 TEST(test_the_first_size_follows_the_files_and_the_disk)
@@ -482,6 +495,7 @@ TEST(test_the_first_size_follows_the_files_and_the_disk)
     };
 
     stack_begin();
+    remove_capability(NODES - 1, CAPABILITY_THIN);
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct node_volume files = { .name = (char[]){ "a" }, .size = rows[i].files_mib * MIB };
         const struct node n = { .description = { .disk_room = rows[i].room_mib * MIB,
@@ -617,6 +631,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_volume_begins_large_where_growing_would_restart_its_tasks,
                                   end),
         cmocka_unit_test_teardown(test_the_first_size_follows_the_files_and_the_disk, end),
+        cmocka_unit_test_teardown(
+            test_a_thin_volume_takes_only_its_margin_and_no_old_node_is_told_of_it, end),
         cmocka_unit_test_teardown(test_a_volume_grows_ahead_of_its_files, end),
         cmocka_unit_test_teardown(test_only_a_size_that_shoal_has_chosen_grows_by_itself, end),
     };

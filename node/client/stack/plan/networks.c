@@ -92,13 +92,16 @@ static bool adopt(struct stack_api *api, json_t *stack, const char *name, bool i
 {
     json_auto_t *all = stack_api_filter(api, "networks", json_pack("{s:[s]}", "name", name)),
                 *user = NULL;
-    const json_t *local = find_network(all, name, "bridge");
+    const json_t *local = find_network(all, name, "bridge"),
+                 *overlay = find_network(all, name, "overlay");
 
     if (!text_is(local, "Scope", "local") || strcmp(name, "bridge") == 0)
         return all != NULL;
+    if (overlay != NULL && !json_is_true(at(overlay, "Attachable")))
+        return true; /* standalone containers can use only the local one */
     if (!find_user(api, local, &user))
         return false;
-    if (find_network(all, name, "overlay") != NULL)
+    if (overlay != NULL)
         return remove_namesake(api, local, user, is_dry);
     if (user != NULL)
         return stack_report(

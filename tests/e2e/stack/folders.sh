@@ -50,12 +50,42 @@ expect_success 'service reader_app of stack reader still uses volume notes_' sho
 expect_exit 0 stack deploy notes
 expect_prints first inside notes 'cat /data/rows'
 
+say "-- another stack does not start empty beside a removed stack's data"
+project early "'$SRV/lib:/data'"
+expect_exit 0 stack deploy early
+expect_exit 0 shoal 1 stack rm early
+for mount in "'$SRV/lib:/data'" "'$SRV/lib/part:/data:ro'"; do
+    project later "$mount"
+    expect_error 'would start empty, but the volume early_.* keeps what stack early has written' stack deploy later
+done
+
+say "-- files that reach a node after the first deploy are named"
+holder=$(shoal 1 volume ls --cluster | awk '/^notes_/ {print substr($2, 2)}')
+on_machine $((holder % 3 + 1)) sh -c "mkdir -p '$SRV/notes/data' '$SRV/books'"
+expect_success '^no changes' stack deploy notes
+expect_match "$SRV/notes/data exists on a node now"
+expect_match "$SRV/books exists now, but not on node h$holder"
+on_machine "$holder" sh -c "mkdir '$SRV/books'; echo book >'$SRV/books/one'"
+expect_exit 0 stack deploy notes
+expect_prints book inside notes 'cat /books/one'
+
 say "-- a path that a node has, or that an unmounted disk may have, gets none"
 on_machine 3 sh -c "mkdir '$SRV/old' '$SRV/disk'; echo old >'$SRV/old/rows'"
 for mount in "'$SRV/old:/data'" "'$SRV/disk/app:/data'" "{type: bind, source: '$SRV/long', target: /data}"; do
     project probe "$mount"
     expect_success 'stays a bind mount' stack diff probe
 done
+
+say "-- nor does one that takes the place of a bind, since it may be mistyped"
+project typo "'$SRV/old:/data'" node.hostname==h3
+expect_exit 0 stack deploy typo
+for mount in "'$SRV/odl:/data:ro'" "'$SRV/odl:/other'" "'$SRV/odl:/data'"; do
+    project typo "$mount" node.hostname==h3
+    run_command stack diff typo
+    expect_match "takes the place of $SRV/old in service typo_app"
+done
+expect_error 'bind source path does not exist' stack deploy typo
+expect_prints old inside typo 'cat /data/rows'
 
 say "-- a privileged service finds the one node with its folder, also beside a new one"
 on_machine 2 sh -c "mkdir '$SRV/of2'; echo 2 >'$SRV/of2/rows'"
@@ -102,6 +132,14 @@ done
 expect_exit 0 inside site2 'busybox ping -c 1 site1_app'
 expect_exit 0 inside site1 'busybox ping -c 1 site2_app'
 expect_exit 0 docker_on 2 run --rm --network proxy web:1 busybox ping -c 1 site1_app
+
+say "-- it stays if standalone containers cannot use the cluster's"
+expect_exit 0 docker_on 2 network create edge
+expect_exit 0 docker_on 1 network create -d overlay edge
+project closed ''
+echo 'networks: {default: {name: edge, external: true}}' >>"$WORK/closed/compose.yaml"
+expect_exit 0 shoal 2 stack deploy -c "$WORK/closed/compose.yaml" closed
+expect_exit 0 docker_on 2 run --rm --network edge web:1 busybox true
 
 say "-- a node that does not answer may have the path"
 daemon_stop 3

@@ -164,8 +164,14 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
     if (!stack_api_add_others(api, wanted) ||
         !stack_api_add_node_paths(api, wanted, stack_paths_to_ask(&planner)))
         return false;
+    if (at(wanted, "NodePaths") != NULL) {
+        spec_put(wanted, "ClusterVolumes", stack_api_get(api, "cluster/volumes", NULL, ""));
+        if (at(wanted, "ClusterVolumes") == NULL)
+            return false;
+    }
     roots = stack_paths_decide(&planner);
     spec_put(wanted, "OtherStacks", NULL);
+    spec_put(wanted, "ClusterVolumes", NULL);
     if (roots == NULL || !stack_paths_check_former_binds(wanted, roots))
         return false;
     writers = stack_paths_find_writers(wanted, services, roots);

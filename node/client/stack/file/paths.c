@@ -82,7 +82,7 @@ static json_t *relative_to(const char *dir, const char *path)
 /* Converts `path` to a form that can be part of a volume name: "./db/data" becomes "db-data_". To
  * keep the names unique, a hash is added if the path is long, lies outside the project, or has a
  * component with characters other than letters and digits. The caller owns the result. */
-static json_t *words_of(const char *path)
+json_t *paths_words_of(const char *path)
 {
     const char *below = paths_below(path, ".");
     bool is_plain = below != NULL && strlen(path) < PATH_WORDS_MAX;
@@ -212,11 +212,15 @@ static void read_binds(struct planner *p)
                 setting.key);
     }
     EACH_FIELD (b, p->binds) {
-        if (json_is_true(at(b.value, "IsOfProject")) || *setting_of(p, b.key) != '\0' ||
-            recorded_volume(p, b.value) != NULL)
+        const json_t *recorded = json_object_get(p->record, text_at(b.value, "Path"));
+
+        if (json_is_true(at(b.value, "IsOfProject")) || *setting_of(p, b.key) != '\0')
             continue;
-        if (paths_is_absent(p->in, b.key,
-                            json_object_get(p->record, text_at(b.value, "Path")) != NULL)) {
+        if (at(recorded, "Volume") != NULL) {
+            paths_warn_of_arrival(p->in, b.key, recorded);
+            continue;
+        }
+        if (paths_is_absent(p->in, b.key, recorded)) {
             note_absent(p, b.value);
             continue;
         }
@@ -421,7 +425,7 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
     const char *path = text_at(bind, "Path"), *slash = strrchr(path, '/');
     json_auto_t *folder =
         is_file && slash != NULL ? json_stringn(path, (size_t)(slash - path)) : json_string(path);
-    json_auto_t *words = words_of(text_at(folder, ""));
+    json_auto_t *words = paths_words_of(text_at(folder, ""));
     json_auto_t *name = json_sprintf("%s_%s%s", text_at(p->in->stack, "Name"), text_at(words, ""),
                                      is_file ? "files" : "dir");
 
@@ -766,7 +770,9 @@ static json_t *decide(const struct path_planner *in, bool was_removed)
     list_hollows(&p);
     note_links(&p, links);
     paths_warn_of_unshared(in, roots);
-    return p.has_failed || !paths_check_left(in, record, roots) ? NULL : json_incref(roots);
+    if (p.has_failed || !paths_check_left(in, record, roots) || !paths_check_removed(in, roots))
+        return NULL;
+    return json_incref(roots);
 }
 
 json_t *stack_paths_decide(const struct path_planner *in)

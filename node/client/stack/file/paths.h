@@ -50,7 +50,8 @@ struct path_facts {
 
 struct path_planner {
     /* The stack read from the files, with Compose semantics. Its "OtherStacks" maps the name of each other
-     * stack to its deployed services. Its "NodePaths" is the answer of POST /stacks/paths, if there is one. */
+     * stack to its deployed services. Its "NodePaths" is the answer of POST /stacks/paths, if there is one.
+     * Its "ClusterVolumes" is then that of GET /cluster/volumes. */
     const json_t *stack;
     /* The stack's deployed services: name -> spec. May be NULL. */
     const json_t *services;

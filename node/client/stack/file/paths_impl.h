@@ -15,12 +15,25 @@ void paths_read_record(json_t *record, const json_t *services);
 /* Returns owned: a recorded path of a project in `dir`, made absolute. NULL: it begins with "~". */
 json_t *paths_absolute(const char *dir, const char *path);
 
+/* Returns owned: what stands for a recorded path in the name of its volume. */
+json_t *paths_words_of(const char *path);
+
 /* Returns an owned map of all containers of `services`, by their names. */
 json_t *paths_containers_of(const json_t *services);
 
-/* paths_absent.c. Whether `source`, a path outside the project, exists nowhere. `is_recorded`: an earlier deploy
- * has found that. */
-bool paths_is_absent(const struct path_planner *in, const char *source, bool is_recorded);
+/* paths_absent.c. Whether `source`, a path outside the project, exists nowhere. `recorded`: its entry, if an earlier
+ * deploy has found that; else NULL. */
+bool paths_is_absent(const struct path_planner *in, const char *source, const json_t *recorded);
+/* Warns if a node has got such a path after it was given an empty volume. */
+void paths_warn_of_arrival(const struct path_planner *in, const char *source,
+                           const json_t *recorded);
+/* Returns false after printing an error, if such a path is new in `roots`, and a removed stack's volume has it. */
+bool paths_check_removed(const struct path_planner *in, const json_t *roots);
+
+/* paths_nodes.c. Returns an item of "ClusterVolumes" that ties a deployed service with the recorded `path` to a
+ * node that lacks its `source`, or NULL. */
+const json_t *paths_find_volume_apart(const struct path_planner *in, const char *source,
+                                      const char *path);
 
 /* paths_left.c. `record` is as below, after the moves. Returns false after printing an error. */
 bool paths_check_left(const struct path_planner *in, const json_t *record, const json_t *roots);

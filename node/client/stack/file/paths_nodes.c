@@ -52,6 +52,27 @@ static json_t *binds_needed(const json_t *stack, const json_t *spec)
     return binds;
 }
 
+const json_t *paths_find_volume_apart(const struct path_planner *in, const char *source,
+                                      const char *path)
+{
+    EACH_FIELD (s, in->services) {
+        json_auto_t *one = json_pack("{s:O}", s.key, s.value), *record = json_object(),
+                    *volumes = sources_of(s.value, "volume");
+
+        paths_read_record(record, one);
+        EACH_ITEM (v,
+                   json_object_get(record, path) == NULL ? NULL : at(in->stack, "ClusterVolumes")) {
+            EACH_ITEM (node, json_object_get(at(in->stack, "NodePaths.Lacking"), source)) {
+                if (json_object_get(volumes, text_at(v.value, "Name")) != NULL &&
+                    text_is(v.value, "State", "held") &&
+                    text_is(v.value, "NodeID", text_at(node.value, "")))
+                    return v.value;
+            }
+        }
+    }
+    return NULL;
+}
+
 json_t *stack_paths_beside_volumes(const json_t *stack, const json_t *services)
 {
     json_auto_t *all = json_object();

@@ -4,6 +4,8 @@
 #include "base/err.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/orchestrator/service.h"
+#include "node/shared/object/compose_view.h"
+#include "node/shared/object/task_order.h"
 
 /* Returns the newest other live task of the slot, or NULL. */
 static const struct task *other_in_slot(const struct store *s, const struct task *t)
@@ -34,18 +36,40 @@ bool order_is_needless(const struct task *t, enum order_verb verb)
     return verb == ORDER_START && t->order == TASK_ORDER_NONE && has_process(t);
 }
 
-static enum task_order order_for(const struct service *s, const struct task *t,
-                                 enum order_verb verb)
+static enum task_order kind_for(const struct service *s, const struct task *t, enum order_verb verb)
 {
     const bool has_ended = task_state_is_terminal(t->status.state);
 
     if (verb == ORDER_STOP)
-        return has_ended && !restart_is_allowed(s, t) ? t->order : TASK_ORDER_STOP;
+        return has_ended && !restart_is_allowed(s, t) ? task_order_of(t).kind : TASK_ORDER_STOP;
     return verb == ORDER_START && !has_ended && t->order == TASK_ORDER_NONE ? TASK_ORDER_NONE
                                                                             : TASK_ORDER_RESTART;
 }
 
-int admit_task_order(struct admit *a, const struct task *t, enum order_verb verb, int64_t grace_ns)
+static bool has_grant(const struct store *s, const struct task *viewer, const struct task *t)
+{
+    const struct node *n = viewer == NULL ? NULL : store_node(s, &viewer->node_id);
+
+    return n != NULL && view_access_of(viewer, n->spec.role == ROLE_MANAGER, t) == VIEW_CONTROL;
+}
+
+/* A repeated order changes nothing, except that a grant makes a stop last. */
+static uint32_t order_for(const struct store *store, const struct service *s, const struct task *t,
+                          const struct order_request *asked)
+{
+    const enum task_order kind = kind_for(s, t, asked->verb);
+    struct order_parts o = task_order_of(t);
+
+    if (kind != o.kind)
+        o = (struct order_parts){ .kind = kind,
+                                  .is_of_node = kind == TASK_ORDER_STOP,
+                                  .signal = asked->signal,
+                                  .container = asked->signal == 0 ? 0 : asked->container };
+    o.is_of_node = o.is_of_node && !has_grant(store, asked->viewer, t);
+    return task_order_pack(o);
+}
+
+int admit_task_order(struct admit *a, const struct task *t, struct order_request asked)
 {
     const struct service *s = store_service(a->store, &t->service_id);
     const int rc = check_managers_have(a, CAPABILITY_TASK_ORDERS, "stopping a task");
@@ -56,21 +80,21 @@ int admit_task_order(struct admit *a, const struct task *t, enum order_verb verb
     if (s != NULL && service_is_job(&s->spec))
         return refuse(a, ERR_CONFLICT, "service %s is a job, whose tasks run only once",
                       s->spec.name);
-    if (s != NULL && order_for(s, t, verb) == t->order && task_is_live(t))
+    if (s != NULL && order_for(a->store, s, t, &asked) == t->order && task_is_live(t))
         return 0;
     if (s == NULL || !task_is_live(t) || other_in_slot(a->store, t) != NULL)
         return refuse(a, ERR_CONFLICT,
                       "the container is being replaced or removed by service %s; try again",
                       str_or_empty(t->service_name));
-    next.order = order_for(s, t, verb);
-    if (grace_ns >= 0)
-        next.stop_grace = &grace_ns;
+    next.order = order_for(a->store, s, t, &asked);
+    if (asked.grace_ns >= 0)
+        next.stop_grace = &asked.grace_ns;
     return transaction_update(a->out, OBJECT_TASK, task_object(&next));
 }
 
 static int outcome_of_stop(const struct task *t, struct errmsg *why)
 {
-    if (!task_is_live(t) || t->order == TASK_ORDER_RESTART)
+    if (!task_is_live(t) || task_order_of(t).kind == TASK_ORDER_RESTART)
         return errmsg_set(why, ERR_CONFLICT, "service %s has replaced the container meanwhile",
                           str_or_empty(t->service_name));
     return task_state_is_terminal(t->status.state) ? 0 : ERR_UNAVAILABLE;
@@ -80,7 +104,7 @@ static int outcome_of_stop(const struct task *t, struct errmsg *why)
  * looks, and that one counts its predecessor's run. */
 static int outcome_of_start(const struct task *t, bool is_successor, struct errmsg *why)
 {
-    if (t->order == TASK_ORDER_STOP)
+    if (task_is_kept_stopped(t))
         return errmsg_set(why, ERR_CONFLICT, "the container was stopped again meanwhile");
     if (t->order != TASK_ORDER_NONE)
         return ERR_UNAVAILABLE;

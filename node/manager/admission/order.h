@@ -7,11 +7,17 @@
 
 enum order_verb { ORDER_STOP, ORDER_START, ORDER_RESTART };
 
-/* The transaction stays empty if the task needs no new order. `grace_ns` negative: the task's own.
+struct order_request {
+    enum order_verb verb;
+    const struct task *viewer; /* that asks; NULL: it is gone */
+    int64_t grace_ns;          /* negative: the task's own */
+    uint8_t signal, container; /* as in struct order_parts */
+};
+
+/* The transaction stays empty if the task needs no new order.
  *   ERR_CONFLICT   it is being replaced, or is a job's
  *   ERR_INVALID    a manager is too old */
-NODISCARD int admit_task_order(struct admit *a, const struct task *t, enum order_verb verb,
-                               int64_t grace_ns);
+NODISCARD int admit_task_order(struct admit *a, const struct task *t, struct order_request asked);
 
 /* Whether Docker would answer "not modified". */
 bool order_is_needless(const struct task *t, enum order_verb verb);

@@ -20,6 +20,7 @@
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/storage.h"
+#include "node/shared/object/task_order.h"
 #include "node/shared/object/work.h"
 
 #define SENTENCE_LEN_MAX 1536
@@ -220,7 +221,7 @@ static void explain_dead(struct explainer *e, struct why_reason *r, const struct
 {
     struct restart again = restart_decide(&e->p, e->s, of->task);
 
-    if (of->task->order == TASK_ORDER_STOP) {
+    if (task_is_kept_stopped(of->task) && !again.allowed) {
         r->code = WHY_GIVEN_UP;
         explain_text(e, &r->message, "%s",
                      "a program has stopped it through docker.sock, and not started it again; "

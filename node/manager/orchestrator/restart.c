@@ -13,11 +13,14 @@
  *   - The back-off never shortens the configured delay.
  *   - An interrupted task uses no attempt and causes no back-off, because its program is not at
  *     fault.
- *   - A task's `order` overrides the policy, also if its node is lost.
+ *   - A task's `order` overrides the policy, also if its node is lost. But a stop without a grant
+ *     ends when that node can no longer keep the task.
  *   - The failures of one spec do not delay the first task of another spec. */
 #include "base/time/backoff.h"
 #include "node/manager/orchestrator/service.h"
+#include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/successor.h"
+#include "node/shared/object/task_order.h"
 
 #define DELAY_MAX    (INT64_C(300) * 1000000000)
 #define INTERVAL_MIN (INT64_C(60) * 1000000000) /* a delay this long makes a service periodic */
@@ -109,9 +112,17 @@ bool restart_is_allowed(const struct service *s, const struct task *ended)
     const uint64_t max = restart_attempts_max(s);
 
     if (ended->order != TASK_ORDER_NONE)
-        return ended->order == TASK_ORDER_RESTART;
+        return !task_is_kept_stopped(ended);
     return condition_holds(policy == NULL ? RESTART_ANY : policy->condition, ended->status.state) &&
            (max == 0 || count_after(s, ended) <= max);
+}
+
+static bool has_stop_lapsed(struct plan *p, const struct service *s, const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    return task_order_of(t).is_of_node &&
+           (n == NULL || node_is_down(n) || !service_suits_node(s, n));
 }
 
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead)
@@ -122,7 +133,8 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
     struct restart r = { .count = count_after(s, dead) };
 
     if (dead->order != TASK_ORDER_NONE)
-        return (struct restart){ .allowed = restart_is_allowed(s, dead) };
+        return (struct restart){ .allowed =
+                                     restart_is_allowed(s, dead) || has_stop_lapsed(p, s, dead) };
     /* The task has not ended, so it counts as dead only because its node is lost. It is replaced at
      * once, whatever the policy, unless it may have begun a job that must not run twice. */
     if (!task_state_is_terminal(dead->status.state)) {

@@ -3,18 +3,21 @@
  * Terms:
  *   - The predecessor is the earlier task of the same slot that most probably ran last.
  *   - The home is the predecessor's node, if the new task has a reason to stay there: the
- *     predecessor's volumes are on that node, or an update replaces the task in place.
+ *     predecessor's volumes are on that node, an update replaces the task in place, or a program
+ *     starts a container with writable binds again.
  *   - A home is kept if it already counts the new task among the service's tasks. Otherwise other
  *     slots would see the node as free, and take its place.
  *
  * A home is a preference. room.c decides whether the task fits there, and tie.c decides whether a
  * volume binds the task to a node. */
+#include <errno.h>
 #include <stdlib.h>
 
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
 
 /* Of two tasks of one slot, returns whether `a` is more likely than `b` to have written the slot's
@@ -43,6 +46,49 @@ static struct home *find_home(const struct schedule *s, uint64_t slot)
                                         sizeof(*s->homes), compare_homes);
 }
 
+static int add_written_paths(const struct task_container *c, struct str_list *out)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+        const char *source = str_or_empty(m->source);
+
+        if (m->type == MOUNT_BIND && !m->read_only && !host_access_is_system_path(source))
+            rc = str_list_append(out, source);
+    }
+    return rc;
+}
+
+/* Returns owned: the sources of the writable binds of all its containers. */
+static struct str_list written_paths(struct plan *p, const struct task *t)
+{
+    struct str_list paths = { 0 };
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" });
+
+    if (rc != -ENOMEM)
+        rc = add_written_paths(t->spec.container, &paths);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = add_written_paths(&sidecars.items[i].container, &paths);
+    sidecars_clear(&sidecars);
+    if (rc < 0)
+        p->err = rc;
+    return paths;
+}
+
+static bool write_to_same_path(struct plan *p, const struct task *a, const struct task *b)
+{
+    struct str_list of_a = written_paths(p, a), of_b = written_paths(p, b);
+    bool found = false;
+
+    for (size_t i = 0; i < of_a.count && !found; i++)
+        found = str_list_has(&of_b, of_a.items[i]);
+    str_list_clear(&of_a);
+    str_list_clear(&of_b);
+    return found;
+}
+
 static void settle_home(struct schedule *s, struct plan *p, struct home *h)
 {
     const struct task *old = h->predecessor;
@@ -50,11 +96,13 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
 
     h->predecessor_id = old->id;
     h->has_volume = mounts && old->running_since != 0;
+    h->has_binds = old->order != TASK_ORDER_NONE && old->running_since != 0 &&
+                   write_to_same_path(p, old, h->task);
     /* The predecessor failed before it ran, so it left no data. Avoid its node, which may be the
      * cause of the failure. */
     if (mounts && !h->has_volume && task_has_failed(&old->status))
         h->shunned = schedule_candidate(s, &old->node_id);
-    else if (h->has_volume || old->spec_version != h->task->spec_version)
+    else if (h->has_volume || h->has_binds || old->spec_version != h->task->spec_version)
         h->candidate = schedule_candidate(s, &old->node_id);
     h->has_images = h->candidate != NULL && old->running_since != 0 &&
                     task_images_may_differ(&old->spec, &h->task->spec) &&

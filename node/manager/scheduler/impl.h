@@ -78,6 +78,8 @@ struct home {
     struct candidate *shunned;             /* the task goes there only if no other node suits */
     struct id predecessor_id;
     bool has_volume, predecessor_stops;
+    /* A program has stopped the predecessor, and expects the files of its binds after the start. */
+    bool has_binds;
     /* The node has pre-pulled the task's images: see node/manager/orchestrator/prepull.h. */
     bool has_images;
     bool ignores_drain; /* see volume_outlasts_drain() */

@@ -675,6 +675,7 @@ struct choice {
     struct candidate *candidate; /* NULL: no node suits */
     enum homing how;
     enum filter refusal; /* why the task's home or holder was excluded */
+    bool is_held;        /* by its binds: no other node is considered */
 };
 
 /* Returns whether the task should leave its home for the node `to`. It never leaves its volume.
@@ -689,6 +690,13 @@ static bool is_worth_moving(const struct schedule *s, const struct home *h,
                           : compare_loads(s, to, h->candidate)) < 0;
 }
 
+/* Returns whether the task waits for its home, rather than run without the files of its binds. */
+static bool is_held_by_binds(const struct home *h)
+{
+    return h->has_binds && h->candidate != NULL && h->candidate->misfit == FILTER_COUNT &&
+           !node_is_down(h->candidate->node) && !node_is_drained(h->candidate->node);
+}
+
 /* Chooses the task's node. With a claim, only the holder is possible. The holder of a cache is
  * merely tried first, in the same way as a home. `h` is passed by value because it is changed
  * here. */
@@ -698,6 +706,13 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
     const struct volume *v = tying->volume != NULL ? tying->volume : tying->cache;
     struct choice c = { .how = MOVES, .refusal = FILTER_READY };
 
+    if (tying->volume == NULL && is_held_by_binds(&h)) {
+        h.has_volume = true;
+        c.how = room_at_home(p, t, &h, &c.refusal);
+        c.candidate = c.how == MOVES ? NULL : h.candidate;
+        c.is_held = true;
+        return c;
+    }
     if (tying->volume == NULL)
         c.candidate = best_of_all(s, p, t, h.shunned);
     else if (tying->apart != NULL || v->state == VOLUME_MISSING)
@@ -730,7 +745,7 @@ static struct choice choose(struct schedule *s, struct plan *p, const struct tas
     home_set_kept(s, home, /*is_kept=*/false);
     mark_replaced(s, t, MARK);
     c = choose_from(s, p, t, home == NULL ? (struct home){ .slot = t->slot } : *home, tying);
-    if (c.candidate == NULL && tying->volume == NULL && s->has_standby_room &&
+    if (c.candidate == NULL && tying->volume == NULL && !c.is_held && s->has_standby_room &&
         (t->job_iteration != NULL || (home != NULL && !id_is_none(&home->predecessor_id))))
         c.candidate = best_with_standby_room(s, p, t);
     mark_replaced(s, t, UNMARK);
@@ -862,6 +877,11 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
     c = choose(s, p, t, home, &tying);
     if (c.candidate == NULL && tying.volume != NULL) {
         schedule_set_tied(p, t, tying.volume, tying.apart, c.refusal);
+    } else if (c.candidate == NULL && c.is_held) {
+        size_t refused[FILTER_COUNT + 1] = { 0 };
+
+        refused[c.refusal] = 1;
+        schedule_set_reason(p, &t->id, refused);
     } else if (c.candidate == NULL) {
         refuse_everywhere(s, p, t);
     } else if (c.how == WAITS || c.how == STOPS_FIRST) {

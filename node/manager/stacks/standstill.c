@@ -5,6 +5,7 @@
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/stacks/impl.h"
+#include "node/shared/object/task_order.h"
 #include "node/shared/store/survey.h"
 
 /* A task may lack a node for a moment, while another one stops. */
@@ -40,7 +41,7 @@ static bool is_given_up(const struct service *s, const struct task *t)
 {
     return !service_is_job(&s->spec) && task_is_live(t) &&
            task_state_is_terminal(t->status.state) &&
-           (t->status.state != TASK_COMPLETE || t->order == TASK_ORDER_STOP) &&
+           (t->status.state != TASK_COMPLETE || task_is_kept_stopped(t)) &&
            !restart_is_allowed(s, t);
 }
 

@@ -21,7 +21,8 @@
 struct task_client {
     const char *user, *from;
     struct id viewer, container;
-    bool is_order; /* in the last case: `container` is a task, which it may only stop or start */
+    /* In place of that table: it may only stop or start the task of `container`. `viewer` is the task that asks. */
+    bool is_order;
 };
 
 bool api_access_is_used(const struct task_spec *spec);

@@ -13,6 +13,7 @@
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/one_off.h"
 #include "node/shared/object/stack.h"
+#include "node/shared/object/task_order.h"
 
 #define ID_PREFIX_MIN 12
 #define TEXT_MAX      512
@@ -374,7 +375,7 @@ static int describe(const struct view_source *from, const struct task_container 
     out->node_id = t->node_id;
     out->access = from->access;
     out->takes_orders = from->takes_orders;
-    out->is_stopped = t->order == TASK_ORDER_STOP;
+    out->is_stopped = task_is_kept_stopped(t);
     out->tty = c->tty;
     describe_state(t, c, out);
     if (rc == 0)

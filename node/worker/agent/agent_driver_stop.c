@@ -4,6 +4,7 @@
  * A task gets its stop signal when it has accepted the connections that were sent to it before it
  * left the routing. A server that stops gracefully closes its listening socket, and the kernel then
  * resets those that still wait there. */
+#include "node/shared/object/task_order.h"
 #include "node/worker/agent/agent_driver_impl.h"
 
 #define ACCEPT_WAIT_NS (1 * NS_PER_S) /* it may hang, or have clients that know its address */
@@ -15,6 +16,14 @@ static uint64_t grace_of(const struct driver_operation *op)
     if (op->task.stop_grace == NULL || op->container != MAIN_CONTAINER)
         return UINT64_MAX;
     return (uint64_t)*op->task.stop_grace;
+}
+
+/* 0: that of the container's spec. */
+static int signal_of(const struct driver_operation *op)
+{
+    const struct order_parts order = task_order_of(&op->task);
+
+    return order.container == op->container ? order.signal : 0;
 }
 
 /* Returns when it is due again. */
@@ -30,7 +39,8 @@ static mono_ns advance(struct driver_operation *op, mono_ns now)
         return op->check_at;
     }
     op->signal_by = 0;
-    runtime_container_stop(rt, op->container_id.text, 0, grace_of(op), operation_done, op);
+    runtime_container_stop(rt, op->container_id.text, signal_of(op), grace_of(op), operation_done,
+                           op);
     return MONO_NEVER;
 }
 

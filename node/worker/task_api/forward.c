@@ -7,6 +7,7 @@
  * A manager asks itself first. After that, and on workers, the manager that serves this node is asked:
  * the agent keeps a link to it, and finds another one when it is lost. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -175,6 +176,20 @@ static void ask(struct client *c)
         socket_stream_start(&c->socket);
 }
 
+/* A node controls its own containers without a manager too, although such a stop does not last. */
+static bool pass_to_own_api(const struct client *c)
+{
+    const struct id container = task_container_id(&c->request.task_id, c->request.number);
+    int fd = -1;
+
+    if (c->request.is_order && c->refusal == 0 &&
+        runtime_container_inspect(c->of->owner->cfg.runtime, container.text) != NULL)
+        fd = fcntl(c->socket.fd, F_DUPFD_CLOEXEC, 0);
+    if (fd >= 0)
+        route_to_own_api(c->of, fd, container);
+    return fd >= 0;
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct client *c = timer->data;
@@ -185,6 +200,8 @@ static void on_timer(uv_timer_t *timer)
     } else if (c->refusal == 0 && !is_late) {
         if (!c->socket.is_open)
             ask(c);
+    } else if (pass_to_own_api(c)) {
+        close_client(c);
     } else if (has_spoken(c) || is_late) {
         send_refusal(c);
         close_client(c);

@@ -57,6 +57,8 @@ void task_socket_watch(struct task_socket *s); /* its counts have changed */
 /* route.c */
 NODISCARD int arrival_open(struct task_socket *s, int fd); /* takes it, also after an error */
 void arrivals_close(struct task_socket *s);
+/* Takes `fd`. `container` is what its request is about; none: what its own words name. */
+void route_to_own_api(const struct task_socket *s, int fd, struct id container);
 
 /* forward.c. Takes `fd`, also after an error. `target` is borrowed; NULL: the API of a manager. With
  * `is_order`, the manager answers in place of the target's node. */

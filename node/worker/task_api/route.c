@@ -55,6 +55,8 @@ static const struct view_container *find(const struct task_socket *s, enum reque
 {
     const struct container_info *own;
     const struct view_container *named;
+    char long_id[CONTAINER_LONG_ID_LEN + 1];
+    const char *id = name;
 
     if (subject == SUBJECT_OTHER)
         return NULL;
@@ -65,10 +67,26 @@ static const struct view_container *find(const struct task_socket *s, enum reque
     own = runtime_container_inspect(s->owner->cfg.runtime, name);
     if (own != NULL && strcmp(str_or_empty(own->spec->name), name) == 0)
         return NULL;
+    if (own != NULL) {
+        container_long_id(own->spec->id, long_id);
+        id = long_id;
+    }
     named = view_find_name(&s->view, name);
     if (named == NULL)
-        named = view_find_former(&s->view, name);
-    return named != NULL || own != NULL ? named : view_find_id(&s->view, name);
+        named = view_find_former(&s->view, id);
+    return named != NULL ? named : view_find_id(&s->view, id);
+}
+
+void route_to_own_api(const struct task_socket *s, int fd, struct id container)
+{
+    const struct task_api_config *cfg = &s->owner->cfg;
+    char user[48];
+    const struct task_client client = {
+        .user = user, .from = "", .viewer = s->container, .container = container
+    };
+
+    (void)snprintf(user, sizeof(user), "task:%s", s->task.text);
+    IGNORE(cfg->answer(cfg->ctx, fd, &client)); /* else the connection is closed */
 }
 
 static void route(struct task_socket *s, int fd, enum request_subject subject,
@@ -80,18 +98,14 @@ static void route(struct task_socket *s, int fd, enum request_subject subject,
     const bool is_order =
         c != NULL && c->takes_orders &&
         (subject == SUBJECT_ORDER || (subject == SUBJECT_REMOVAL && c->is_stopped));
-    char user[48];
-    struct task_client client = { .user = user, .from = "", .viewer = s->container };
+    const struct id container =
+        c == NULL ? (struct id){ "" } : task_container_id(&c->task_id, c->number);
 
-    if (c != NULL)
-        client.container = task_container_id(&c->task_id, c->number);
     if (is_order || (c != NULL && subject != SUBJECT_INSPECTION && !id_equal(&c->node_id, &self) &&
-                     runtime_container_inspect(t->cfg.runtime, client.container.text) == NULL)) {
+                     runtime_container_inspect(t->cfg.runtime, container.text) == NULL))
         IGNORE(task_client_open(s, fd, c, is_order)); /* else the connection is closed */
-        return;
-    }
-    (void)snprintf(user, sizeof(user), "task:%s", s->task.text);
-    IGNORE(t->cfg.answer(t->cfg.ctx, fd, &client)); /* the same */
+    else
+        route_to_own_api(s, fd, container);
 }
 
 static void on_timer(uv_timer_t *timer);

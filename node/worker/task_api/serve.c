@@ -90,7 +90,7 @@ static int check_access(const struct store *store, const struct caller *from)
     if (target == NULL || !view_shows(target))
         return ERR_NOT_FOUND;
     if (is_order(from) && id_equal(&target->node_id, &from->node))
-        return 0; /* a node controls its own containers in any case */
+        return 0; /* a node controls its own containers in any case; admit_task_order() limits that */
     return view_access_in(store, task, target) == VIEW_CONTROL ? 0 : ERR_FORBIDDEN;
 }
 
@@ -157,8 +157,9 @@ static int hand_on(struct task_api *t, const struct caller *from, int fd)
         return view_relay_open(t, fd, &store_task(store, &asked->task_id)->node_id, asked);
     if (from->kind != PEER_TASK_API) {
         client.is_order = is_order(from);
-        client.container =
-            task_container_id(&asked->task_id, client.is_order ? MAIN_CONTAINER : asked->number);
+        client.container = task_container_id(&asked->task_id, asked->number);
+        if (client.is_order)
+            client.viewer = asked->viewer_id;
         (void)snprintf(user, sizeof(user), "task:%s", asked->viewer_id.text);
     } else {
         (void)snprintf(user, sizeof(user), "task:%.100s.%s",

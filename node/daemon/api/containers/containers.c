@@ -580,11 +580,12 @@ static void start(struct api *api, const char *id, runtime_done done, void *owne
 static const struct container_info *container_or_order(struct request *r, enum order_verb verb)
 {
     uint64_t grace_ns;
+    int signal;
 
     if (!r->is_order)
         return request_container(r);
-    if (parse_grace(r, &grace_ns))
-        order_serve(r, verb, grace_ns);
+    if (parse_grace(r, &grace_ns) && parse_signal(r, &signal))
+        order_serve(r, verb, grace_ns, signal);
     return NULL;
 }
 

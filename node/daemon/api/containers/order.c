@@ -4,9 +4,11 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"
+#include "node/shared/object/compose_view.h"
 
 #define LOOK_MS      50
 #define PATIENCE_MS  120000 /* beyond the task's grace period */
@@ -76,10 +78,30 @@ static uint64_t patience_ms(const struct task *t, int64_t grace_ns)
     return PATIENCE_MS + (uint64_t)(grace_ns >= 0 ? grace_ns : own != NULL ? *own : 0) / NS_PER_MS;
 }
 
-void order_serve(struct request *r, enum order_verb verb, uint64_t grace_ns)
+static const struct task *task_of(const struct store *s, const struct id *container,
+                                  uint8_t *out_number)
+{
+    const struct task *own = store_task(s, container);
+    struct store_iter it;
+
+    *out_number = MAIN_CONTAINER;
+    if (own != NULL)
+        return own;
+    STORE_EACH (&it, s, OBJECT_TASK, struct task, t) {
+        if (!view_shows(t) || str_map_get(&t->spec.container->labels, LABEL_SIDECARS) == NULL)
+            continue;
+        for (*out_number = 1; *out_number < TASK_CONTAINERS_MAX; ++*out_number)
+            if (strcmp(task_container_id(&t->id, *out_number).text, container->text) == 0)
+                return t;
+    }
+    return NULL;
+}
+
+void order_serve(struct request *r, enum order_verb verb, uint64_t grace_ns, int signal)
 {
     const struct api_backend *b = &r->api->cfg.backend;
     const int64_t grace = grace_ns == UINT64_MAX ? -1 : (int64_t)MIN(grace_ns, GRACE_MAX_NS);
+    struct order_request asked = { .verb = verb, .grace_ns = grace, .signal = (uint8_t)signal };
     const struct task *t;
     struct admit a = { 0 };
     struct watch *w;
@@ -87,13 +109,14 @@ void order_serve(struct request *r, enum order_verb verb, uint64_t grace_ns)
 
     if (request_refuse_without_manager(r) || request_refresh(r))
         return;
-    t = store_task(request_store(r), &r->container);
+    asked.viewer = store_task(request_store(r), &r->viewer);
+    t = task_of(request_store(r), &r->container, &asked.container);
     if (t == NULL) {
         reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: it has just been removed");
         return;
     }
     request_admit(r, &a);
-    rc = admit_task_order(&a, t, verb, grace);
+    rc = admit_task_order(&a, t, asked);
     w = rc < 0 ? NULL : malloc(sizeof(*w));
     if (w == NULL) {
         reply_error(r, rc < 0 ? rc : -ENOMEM, r->err.text);

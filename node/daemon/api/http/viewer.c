@@ -46,7 +46,7 @@ const struct compose_view *viewer_view(const struct request *r)
 {
     const struct api_config *cfg = &r->api->cfg;
 
-    return id_is_none(&r->viewer) ? NULL : cfg->view(cfg->ctx, &r->viewer);
+    return id_is_none(&r->viewer) || r->is_order ? NULL : cfg->view(cfg->ctx, &r->viewer);
 }
 
 const struct view_container *viewer_find_elsewhere(const struct request *r)

@@ -2,6 +2,7 @@
 #include "node/daemon/catalog/entries.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -211,6 +212,43 @@ int entries_check_newest(const struct backup_history *catalog, const struct cata
 }
 
 /* --- Expiring */
+
+/* The hash is FNV-1a. It is stored, so it must not change. */
+struct copy_tag entries_copy_tag(const struct saved_volume *part)
+{
+    const char *const words[] = { part->node_id.text, "/", str_or(part->copy_of, part->name) };
+    uint64_t hash = 0xcbf29ce484222325u;
+    struct copy_tag tag;
+
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        for (const char *c = words[i]; *c != '\0'; c++)
+            hash = (hash ^ (unsigned char)*c) * 0x100000001b3u;
+    (void)snprintf(tag.text, sizeof(tag.text), TAG_COPY "%016" PRIx64, hash);
+    return tag;
+}
+
+int entries_spare_last_copies(struct backup_history *own, const struct saved_volume_list *saved)
+{
+    struct str_map kept = { 0 };
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < saved->count; i++)
+        rc = str_map_set(&kept, entries_copy_tag(&saved->items[i]).text, "kept");
+    for (size_t i = own->list.count; rc == 0 && i-- > 0;) {
+        struct snapshot_record *s = &own->list.items[i];
+
+        for (size_t k = 0; rc == 0 && k < s->tags.count; k++) {
+            const char *tag = s->tags.items[k];
+
+            if (strncmp(tag, TAG_COPY, strlen(TAG_COPY)) != 0 || str_map_get(&kept, tag) != NULL)
+                continue;
+            s->is_expired = false;
+            rc = str_map_set(&kept, tag, "kept");
+        }
+    }
+    str_map_clear(&kept);
+    return rc;
+}
 
 static bool is_needed(const struct backup_history *catalog, const char *prefix, const char *value)
 {

@@ -18,6 +18,15 @@
 /* The tag that links a backup to its container images. The tag's value is the ID of the restic
  * snapshot with those images. */
 #define TAG_USES "uses-"
+/* A backup has one such tag for each volume without a claim; see entries_copy_tag(). */
+#define TAG_COPY "copy-"
+
+struct copy_tag {
+    char text[sizeof(TAG_COPY) + 16];
+};
+
+/* Returns the tag that stands for the part's volume and node, whichever repository has the part. */
+struct copy_tag entries_copy_tag(const struct saved_volume *part);
 
 /* Returns the last snapshot with the tag `prefix` + `value`, or NULL. The result is borrowed. */
 const struct snapshot_record *entries_find(const struct backup_history *h, const char *prefix,
@@ -51,6 +60,11 @@ wall_ns entries_rival(const struct backup_history *catalog, const char *stack, c
  * cannot be read, or if two clusters have had the stack side by side in the week before.  ERR_INVALID */
 NODISCARD int entries_check_newest(const struct backup_history *catalog,
                                    const struct catalog_row *chosen, struct errmsg *why);
+
+/* Keeps the last backup of each volume without a claim that the new backup lacks on that node. `own`
+ * has the backups of one stack, and `saved` the parts of the new one.  -ENOMEM */
+NODISCARD int entries_spare_last_copies(struct backup_history *own,
+                                        const struct saved_volume_list *saved);
 
 /* These two functions mark a snapshot as expired if `cluster` made it and no remaining backup
  * needs it. `unfinished` has the IDs of the backups that the catalog may yet get. */

@@ -174,21 +174,31 @@ static int add_manifest(struct catalog_job *j, wall_ns since, const char *damage
     const struct stack_manifest *m = &j->manifest;
     struct restic r = j->restic; /* borrows */
     uint64_t size = 0;
-    struct path tags;
+    struct buf tags;
     int rc = write_manifest(j);
 
     for (size_t i = 0; i < m->volumes.count; i++)
         size += m->volumes.items[i].files;
-    tags =
-        path_of(TAG_CLUSTER "%s," TAG_STACK "%s," TAG_BACKUP "%s," TAG_TAKEN "%" PRId64 "," TAG_SIZE
-                            "%" PRIu64 "," TAG_USES "%s," TAG_SINCE "%" PRId64 "%s%s",
-                j->cluster.text, m->stack, j->id.text, m->taken_at, size,
-                str_or(m->images_snapshot, "none"), since, damage[0] == '\0' ? "" : "," TAG_DAMAGED,
-                damage);
+    buf_init(&tags, MANIFEST_LEN_MAX);
+    if (rc == 0)
+        rc = buf_printf(&tags,
+                        TAG_CLUSTER "%s," TAG_STACK "%s," TAG_BACKUP "%s," TAG_TAKEN "%" PRId64
+                                    "," TAG_SIZE "%" PRIu64 "," TAG_USES "%s," TAG_SINCE "%" PRId64
+                                    "%s%s",
+                        j->cluster.text, m->stack, j->id.text, m->taken_at, size,
+                        str_or(m->images_snapshot, "none"), since,
+                        damage[0] == '\0' ? "" : "," TAG_DAMAGED, damage);
+    for (size_t i = 0; rc == 0 && i < m->volumes.count; i++)
+        if (!id_is_none(&m->volumes.items[i].stand_in))
+            rc = buf_printf(&tags, ",%s", entries_copy_tag(&m->volumes.items[i]).text);
+    if (rc == 0)
+        rc = buf_append_byte(&tags, '\0');
     r.dir = j->memory_dir.text;
-    return rc < 0 ? rc
-                  : RESTIC(&r, "backup", "--host", "shoal", "--tag", tags.text, "manifest",
-                           "stack.json");
+    if (rc == 0)
+        rc = RESTIC(&r, "backup", "--host", "shoal", "--tag", (const char *)buf_slice(&tags).ptr,
+                    "manifest", "stack.json");
+    buf_deinit(&tags);
+    return rc;
 }
 
 static wall_ns find_since(const struct catalog_job *j, const struct backup_history *catalog)
@@ -255,6 +265,8 @@ static int mark_expired(struct catalog_job *j, struct backup_history *catalog, w
             path_of(TAG_CLUSTER "%s," TAG_STACK "%s", j->cluster.text, j->manifest.stack).text,
             &own);
     history_spare_shrinks(&own, &j->cluster);
+    if (rc == 0)
+        rc = entries_spare_last_copies(&own, &j->manifest.volumes);
     for (size_t i = 0, k = 0; rc == 0 && k < own.list.count; i++) {
         struct snapshot_record *s = &catalog->list.items[i];
 

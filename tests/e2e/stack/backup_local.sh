@@ -16,7 +16,7 @@ mkdir repository db
 printf '%s\n' 'FROM base:1' 'VOLUME /declared' >db/Dockerfile
 echo word >password
 cat >shop.yaml <<END
-x-shoal: {backup: {repository: $WORK/repository, password-secret: password, trial: {schedule: "0 5 1 1 *"}}}
+x-shoal: {backup: {repository: $WORK/repository, password-secret: password, keep-last: 1, trial: {schedule: "0 5 1 1 *"}}}
 x-idle: &idle {command: [sleep, 1d], stop_signal: KILL}
 services:
   db:
@@ -33,6 +33,9 @@ expect_absent 'without|left out' shoal 1 stack backup shop
 expect_absent '_part-|held' shoal 1 volume ls --cluster
 expect_absent '_part-' shoal 1 operation ls
 expect_success 'were healthy$' shoal 1 stack trial shop
+# The retention spares the backup of the trial anyway. This one stays only as the last with the worker's volume.
+echo later >"$(volumes_of 2)/shop_state/_data/last"
+expect_absent 'without|left out' shoal 1 stack backup shop
 complete=$(api 1 GET /stacks/shop | jq -r .Backups.GoodAt)
 
 say "-- a worker has another folder at the repository's path, or cannot write there"
@@ -53,6 +56,7 @@ expect_success 'is restored as shop_state.on-h[12], which no service mounts' \
     shoal 3 stack restore --repository "$WORK/repository" --password-file password --at "$complete" shop
 expect_prints $'orders\ncarts' shoal 3 exec shop_db.1 cat /declared/rows /unnamed/rows
 expect_prints $'h1\nh2' sort "$(volumes_of 3)"/shop_state*/_data/node
+expect_prints later cat "$(volumes_of 3)"/shop_state*/_data/last
 expect_success '^h[12]$' shoal 3 exec shop_agent cat /state/node
 expect_absent 'shop_state .*held' shoal 3 volume ls --cluster
 

@@ -110,20 +110,13 @@ static struct local_copy named_copy(struct search *q, const struct mount *m, con
                                     w != NULL ? w->is_shared : mount_is_per_node(q->p, q->s, m) };
 }
 
-/* Whether the next task could mount the copy. Other volumes of that name are leftovers. */
+/* Whether a task could mount the copy. Only a claim makes the other volumes of its name leftovers.
+ * Without one, a task may have moved away from the data, and have got an empty volume. */
 static bool may_be_mounted(const struct search *q, const struct local_copy *c)
 {
     const struct volume *v = volume_named(q->p, c->name);
 
-    if (c->is_per_node)
-        return true;
-    if (v != NULL)
-        return id_equal(&v->node_id, &c->node->id);
-    for (size_t i = 0; i < q->all->count; i++)
-        if (q->all->items[i].is_in_use && q->all->items[i].service == q->s &&
-            strcmp(q->all->items[i].name, c->name) == 0)
-            return false;
-    return true;
+    return c->is_per_node || v == NULL || id_equal(&v->node_id, &c->node->id);
 }
 
 static void add_listed(struct search *q, const struct mount *m, uint64_t slot)

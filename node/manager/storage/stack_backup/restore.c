@@ -9,13 +9,16 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/time/time_text.h"
 #include "base/unconst.h"
 #include "base/utf8.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/stack_backup/impl.h"
+#include "node/shared/object/text/template.h"
 
 /* For this long after a restore has succeeded, a request for the same restore counts as a retry by
  * a client that was interrupted. A later request counts as a new restore. */
@@ -85,13 +88,16 @@ static int warn_of_shared(const struct store *s, struct restore *r, const char *
                           const char *sharer)
 {
     const bool is_older = is_restored_from_before(stack_named(s, sharer), r->manifest->taken_at);
+    char time[TIME_TEXT_MAX];
     struct errmsg text;
 
+    time_format(r->manifest->taken_at, time);
     errmsg_set(&text, 0,
-               "volume %s stays as it is, because stack %s uses it%s; `shoal stack restore "
-               "--replace` of stack %s would put this backup's data into it",
+               "volume %s stays as it is, because stack %s uses it%s. To put this backup's data "
+               "into it, stop the services of stack %s that mount it, and run `shoal stack restore "
+               "--replace --at %.19sZ %s`",
                volume, sharer,
-               is_older ? ". It was restored from an older backup than this one" : "",
+               is_older ? ". It was restored from an older backup than this one" : "", sharer, time,
                r->answer->stack);
     return warn(r, &text);
 }
@@ -136,6 +142,94 @@ static int leave_shared_volumes(struct admit *a, struct restore *r)
     return rc;
 }
 
+struct mount_search {
+    struct template_context context;
+    const char *volume;
+    bool is_found;
+};
+
+static int match_mount(void *search, const struct mount *m)
+{
+    struct mount_search *q = search;
+    struct buf name;
+    int rc;
+
+    buf_init(&name, VOLUME_NAME_LEN_MAX);
+    rc = template_expand(&q->context, slice_of_str(m->source), &name, &(struct errmsg){ "" });
+    if (rc == 0 && slice_equal(buf_slice(&name), slice_of_str(q->volume)))
+        q->is_found = true;
+    buf_deinit(&name);
+    return 0;
+}
+
+/* Whether a task would mount the volume, on whichever node it is restored. False if out of memory. */
+static bool is_mounted_on_each_node(const struct store *s, const struct stack_manifest *m,
+                                    const char *volume)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        struct mount_search q = { { .node_id = &n->id, .node = &n->description }, volume, false };
+
+        for (size_t i = 0; !q.is_found && i < m->services.count; i++) {
+            const struct service_spec *spec = m->services.items[i].spec;
+            const struct task next = { .service_name = spec->name, /* borrows */
+                                       .labels = spec->labels,
+                                       .slot = service_is_global(spec) ? 0 : 1 };
+
+            q.context.task = &next;
+            if (spec->task.container != NULL &&
+                volumes_each_mount(&spec->task, match_mount, &q) < 0)
+                return false;
+        }
+        if (!q.is_found)
+            return false;
+    }
+    return true;
+}
+
+/* Whether `source` is that name, or a template that begins like it. */
+static bool may_give_name(const char *source, const char *name)
+{
+    const char *open = strstr(source, "{{");
+
+    return open == NULL ? strcmp(source, name) == 0
+                        : strncmp(source, name, (size_t)(open - source)) == 0;
+}
+
+/* Says how to mount a restored volume where it was. Has placeholders if that place is in doubt. */
+static struct errmsg how_to_adopt(const struct stack_manifest *m, const struct saved_volume *v)
+{
+    const char *service = "", *target = "";
+    bool is_read_only = false;
+    struct errmsg text;
+    size_t found = 0;
+
+    for (size_t i = 0; i < m->services.count; i++) {
+        const struct service_spec *spec = m->services.items[i].spec;
+        const struct task_container *c = spec->task.container;
+
+        for (size_t k = 0; c != NULL && k < c->mounts.count; k++) {
+            const struct mount *mount = &c->mounts.items[k];
+
+            if (mount->type != MOUNT_VOLUME ||
+                !may_give_name(str_or_empty(mount->source), str_or(v->copy_of, v->name)))
+                continue;
+            found++;
+            service = spec->name;
+            target = mount->target;
+            is_read_only = mount->read_only;
+        }
+    }
+    errmsg_set(
+        &text, 0,
+        "To use its data, run `shoal service update --mount-add "
+        "type=volume,source=%s,target=%.200s%s %s`, and name that volume in the Compose file",
+        v->name, found == 1 ? target : "PATH", found == 1 && is_read_only ? ",readonly" : "",
+        found == 1 ? service : "SERVICE");
+    return text;
+}
+
 /* Says what becomes of the volumes of which each node had its own. */
 static int warn_of_copies(const struct store *s, struct restore *r)
 {
@@ -149,14 +243,20 @@ static int warn_of_copies(const struct store *s, struct restore *r)
         if (!str_is_empty(v->copy_of))
             errmsg_set(&text, 0,
                        "several nodes had a volume %s. One more of them is restored as %s, which "
-                       "no service mounts",
-                       v->copy_of, v->name);
+                       "no service mounts. %s",
+                       v->copy_of, v->name, how_to_adopt(r->manifest, v).text);
+        else if (v->is_per_node && !is_mounted_on_each_node(s, r->manifest, v->name))
+            errmsg_set(&text, 0,
+                       "volume %s is named after a node or task, so the restored tasks may get "
+                       "empty volumes instead. %s",
+                       v->name, how_to_adopt(r->manifest, v).text);
         else if (v->is_per_node && store_count(s, OBJECT_NODE) > 1)
             errmsg_set(&text, 0,
                        "volume %s is restored on one node; tasks on other nodes get an empty one",
                        v->name);
         else
             continue;
+        utf8_repair(text.text);
         rc = warn(r, &text);
     }
     return rc;

@@ -139,6 +139,26 @@ TEST(test_only_our_parts_that_no_backup_needs_expire)
     assert_expired(&volume);
 }
 
+TEST(test_the_last_backup_of_a_copy_stays_while_the_new_one_lacks_it)
+{
+    struct saved_volume first = { .name = unconst("g"), .node_id = { "n3" } },
+                        further = { .name = unconst("g.on-h2"),
+                                    .copy_of = unconst("g"),
+                                    .node_id = { "n2" } },
+                        heir = { .name = unconst("g"), .node_id = { "n2" } };
+    struct backup_history h = { 0 };
+
+    add(&h, "a", entries_copy_tag(&first).text, entries_copy_tag(&further).text);
+    add(&h, "b", entries_copy_tag(&first).text, entries_copy_tag(&further).text);
+    add(&h, "c", "stack-s", entries_copy_tag(&further).text);
+    for (size_t i = 0; i < h.list.count; i++)
+        h.list.items[i].is_expired = true;
+    assert_int_equal(entries_spare_last_copies(&h, &(struct saved_volume_list){ &heir, 1 }), 0);
+    for (size_t i = 0; i < h.list.count; i++)
+        assert_int_equal(h.list.items[i].is_expired, i != 1);
+    fields_deinit(&backup_history_type, &h);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +166,7 @@ int main(void)
         cmocka_unit_test(test_a_recent_backup_of_another_cluster_is_found),
         cmocka_unit_test(test_the_newest_backup_is_in_doubt_only_while_two_clusters_have_the_stack),
         cmocka_unit_test(test_only_our_parts_that_no_backup_needs_expire),
+        cmocka_unit_test(test_the_last_backup_of_a_copy_stays_while_the_new_one_lacks_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -67,7 +67,7 @@ TEST(test_each_copy_that_a_task_may_mount_is_saved)
     } rows[] = {
         { "'Replicated':{'Replicas':0}", "'Source':'m'", { NULL, "m" }, "m" },
         { "'Replicated':{}", "'Source':'m','ReadOnly':true", { NULL, "m" }, "m" },
-        { "'Replicated':{}", "'Source':'m','ReadOnly':true", { "m", "m" }, "m" },
+        { "'Replicated':{}", "'Source':'m','ReadOnly':true", { "m", "m" }, "m +m" },
         { "'Replicated':{'Replicas':2}", "'Source':'m'", { "m", "m" }, "m +m" },
         { "'Replicated':{'Replicas':2}",
           "'Source':'m{{.Task.Slot}}','ReadOnly':true",
@@ -137,6 +137,26 @@ TEST(test_a_restore_leaves_a_volume_that_is_there_and_claims_none_of_a_global_se
     }
 }
 
+static bool has_warning(const char *text)
+{
+    for (size_t i = 0; i < site.answer.warnings.count; i++)
+        if (strstr(site.answer.warnings.items[i], text) != NULL)
+            return true;
+    return false;
+}
+
+TEST(test_a_restore_says_how_to_adopt_a_volume_that_is_named_after_another_node)
+{
+    put_volume(0, "m-h1");
+    put_volume(1, "m-h2");
+    add_service("'Global':{}", "'Source':'m-{{.Node.Hostname}}'");
+    (void)back_up(0);
+    site_replace_cluster(1);
+    assert_int_equal(site_restore((struct catalog_request){ 0 }), 0);
+    assert_true(has_warning("--mount-add type=volume,source=m-h2,target=/d s_c`"));
+    assert_false(has_warning("m-h1"));
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -147,6 +167,7 @@ int main(void)
         CASE(test_a_cache_that_a_user_has_declared_is_named),
         CASE(test_a_copy_that_fails_is_named_and_costs_no_other_volume),
         CASE(test_a_restore_leaves_a_volume_that_is_there_and_claims_none_of_a_global_service),
+        CASE(test_a_restore_says_how_to_adopt_a_volume_that_is_named_after_another_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

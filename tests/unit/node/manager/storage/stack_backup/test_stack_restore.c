@@ -378,6 +378,8 @@ TEST(test_a_volume_that_another_stack_has_brought_back_is_shared)
     edit_manifest(make_second_stack);
     assert_int_equal(restore(NULL), 0);
     assert_non_null(strstr(site.answer.warnings.items[0], "volume s_a stays as it is"));
+    assert_non_null(strstr(site.answer.warnings.items[0], "stop the services of stack"));
+    assert_non_null(strstr(site.answer.warnings.items[0], "--replace --at "));
     assert_ends("t", OUTCOME_DONE);
     assert_int_equal(site.fetched, 3);
 }

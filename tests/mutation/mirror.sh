@@ -48,6 +48,12 @@ plant() { # MEANING FILE OLD NEW
     echo "$1: $found"
 }
 
+plant 'a write needs no space' $protocol/thin.c '    if (thin_is_allocated(r, e->message.at, e->message.data.len))' '    if (true)'
+plant 'a hole keeps its space' $protocol/thin.c 'clear_bit(r->thin.allocated, i);' ';'
+plant 'space is allocated under a hole' $protocol/thin.c 'if (queue_has_hole(r, from, (size_t)(to - from)))' 'if (false)'
+plant 'a hole overtakes an allocation' $protocol/thin.c 'return !t->allocation.is_running;' 'return true;'
+plant 'a refusal counts as space' $protocol/thin.c 'if (err == -ENOSPC || !replica_check(r, err))' 'if (err != -ENOSPC && !replica_check(r, err))'
+plant 'a written extent stays unused' $protocol/thin.c 'set_bit(r->cfg.used, i);' ';'
 plant 'no flush at the mirror' $protocol/mirror.c 'replica_begin_sync(r);' ''
 plant 'no check of the epoch' $protocol/replica.c 'be_get(hello, 8) != s->epoch' 'be_get(hello, 8) == UINT64_MAX'
 plant 'failover to a copy outside the set' $sets $'if (!s->is_in_sync)\n        return false;\n    s->holder' 's->holder'

@@ -195,6 +195,10 @@ static bool receive_request(struct replica *r, struct session *s, const struct m
         r->cfg.points,
         &(struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) },
         &s->past.sent);
+    /* The holder may yet get such a point from its mirror, so the spare must ask again. */
+    if (how == POINT_NONE && s != &r->session && holder_has_whole_mirror(r) &&
+        point_log_lacks_past(r->cfg.points))
+        how = POINT_FAILED;
     s->past.is_sending = true;
     if (how == POINT_PAUSED)
         grant_portion(r, s);

@@ -201,6 +201,25 @@ TEST(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds)
     assert_int_equal(spare_portion_after(3100, more), 2 * usual);
 }
 
+TEST(test_a_spare_must_ask_again_while_the_holder_fetches_points_itself)
+{
+    for (int lacks = 0; lacks <= 1; lacks++) {
+        uint8_t data[48] = { 0 };
+        uint64_t oldest;
+
+        begin(1);
+        oldest = (uint64_t)pair.holder.log->all.items[0].since;
+        (void)be_put(be_put(be_put(be_put(data, oldest, 8), 1, 8), oldest, 8), 1, 8);
+        pair.is_cut = true;
+        log_set_lacks_past(pair.holder.log, pair.holder.log->all.items, lacks);
+        HOLDER_REPLICA->spare.session = HOLDER_REPLICA->session;
+        (void)spare_portion_after(0, (struct message){ MESSAGE_ASK, 7, 0, slice_of(data, 48) });
+        assert_int_equal(pair.holder.costs.sent[MESSAGE_ANSWER], 1);
+        assert_int_equal(pair.holder.last_sent[MESSAGE_ANSWER].value,
+                         lacks ? POINT_FAILED : POINT_NONE);
+    }
+}
+
 TEST(test_more_is_asked_for_once_and_only_when_the_records_are_synced)
 {
     struct side *s = &pair.mirror;
@@ -741,6 +760,8 @@ int main(void)
             pair_end),
         cmocka_unit_test_teardown(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds,
                                   pair_end),
+        cmocka_unit_test_teardown(
+            test_a_spare_must_ask_again_while_the_holder_fetches_points_itself, pair_end),
         cmocka_unit_test_teardown(test_more_is_asked_for_once_and_only_when_the_records_are_synced,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_mirror_may_lack_points_until_it_has_caught_up, pair_end),

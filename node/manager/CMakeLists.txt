@@ -35,7 +35,8 @@ shoal_library(manager_survival DIR storage/survival PURE USES base overlaynet_ad
   manager_stacks)
 shoal_library(manager_explain DIR explain PURE USES base overlaynet_address node_object node_store node_oidc node_https
   node_report node_release manager_plan manager_findings manager_storage manager_allocator manager_scheduler
-  manager_orchestrator manager_policy manager_volumes manager_scope manager_stacks manager_maintenance manager_survival)
+  manager_orchestrator manager_policy manager_volumes manager_scope manager_admission manager_stacks manager_maintenance
+  manager_survival)
 shoal_library(manager_storage_operations DIR storage/operations PURE USES base node_object manager_volumes
   manager_admission manager_stacks)
 shoal_library(manager_operations DIR operations PURE USES base node_object node_store manager_plan manager_storage

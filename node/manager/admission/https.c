@@ -226,3 +226,22 @@ int admit_https_refresh(struct admit *a)
     json_decref(wanted);
     return is_current ? 0 : admit_service_refresh(a, proxy);
 }
+
+/* Compares only the names, because a leader of another version writes another configuration. */
+int admit_https_lacks_names(const struct store *store, const struct service *s)
+{
+    struct str_map routes = { 0 };
+    struct str_list held = { 0 };
+    int rc;
+
+    if (!https_is_proxy(&s->spec))
+        return 0;
+    rc = collect_routes(store, &s->id, &routes);
+    if (rc == 0)
+        rc = https_proxy_hosts(&s->spec.task.container->env, &held);
+    for (size_t i = 0; rc == 0 && i < routes.count; i++)
+        rc = !str_list_has(&held, routes.items[i].key);
+    str_map_clear(&routes);
+    str_list_clear(&held);
+    return rc;
+}

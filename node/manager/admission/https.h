@@ -15,4 +15,7 @@ NODISCARD int admit_https_certificate(struct admit *a, const char *secret, struc
 /* Updates the proxy if its configuration is outdated; otherwise a->out stays empty. */
 NODISCARD int admit_https_refresh(struct admit *a);
 
+/* Returns 1 if `s` is the proxy, and its spec still lacks a published host name; otherwise 0.  -ENOMEM */
+NODISCARD int admit_https_lacks_names(const struct store *store, const struct service *s);
+
 #endif /* NODE_MANAGER_ADMISSION_HTTPS_H */

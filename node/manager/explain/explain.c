@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "node/manager/admission/https.h"
 #include "node/manager/allocator/port.h"
 #include "node/manager/explain/impl.h"
 #include "node/manager/orchestrator/periodic.h"
@@ -610,6 +611,18 @@ static void explain_stopping(struct explainer *e)
                  count == 1 ? "" : "s", r->node);
 }
 
+/* The leader updates the proxy up to two seconds after a service is published. */
+static void explain_routes(struct explainer *e)
+{
+    const int rc = admit_https_lacks_names(e->p.store, e->s);
+
+    if (rc < 0)
+        e->p.err = rc;
+    else if (rc > 0)
+        explain_reason(e, WHY_WAITS_FOR_MANAGERS,
+                       "it lacks a published host name; waiting for the leader to add the route");
+}
+
 static bool is_note(enum why_code code)
 {
     return code == WHY_SCALED_TO_ZERO || code == WHY_ROLLED_BACK || code == WHY_REBALANCING ||
@@ -656,6 +669,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
         explain_replicas(&e, &slots);
         explain_no_slots(&e, &slots);
         explain_update(&e, &slots);
+        explain_routes(&e);
         explain_stopping(&e);
         explain_leaving(&e, &slots);
         explain_policies(&e, &slots);

@@ -57,6 +57,7 @@ expect_success 'keeps some of its backup settings' ci service update -d --backup
 expect_absent keep-last shoal 1 service inspect shop_web
 
 say "-- the backup has the certificates of the stack alone"
+expect_exit 0 shoal 1 service update -d --update-monitor 5s shoal-https # that long, a task without the routes serves too
 expect_exit 0 shoal 1 stack backup shop
 expect_exit 0 restic --no-cache -r repository/_stacks -p password dump --tag stack-shop latest /stack.json
 expect_json '([.Secrets[].Name] | sort) == ["own", "password"] and (tostring | contains("SHOAL_HTTPS_KEY=") | not)'
@@ -67,6 +68,8 @@ host_kill 2
 host client nft 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c tcp dport 14000 drop'
 expect_exit 0 shoal 3 init --advertise-addr "$(address 3)"
 expect_exit 0 shoal 3 stack restore --repository "$PLACE" <password
-expect_prints second page 3 shop.example.com trusted.crt
-expect_prints second page 3 www.own.example own.crt
+for _ in 1 2 3; do
+    expect_prints second page 3 shop.example.com trusted.crt
+    expect_prints second page 3 www.own.example own.crt
+done
 say "certificates come back"

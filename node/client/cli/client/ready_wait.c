@@ -29,10 +29,17 @@ static enum readiness readiness_of_slot(const json_t *slot, enum ready_aim aim)
                : READY_BLOCKED;
 }
 
+/* With start-first, an old task serves beside its ready successor until the monitor time is over. */
+static bool may_have_old_tasks(const json_t *reason)
+{
+    return text_is(reason, "Code", "updating") || text_is(reason, "Code", "rolling_back") ||
+           text_is(reason, "Code", "update_monitored") || text_is(reason, "Code", "stopping");
+}
+
 static enum readiness readiness_of_service(const json_t *reason, enum ready_aim aim)
 {
     return text_is(reason, "Code", "waits_for_managers") ||
-                   (aim == READY_WITH_PRESENT_SPEC && text_is(reason, "Code", "stopping"))
+                   (aim == READY_WITH_PRESENT_SPEC && may_have_old_tasks(reason))
                ? READY_STARTING
                : READY_NOW;
 }

@@ -29,7 +29,9 @@ TEST(test_only_what_keeps_a_task_from_answering_is_awaited)
         { "Reasons", "waits_for_managers", READY_STARTING, READY_STARTING },
         { "Reasons", "stopping", READY_NOW, READY_STARTING },
         { "Reasons", "scaled_to_zero", READY_NOW, READY_NOW },
-        { "Reasons", "update_monitored", READY_NOW, READY_NOW },
+        { "Reasons", "updating", READY_NOW, READY_STARTING },
+        { "Reasons", "rolling_back", READY_NOW, READY_STARTING },
+        { "Reasons", "update_monitored", READY_NOW, READY_STARTING },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

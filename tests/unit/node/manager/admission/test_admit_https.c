@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/admission/https.h"
+#include "node/manager/explain/explain.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
 #include "tests/support/unit.h"
@@ -83,6 +84,32 @@ TEST(test_the_most_and_longest_names_cost_one_update_of_the_proxy)
     assert_non_null(
         strstr(store_service(w.store, &proxy)->spec.task.container->env.items[1], name));
     assert_int_equal(refresh(&w), 0);
+    world_deinit(&w);
+}
+
+static bool waits_for_routes(const struct world *w, const struct id *proxy)
+{
+    struct service_why why;
+    bool waits = false;
+
+    assert_int_equal(explain_service(w->store, 0, proxy, &why), 0);
+    for (size_t i = 0; i < why.reasons.count; i++)
+        waits |= why.reasons.items[i].code == WHY_WAITS_FOR_MANAGERS &&
+                 strstr(why.reasons.items[i].message, "host name") != NULL;
+    fields_deinit(&service_why_type, &why);
+    return waits;
+}
+
+TEST(test_the_proxy_has_not_converged_while_it_lacks_a_name)
+{
+    struct world w;
+    const struct id proxy = enable(&w);
+
+    assert_false(waits_for_routes(&w, &proxy));
+    assert_int_equal(publish(&w, "a", "a.test"), 0);
+    assert_true(waits_for_routes(&w, &proxy));
+    assert_int_equal(refresh(&w), 1);
+    assert_false(waits_for_routes(&w, &proxy));
     world_deinit(&w);
 }
 
@@ -191,6 +218,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_free_and_plain_host_names_are_accepted),
         cmocka_unit_test(test_the_most_and_longest_names_cost_one_update_of_the_proxy),
+        cmocka_unit_test(test_the_proxy_has_not_converged_while_it_lacks_a_name),
         cmocka_unit_test(test_the_proxy_needs_managers_that_can_configure_it),
         cmocka_unit_test(test_a_renewed_certificate_needs_its_key),
         cmocka_unit_test(test_an_older_worker_is_not_promoted_while_there_is_a_proxy),

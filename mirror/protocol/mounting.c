@@ -83,6 +83,9 @@ void mounting_begin(struct mounting *m, enum mount_action action,
     /* A rewind replaces the file system, and with it the errors that it had. */
     if (action == ACTION_REWIND)
         *m = (struct mounting){ .rewound = command->points, .fsck.number = m->fsck.number };
+    /* A mount grows the file system, and may be reported as mounted before it ends. */
+    if (action == ACTION_MOUNT)
+        m->cannot_grow = false;
     m->running = action;
     if (action == ACTION_SET_DELAY)
         m->running_for = m->wanted_delay_s;
@@ -98,7 +101,6 @@ static void end_mount(struct mounting *m, bool has_succeeded)
     /* The mount may have failed because of errors in the file system, which the kernel then
      * flags. After a first failure, look for that flag. */
     m->must_look_for_flag = m->failures == 1;
-    m->cannot_grow = false;
     /* Mounting grows the file system to the size of its device. */
     if (has_succeeded)
         m->grown_to = m->running_for;

@@ -538,7 +538,8 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
     if (m->growth >= GROWTH_RESIZING && s->has_grown && s->is_mounted) {
         m->growth = GROWTH_NONE;
         str_clear(&m->failure);
-    } else if (m->growth == GROWTH_RESIZING && s->cannot_grow_mounted) {
+    } else if (m->growth == GROWTH_RESIZING && s->cannot_grow_mounted && s->is_mounted) {
+        /* The holder still says so once it has unmounted. A second unmount would race with the mount. */
         m->growth = GROWTH_REMOUNTING;
     }
     /* Store a new outcome. A failed check is stored only if a user has requested it: the holder

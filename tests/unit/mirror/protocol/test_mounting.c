@@ -155,6 +155,17 @@ TEST(test_a_copy_that_becomes_the_mirror_forgets_its_errors)
                     (struct step){ ACTION_MOUNT, FSCK_CLEAN, false });
 }
 
+TEST(test_a_mount_that_is_still_growing_asks_for_no_other)
+{
+    const struct mirror_command grows = { .grows = true, .set.size = 2 };
+    struct mounting m = { .cannot_grow = true };
+    struct mirror_status s = { .is_attached = true };
+
+    mounting_begin(&m, ACTION_MOUNT, &grows, 0);
+    mounting_describe(&m, &grows, /*has_mount=*/true, &s);
+    assert_true(s.is_mounted && !s.cannot_grow_mounted);
+}
+
 TEST(test_a_mount_does_the_growth_that_has_failed)
 {
     struct mirror_command grows = { .grows = true, .set.size = 2 };
@@ -291,6 +302,7 @@ int main(void)
         cmocka_unit_test(test_errors_stay_until_a_check_has_repaired_them),
         cmocka_unit_test(test_an_error_of_the_kernel_is_reported_even_if_the_check_finds_nothing),
         cmocka_unit_test(test_a_copy_that_becomes_the_mirror_forgets_its_errors),
+        cmocka_unit_test(test_a_mount_that_is_still_growing_asks_for_no_other),
         cmocka_unit_test(test_a_mount_does_the_growth_that_has_failed),
         cmocka_unit_test(test_the_lag_rises_at_once_and_falls_after_a_while),
         cmocka_unit_test(test_the_lag_is_never_below_the_write_delay),

@@ -108,6 +108,16 @@ static bool want_size(struct plan *p, struct volume *v, uint64_t size)
     return volume_want_mirror(p, v, size);
 }
 
+static bool would_shrink(const struct volume_mirror *m, uint64_t size)
+{
+    /* Without a limit, a lower reservation takes no room from the files. */
+    if (mirror_is_thin(m))
+        return m->is_limited && size < m->reserved;
+    /* The image's size was rounded up to whole extents. Repeating the original request must not
+     * count as shrinking. */
+    return size + MIRROR_EXTENT_LEN <= m->set.size;
+}
+
 static int check_request(const struct plan *p, const struct volume *v,
                          const struct mirror_request *r, struct errmsg *why)
 {
@@ -137,13 +147,9 @@ static int check_request(const struct plan *p, const struct volume *v,
                                 (double)v->size / 1e6);
     if (mirror_is_in_doubt(v->mirror))
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
-    if (mirror_is_thin(v->mirror))
-        return check_reservation(p, v->mirror, r->size, why);
-    /* The image's size was rounded up to whole extents. Repeating the original request must not
-     * count as shrinking. */
-    return r->size == 0 || r->size + MIRROR_EXTENT_LEN > v->mirror->set.size
-               ? 0
-               : errmsg_set(why, ERR_INVALID, "it cannot shrink; use --off, then mirror it again");
+    if (r->size != 0 && would_shrink(v->mirror, r->size))
+        return errmsg_set(why, ERR_INVALID, "it cannot shrink; use --off, then mirror it again");
+    return mirror_is_thin(v->mirror) ? check_reservation(p, v->mirror, r->size, why) : 0;
 }
 
 static bool changes_mirror(const struct mirror_request *r)

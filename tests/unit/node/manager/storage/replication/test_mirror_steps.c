@@ -152,6 +152,9 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
     } rows[] = {
         DOES("", "", .size = 64 * MIB - MIRROR_EXTENT_LEN + 1),
         REFUSES("", "it cannot shrink; use --", .size = 64 * MIB - MIRROR_EXTENT_LEN),
+        REFUSES("v1.reserved=50331648 .is_limited", "it cannot shrink; use --", .size = 40 * MIB),
+        DOES("v1.reserved=50331648 .is_limited", "", .size = 48 * MIB),
+        DOES("v1.reserved=50331648", "v1.reserved=41943040", .size = 40 * MIB),
         REFUSES("", "the size must be between", .size = MIRROR_SIZE_MIN - 1),
         REFUSES("", "the size must be between", .size = MIRROR_SIZE_MAX + 1),
         DOES("", "v1.mirror.size=8796093022208", .size = MIRROR_SIZE_MAX),

@@ -14,7 +14,6 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -270,17 +269,33 @@ int ext4_mount_read_only(const char *name, const char *target, struct errmsg *wh
     return mount_privately(name, target, MS_RDONLY, why);
 }
 
+/* Returns a descriptor that keeps the mount on `target` and its device alive, or -1 if there is none. A volume
+ * can be unmounted at any time. Its path then leads to the host's disk, which must get none of its settings. */
+static int hold_mount(const char *target, struct path *out_device)
+{
+    const int root = open(target, O_PATH | O_CLOEXEC);
+    char link[256] = "";
+    struct statx st;
+
+    *out_device = (struct path){ "" };
+    if (root < 0 || statx(root, "", AT_EMPTY_PATH, 0, &st) < 0 ||
+        (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0) {
+        fd_close(root);
+        return -1;
+    }
+    if (readlink(path_of("/sys/dev/block/%u:%u", st.stx_dev_major, st.stx_dev_minor).text, link,
+                 sizeof(link) - 1) > 0 &&
+        strrchr(link, '/') != NULL)
+        *out_device = path_of("%s", strrchr(link, '/') + 1);
+    return root;
+}
+
 struct path ext4_device_of(const char *target)
 {
-    char link[256] = "";
-    struct stat st;
+    struct path device;
 
-    if (stat(target, &st) < 0 ||
-        readlink(path_of("/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev)).text, link,
-                 sizeof(link) - 1) < 0 ||
-        strrchr(link, '/') == NULL)
-        return (struct path){ "" };
-    return path_of("%s", strrchr(link, '/') + 1);
+    fd_close(hold_mount(target, &device));
+    return device;
 }
 
 /* --- Writes that no program syncs */
@@ -500,11 +515,13 @@ unsigned ext4_limit_free_space(const char *target, const struct ext4_state *now,
 {
     const uint64_t kept = MAX((now->free - MIN(now->free, len)) / BLOCK_LEN, KEPT_BLOCKS_MIN);
     const uint64_t available = now->free - MIN(now->free, kept * BLOCK_LEN);
+    struct path device;
+    const int root = available == now->available ? -1 : hold_mount(target, &device);
 
-    if (available != now->available)
-        IGNORE(file_write(
-            path_of("/sys/fs/ext4/%s/reserved_clusters", ext4_device_of(target).text).text,
-            slice_of_str(path_of("%" PRIu64, kept).text), 0));
+    if (root >= 0)
+        IGNORE(file_write(path_of("/sys/fs/ext4/%s/reserved_clusters", device.text).text,
+                          slice_of_str(path_of("%" PRIu64, kept).text), 0));
+    fd_close(root);
     return MAX(percent_used(available, now->used + available), now->inodes_percent);
 }
 
@@ -523,7 +540,8 @@ int64_t ext4_trim(const char *target, uint64_t offset, uint64_t len)
 
 struct ext4_state ext4_examine(const char *target)
 {
-    const struct path device = ext4_device_of(target);
+    struct path device;
+    const int root = hold_mount(target, &device);
     struct ext4_state state = { .write_delay_s = write_delay_of(device.text) };
     struct statvfs fs;
     char count[24];
@@ -531,7 +549,9 @@ struct ext4_state ext4_examine(const char *target)
     state.has_errors = file_read_text(path_of("/sys/fs/ext4/%s/errors_count", device.text).text,
                                       count, sizeof(count)) >= 0 &&
                        leading_uint(count) > 0;
-    if (statvfs(target, &fs) < 0)
+    state.is_mounted = root >= 0 && fstatvfs(root, &fs) == 0;
+    fd_close(root);
+    if (!state.is_mounted)
         return state;
     state.used = (uint64_t)(fs.f_blocks - fs.f_bfree) * fs.f_frsize;
     state.free = (uint64_t)fs.f_bfree * fs.f_frsize;

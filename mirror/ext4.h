@@ -80,6 +80,7 @@ NODISCARD int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg
 NODISCARD int ext4_find_unused(const char *target, uint8_t *bits, uint64_t count);
 
 struct ext4_state {
+    bool is_mounted; /* otherwise the rest says nothing */
     bool syncs_writes, is_throttled;
     uint32_t write_delay_s; /* at least 1 */
     bool has_errors;        /* ext4 has found errors since the last e2fsck, and refuses writes */

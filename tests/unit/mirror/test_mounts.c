@@ -128,6 +128,24 @@ TEST(test_only_its_user_restores_the_flushes_of_a_device_in_use)
     assert_false(drops_flushes());
 }
 
+/* After an unmount, the volume's path is a folder on the host's disk. The mounted image stands for that disk. */
+TEST(test_what_is_meant_for_a_volume_that_is_gone_does_not_reach_the_disk_below)
+{
+    const struct path uncovered = path_of("%s/lost+found", root.text);
+    struct ext4_state before;
+
+    (void)mount_again();
+    before = ext4_examine(root.text);
+    (void)ext4_limit_free_space(uncovered.text, &before, 0);
+    assert_int_equal(ext4_examine(root.text).available, before.available);
+    assert_false(ext4_limit_dirty_data(uncovered.text));
+    assert_false(ext4_examine(uncovered.text).is_mounted);
+
+    assert_true(before.is_mounted && before.available > 0);
+    (void)ext4_limit_free_space(root.text, &before, 0);
+    assert_int_equal(ext4_examine(root.text).available, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +155,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_check_does_not_hide_a_crash, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_only_its_user_restores_the_flushes_of_a_device_in_use,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_what_is_meant_for_a_volume_that_is_gone_does_not_reach_the_disk_below, set_up,
+            tear_down),
     };
 
     if (privileges_missing() != NULL || access("/dev/loop-control", W_OK) < 0) {

@@ -71,7 +71,7 @@ void mirror_follow_space(struct copy *c, const char *target, struct mirror_statu
         fs = ext4_examine(target);
     f = measure(c, &fs);
     s->held = rounded_up(f.held);
-    if (s->is_mounted) {
+    if (fs.is_mounted) {
         s->used_percent = ext4_limit_free_space(target, &fs, space_allowance(&f));
         f.keeps_points = points->keep != 0;
         f.points_used = s->points.used;

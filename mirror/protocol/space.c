@@ -35,12 +35,14 @@ static bool is_disk_short(const struct space_facts *f)
     return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;
 }
 
-/* Trimmed data moves to the points. So unless the disk needs the space, trimming must not crowd out the
- * point that would bring deleted files back. */
+/* Trimmed data moves to the points. Unless the disk needs the space, a rewind must be able to bring it back:
+ *   - The points stay within half of their budget. That may be the image's size, which a trim lowers.
+ *   - The disk has room to fill the holes again. */
 static uint64_t most_to_trim(const struct space_facts *f)
 {
-    return !f->keeps_points || is_disk_short(f) ? UINT64_MAX
-                                                : above(f->points_budget / 2, f->points_used);
+    const uint64_t most = MIN(f->points_budget / 3, above(f->disk_free, f->disk_reserve));
+
+    return !f->keeps_points || is_disk_short(f) ? UINT64_MAX : above(most, f->points_used);
 }
 
 uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns now)

@@ -53,6 +53,7 @@ TEST(test_trimming_spares_the_points_unless_the_disk_is_short)
                  { 9000, 164, 0, 2000 * MIB },
                  { 9000, 5000, 1900, 100 * MIB },
                  { 9000, 5000, 1990, 0 },
+                 { 2500, 5000, 100, 1400 * MIB },
                  { 2063, 5000, 4000, UINT64_MAX },
                  { 2063, 104, 0, UINT64_MAX },
                  { 2063, 103, 0, 0 },
@@ -63,7 +64,7 @@ TEST(test_trimming_spares_the_points_unless_the_disk_is_short)
 
         f.keeps_points = true;
         f.points_used = rows[i].points_used * MIB;
-        f.points_budget = 4000 * (uint64_t)MIB;
+        f.points_budget = 6000 * (uint64_t)MIB;
         assert_int_equal(trimming_begin(&(struct trimming){ 0 }, &f, 1), rows[i].most);
     }
 }

@@ -69,8 +69,7 @@ int thin_files_open_margin(int dir_fd)
     return fd;
 }
 
-/* Returns how much of the range has no space yet; all of it if the file system cannot tell. */
-static uint64_t missing_of(struct thin_need need)
+uint64_t thin_files_missing(struct thin_need need)
 {
     _Alignas(struct fiemap)
         uint8_t room[sizeof(struct fiemap) + PIECES_MAX * sizeof(struct fiemap_extent)] = { 0 };
@@ -109,7 +108,7 @@ static bool spend_margin(int margin, uint64_t len)
 
 int thin_files_allocate(struct thin_need need, int margin, uint64_t floor, bool may_take_all)
 {
-    const uint64_t missing = missing_of(need);
+    const uint64_t missing = thin_files_missing(need);
     struct statvfs fs;
     uint64_t free_len;
     int rc;

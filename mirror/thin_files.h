@@ -29,6 +29,9 @@ struct thin_need {
     uint64_t offset, len;
 };
 
+/* Returns how much of the range has no space yet; all of it if the file system cannot tell. */
+uint64_t thin_files_missing(struct thin_need need);
+
 /* Allocates what the range lacks, and changes no data. Below `floor` free bytes, the margin pays. Once that is
  * spent, only `may_take_all` lets it go below half the floor. Any lack of space is -ENOSPC. */
 NODISCARD int thin_files_allocate(struct thin_need need, int margin, uint64_t floor,

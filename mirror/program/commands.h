@@ -41,7 +41,7 @@ struct rewind_order {
 };
 /* Rewinds the unmounted volume in `dir` to the point `order->target`. Errors include:
  *   - ERR_NOT_FOUND, ERR_CORRUPT: a needed point is missing or damaged.
- *   - ERR_FULL: there is no room to save the present data for an undo. Nothing was written.
+ *   - ERR_FULL: there is no room for an undo, or for the data in a thin image. Nothing was written.
  *   - -EIO: `order->has_no_undo` is set, and a failure of any kind has left the disk image half
  *     written. */
 NODISCARD int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why);

@@ -28,6 +28,7 @@
 #include "mirror/program/past.h"
 #include "mirror/program/switch.h"
 #include "mirror/state/points_command.h"
+#include "mirror/thin_files.h"
 
 #define FSCK_LOG_LEN_MAX    MIB
 #define ZEROS_WORTH_A_MOUNT (16 * MIB)
@@ -233,19 +234,43 @@ static uint64_t room_for_undo_point(const char *dir, uint64_t room)
     return statvfs(dir, &fs) < 0 ? room : MIN(room, (uint64_t)fs.f_bavail * fs.f_frsize);
 }
 
+static bool is_whole(int image)
+{
+    uint8_t first[REWIND_MARKER_LEN];
+
+    return pread(image, first, sizeof(first), 0) == sizeof(first) &&
+           rewind_marker_undo_point(slice_of(first, sizeof(first))) == 0;
+}
+
+/* A thin image has given back the space of deleted files. A rewind that ran out of space for them would wait half
+ * written. One that is half written already has to go on. */
+static int check_room_for_holes(const char *dir, const struct past *counted, struct errmsg *why)
+{
+    const int image =
+        thin_files_exist(dir) ? open(path_of("%s/image", dir).text, O_RDONLY | O_CLOEXEC) : -1;
+    const uint64_t missing = image >= 0 && is_whole(image) ? past_missing_space(counted, image) : 0;
+    struct statvfs fs;
+
+    fd_close(image);
+    if (statvfs(dir, &fs) < 0 ||
+        missing <= (uint64_t)fs.f_bavail * fs.f_frsize + thin_files_measure(dir).margin)
+        return 0;
+    return errmsg_set(why, ERR_FULL,
+                      "bringing the deleted files back takes %.0f MB, which its disk lacks; free "
+                      "that much space on the volume's holder",
+                      (double)missing / 1e6);
+}
+
 /* Does a dry run of the rewind, and stores the number of bytes to write in `out->written`. The file
  * sizes of the rewind points would give too low a number. Those files store no data for all-zero
- * sectors, but the rewind still has to write the zeros. */
+ * sectors, but the rewind still has to write the zeros. The caller closes `out`, also after an error. */
 static int count_writes(const char *dir, const struct switch_order *s, struct past *out,
                         struct errmsg *why)
 {
     int rc = past_open(out, dir, &s->target, why);
 
     out->unused = s->unused;
-    if (rc == 0)
-        rc = past_copy(out, -1, why);
-    past_close(out);
-    return rc;
+    return rc < 0 ? rc : past_copy(out, -1, why);
 }
 
 /* Returns a bitmap of the sectors that ext4 was not using at the rewind's target time, or an empty
@@ -268,7 +293,7 @@ static struct slice find_unused(const char *dir, const struct rewind_order *orde
 }
 
 /* Checks that there is room to save every sector that the rewind will overwrite, so that the rewind
- * can be undone. A rewind with --no-undo needs no such room.
+ * can be undone. A rewind with --no-undo needs no such room, but a thin image needs room for the sectors.
  *
  * The rewind can skip a sector that was all zeros and unused by ext4 at the target time. To allow
  * that, this function may list the unused sectors in `s->unused`. Finding them is slow, so it is
@@ -284,8 +309,13 @@ static int plan_switch(const char *dir, const struct rewind_order *order, struct
     if (rc == 0 &&
         (counted.written > most || counted.zeros >= MAX(ZEROS_WORTH_A_MOUNT, counted.written / 4)))
         s->unused = find_unused(dir, order);
-    if (s->unused.len > 0)
+    if (s->unused.len > 0) {
+        past_close(&counted);
         rc = count_writes(dir, s, &counted, why);
+    }
+    if (rc == 0)
+        rc = check_room_for_holes(dir, &counted, why);
+    past_close(&counted);
     if (rc < 0 || counted.written <= most)
         return rc;
     return errmsg_set(
@@ -328,14 +358,6 @@ static int write_target(const char *dir, const struct rewind_order *order, struc
         rc = plan_switch(dir, order, &s, why);
     file = rc < 0 ? rc : open_served_file(dir, why);
     return file < 0 ? file : switch_to_point(dir, file, &s, why);
-}
-
-static bool is_whole(int image)
-{
-    uint8_t first[REWIND_MARKER_LEN];
-
-    return pread(image, first, sizeof(first), 0) == sizeof(first) &&
-           rewind_marker_undo_point(slice_of(first, sizeof(first))) == 0;
 }
 
 int rewind_copy(const char *dir, const struct rewind_order *order, struct errmsg *why)

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "mirror/image.h"
+#include "mirror/thin_files.h"
 
 #define RESTARTS_MAX 16
 
@@ -33,9 +34,10 @@ int past_open(struct past *p, const char *dir, const struct point *from, struct 
 
     *p = (struct past){ .from = *from, .size = mirror_image_room(dir), .written_max = UINT64_MAX };
     p->copied = calloc(p->size / MIRROR_SECTOR_LEN / 8 + 1, 1);
+    p->extents = calloc(p->size / MIRROR_EXTENT_LEN / 8 + 1, 1);
     p->reader = (struct point_reader){ .store = point_files_open(&p->files, dir_fd),
                                        .buffer = malloc(point_record_len_max(MIRROR_SECTOR_LEN)) };
-    if (rc == 0 && (p->copied == NULL || p->reader.buffer == NULL))
+    if (rc == 0 && (p->copied == NULL || p->extents == NULL || p->reader.buffer == NULL))
         rc = -ENOMEM;
     if (rc == 0)
         rc = point_reader_start(&p->reader, from->number);
@@ -47,6 +49,7 @@ void past_close(struct past *p)
     point_files_close(&p->files);
     fd_close(p->files.dir_fd);
     free(p->copied);
+    free(p->extents);
     free(p->reader.buffer);
 }
 
@@ -63,6 +66,13 @@ static bool claim(struct past *p, const struct point_record *r, uint64_t sector)
     past_set(p, sector);
     return r->data != NULL || sector / 8 >= p->unused.len ||
            (p->unused.ptr[sector / 8] >> (sector % 8) & 1) == 0;
+}
+
+static void note_extent(struct past *p, uint64_t sector)
+{
+    const uint64_t extent = sector * MIRROR_SECTOR_LEN / MIRROR_EXTENT_LEN;
+
+    p->extents[extent / 8] |= (uint8_t)(1u << (extent % 8));
 }
 
 static int copy_record(struct past *p, int target, const struct point_record *r)
@@ -85,6 +95,8 @@ static int copy_record(struct past *p, int target, const struct point_record *r)
             continue;
         p->written += (end - first) * MIRROR_SECTOR_LEN;
         p->zeros += r->data == NULL ? (end - first) * MIRROR_SECTOR_LEN : 0;
+        note_extent(p, r->sector + first);
+        note_extent(p, r->sector + end - 1); /* a record is shorter than an extent */
         if (p->written > p->written_max)
             return -ENOSPC;
         if (target < 0)
@@ -132,4 +144,15 @@ int past_copy(struct past *p, int target, struct errmsg *why)
             return errmsg_system(why, rc, "cannot write the blocks of the point");
     }
     return rc < 0 ? explain(rc, why) : 0;
+}
+
+uint64_t past_missing_space(const struct past *p, int image)
+{
+    uint64_t missing = 0;
+
+    for (uint64_t i = 0; i < p->size / MIRROR_EXTENT_LEN; i++)
+        if ((p->extents[i / 8] >> (i % 8) & 1) != 0)
+            missing += thin_files_missing(
+                (struct thin_need){ image, i * MIRROR_EXTENT_LEN, MIRROR_EXTENT_LEN });
+    return missing;
 }

@@ -16,6 +16,7 @@ struct past {
     uint64_t written; /* bytes copied so far */
     /* How many of the `written` bytes are in sectors that the undo log records as all zeros. */
     uint64_t zeros;
+    uint8_t *extents; /* a bitmap of the extents that have any of the `written` bytes */
 
     /* The caller may set these after past_open(). */
     uint64_t written_max;
@@ -35,6 +36,9 @@ void past_close(struct past *p);
  * sector goes to its own offset in the file `target`. A further call copies the sectors that have
  * changed in the meantime. If `target` is -1, the bytes are only counted. */
 NODISCARD int past_copy(struct past *p, int target, struct errmsg *why);
+
+/* Returns how much disk space a thin image lacks for the copied sectors. It takes space in whole extents. */
+uint64_t past_missing_space(const struct past *p, int image);
 
 static inline bool past_has(const struct past *p, uint64_t sector)
 {

@@ -85,7 +85,8 @@ struct transfer {
     int (*run)(struct copy *c, const char *inner);
     bool is_read_only;
     int result;
-    uint64_t host_room;  /* above the reserve, or UINT64_MAX if the image has its space */
+    uv_mutex_t lock;     /* of `thin_root` */
+    int thin_root;       /* the mount of a thin image while it is written, or -1 */
     uint64_t files_len;  /* of the files in the image, if `run` has lacked space */
     atomic_int counters; /* those of the image's device while it is written, or -1; see gauges.h */
     int ended;           /* an eventfd */
@@ -174,12 +175,30 @@ static int unmount_when_free(const char *dir)
     return 0;
 }
 
-static void limit_to_disk(const char *target, uint64_t room)
+/* A thin image has no space of its own, and other copies and programs use the disk meanwhile. So this is repeated
+ * during the transfer, from a thread whose namespace lacks the mount. */
+static void limit_to_disk(struct transfer *t)
 {
-    const struct ext4_state fs = ext4_examine(target);
+    const struct path dir = mirror_dir(t->copy);
 
-    if (room != UINT64_MAX)
-        (void)ext4_limit_free_space(target, &fs, room);
+    uv_mutex_lock(&t->lock);
+    if (t->thin_root >= 0) {
+        const struct path target = path_of("/proc/self/fd/%d", t->thin_root);
+        const struct ext4_state fs = ext4_examine(target.text);
+        const uint64_t unwritten = fs.used - MIN(fs.used, thin_files_measure(dir.text).held);
+        const uint64_t room = reserve_room(dir.text, &t->copy->copier->cfg.min_free);
+
+        (void)ext4_limit_free_space(target.text, &fs, room - MIN(room, unwritten));
+    }
+    uv_mutex_unlock(&t->lock);
+}
+
+static void set_thin_root(struct transfer *t, int root)
+{
+    uv_mutex_lock(&t->lock);
+    fd_close(t->thin_root);
+    t->thin_root = root;
+    uv_mutex_unlock(&t->lock);
 }
 
 /* The thread ends in another mount namespace. */
@@ -188,6 +207,7 @@ static void run_transfer(void *arg)
     struct transfer *t = arg;
     struct errmsg *why = &t->copy->job.errmsg;
     const struct path dir = mirror_dir(t->copy), inner = path_of("%s/" EXT4_DATA_DIR, dir.text);
+    const bool is_thin = !t->is_read_only && thin_files_exist(dir.text);
     int file =
         open(path_of("%s/image", dir.text).text, (t->is_read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC);
     struct path name;
@@ -201,12 +221,14 @@ static void run_transfer(void *arg)
     if (t->result == 0) {
         struct gauges gauges = GAUGES_NONE;
 
-        if (!t->is_read_only) {
+        if (!t->is_read_only)
             gauges_follow(&gauges, dir.text);
-            limit_to_disk(dir.text, t->host_room);
-        }
+        if (is_thin)
+            set_thin_root(t, open(dir.text, O_PATH | O_CLOEXEC));
+        limit_to_disk(t);
         t->counters = gauges.counters;
         t->result = t->run(t->copy, inner.text);
+        set_thin_root(t, -1);
         if (t->result == -ENOSPC && t->is_read_only)
             t->files_len = t->copy->job.bytes_total;
         if (t->result == 0)
@@ -224,7 +246,7 @@ static void run_transfer(void *arg)
 }
 
 /* Returns when the transfer has ended. The device may have served another image before. */
-static void count_written(const struct transfer *t)
+static void follow_transfer(struct transfer *t)
 {
     uint64_t first = UINT64_MAX;
 
@@ -232,6 +254,7 @@ static void count_written(const struct transfer *t)
         const uint64_t written =
             gauges_of_device(&(struct gauges){ .counters = t->counters }).written;
 
+        limit_to_disk(t);
         if (written == 0)
             continue;
         first = MIN(first, written);
@@ -245,30 +268,26 @@ static int await_transfer(struct transfer *t)
     uv_thread_t thread;
     int rc;
 
-    t->counters = -1;
+    t->counters = t->thin_root = -1;
     if ((t->ended = eventfd(0, EFD_CLOEXEC)) < 0)
         return -errno;
+    CHECK(uv_mutex_init(&t->lock) == 0);
     rc = uv_thread_create(&thread, run_transfer, t);
     if (rc == 0) {
-        count_written(t);
+        follow_transfer(t);
         CHECK(uv_thread_join(&thread) == 0);
         rc = t->result;
     }
     c->job.bytes_done = c->job.bytes_total = c->image_written = 0;
     fd_close(t->counters);
+    uv_mutex_destroy(&t->lock);
     close(t->ended);
     return rc;
 }
 
 static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner))
 {
-    const struct path dir = mirror_dir(c);
-
-    return await_transfer(&(struct transfer){
-        .copy = c,
-        .run = run,
-        .host_room = thin_files_exist(dir.text) ? reserve_room(dir.text, &c->copier->cfg.min_free)
-                                                : UINT64_MAX });
+    return await_transfer(&(struct transfer){ .copy = c, .run = run });
 }
 
 /* --- The name */

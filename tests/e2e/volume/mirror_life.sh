@@ -14,8 +14,9 @@ expect_whole_on() {
     expect_prints "$tree" tree_describe "$(mounted_on "$1")"
 }
 
-# The second rsync of a conversion begins when all files have been copied once.
-rsync_holds_if "! mkdir '$WORK/first-rsync' 2>/dev/null"
+# The second rsync of a conversion begins when all files have been copied once. The task still runs then only if the
+# first round took at least SHORT_ROUND_NS.
+rsync_holds_if "! { mkdir '$WORK/first-rsync' 2>/dev/null && sleep 0.6; }"
 disk "$WORK/3/state" 400M ext4
 DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 3

@@ -94,9 +94,11 @@ enum capability {
 };
 
 /* It stores and obeys a task's `order`. Both came with the same release. */
-#define CAPABILITY_TASK_ORDERS CAPABILITY_SPARES
+#define CAPABILITY_TASK_ORDERS CAPABILITY_THIN
 /* It marks the snapshots of volumes without a claim, since that release too. */
-#define CAPABILITY_LOCAL_PARTS CAPABILITY_SPARES
+#define CAPABILITY_LOCAL_PARTS CAPABILITY_THIN
+/* As a leader, it rewrites the backup labels of services that a deploy does not send. */
+#define CAPABILITY_RELABELLING CAPABILITY_THIN
 
 const char *capability_name(enum capability c);
 

@@ -156,7 +156,7 @@ enum task_order {
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
     X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                     \
-    X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* enum task_order */
+    X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* see task_order.h */
 FIELDS_STRUCT(task, TASK_FIELDS);
 
 /* A final state: the container does not run any more. */

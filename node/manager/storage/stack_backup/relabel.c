@@ -108,7 +108,7 @@ static int admit_on_trial(const struct admit *real, const struct service *live,
 /* An older leader would end the deploy without the new labels. */
 static bool all_managers_relabel(const struct store *s)
 {
-    return manager_lacking(s, CAPABILITY_SPARES) == NULL;
+    return manager_lacking(s, CAPABILITY_RELABELLING) == NULL;
 }
 
 int relabel_suffices(const struct admit *a, const struct service *live,

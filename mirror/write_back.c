@@ -104,18 +104,6 @@ uint32_t write_back_delay(const char *dir)
 
 /* --- Rounds */
 
-/* Runs syncfs() on the volume, and returns whether it succeeded. If nothing was written, syncfs()
- * causes no disk or network I/O. The volume is reopened each time, because an open descriptor would
- * keep its file system in use after an unmount. */
-static bool flush(const char *target)
-{
-    const int root = open(target, O_RDONLY | O_CLOEXEC);
-    const bool is_flushed = root >= 0 && syncfs(root) == 0;
-
-    fd_close(root);
-    return is_flushed;
-}
-
 static void limit_dirty_data(struct write_back *w)
 {
     w->limited_at = clock_mono();
@@ -154,7 +142,8 @@ static bool run_round(struct write_back *w, bool throttles)
         w->is_throttled = true;
     }
     round.began = clock_mono();
-    if (flush(w->target))
+    /* This causes no I/O if nothing was written. No descriptor stays open, which would outlast an unmount. */
+    if (file_system_sync(w->target) == 0)
         /* If announce() fails, the daemon merely overestimates the age of unflushed writes. */
         IGNORE(announce(w->image, round.began));
     announce_delay(w);

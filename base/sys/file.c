@@ -236,6 +236,17 @@ int dir_check_empty(const char *path)
 
 #ifdef __linux__
 
+int file_system_sync(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+
+    if (fd < 0)
+        return -errno;
+    rc = syncfs(fd) < 0 ? -errno : 0;
+    close(fd);
+    return rc;
+}
+
 int file_open_in_root(int root_fd, const char *path, int flags, mode_t mode)
 {
     struct open_how how = { .flags = (uint64_t)(unsigned)(flags | O_CLOEXEC),

@@ -46,6 +46,7 @@ NODISCARD int file_write_all(int fd, struct slice bytes);
 
 NODISCARD int dir_make(const char *path, mode_t mode); /* with parents; existing is success */
 NODISCARD int dir_sync(const char *path);
+NODISCARD int file_system_sync(const char *dir); /* only on Linux */
 
 /* Calls `each` per entry, without . and ..; a negative result ends it and is returned. */
 NODISCARD int dir_each(const char *path, int (*each)(void *arg, int dir_fd, const char *name),

@@ -25,16 +25,6 @@ static int64_t trim_range(int lock, const char *target, uint64_t offset, uint64_
     return rc;
 }
 
-/* Blocks are free only once the journal has their deletion. */
-static int commit_deletions(const char *target)
-{
-    const int root = open(target, O_RDONLY | O_CLOEXEC);
-    const int rc = root < 0 || syncfs(root) < 0 ? -errno : 0;
-
-    fd_close(root);
-    return rc;
-}
-
 /* Returns the length of the range at the first extent from `*offset` on that has data; 0 if there is none. */
 static uint64_t next_range(int image, uint64_t *offset)
 {
@@ -58,7 +48,8 @@ int trim_copy(const char *dir, const char *target, uint64_t most, struct errmsg 
 {
     const int lock = open(dir, O_RDONLY | O_CLOEXEC);
     const int image = lock < 0 ? -1 : openat(lock, "image", O_RDONLY | O_CLOEXEC);
-    int64_t rc = image < 0 ? -errno : commit_deletions(target);
+    /* Blocks are free only once the journal has their deletion. */
+    int64_t rc = image < 0 ? -errno : file_system_sync(target);
     uint64_t offset = 0, len;
 
     for (; rc >= 0 && (len = next_range(image, &offset)) > 0; offset += len) {

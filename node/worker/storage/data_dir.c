@@ -60,17 +60,6 @@ int data_dir_check_local(const char *dir, struct errmsg *why)
     }
 }
 
-int file_system_sync(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
-
-    if (fd < 0)
-        return -errno;
-    rc = syncfs(fd) < 0 ? -errno : 0;
-    close(fd);
-    return rc;
-}
-
 int data_dir_rename(const char *from, const char *to)
 {
     int rc = file_rename(from, to);

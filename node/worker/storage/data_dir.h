@@ -11,8 +11,6 @@ bool data_dir_is_empty(const char *dir); /* or absent */
 /* ERR_IN_USE: it is a mount point with data, and its file system is not known to be local. */
 NODISCARD int data_dir_check_local(const char *dir, struct errmsg *why);
 
-NODISCARD int file_system_sync(const char *dir);
-
 /* Renames, and brings the new name to the disk.  -ENOTEMPTY */
 NODISCARD int data_dir_rename(const char *from, const char *to);
 

@@ -370,6 +370,9 @@ static int save(struct copy *c, const struct restic *r)
         rc = make_consistent(c, &view);
     if (rc == 0 && (rc = links_save(c->dir.text, &c->job.is_cancelled)) < 0)
         errmsg_system(&c->job.errmsg, rc, "cannot record the symbolic links");
+    if (rc == LINKS_LEFT_OUT)
+        rc = remark(c, "restic 0.14 may not restore all symbolic links whole, because too many "
+                       "have xattrs or a target that is not UTF-8");
     if (rc == 0)
         rc = upload(c, r, lineage_of(c, &view).text, &repair);
     rc = mirror_unmount_after_backup(c, &view, rc);

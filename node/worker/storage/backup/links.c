@@ -17,6 +17,7 @@
 #define KEPT_XATTRS   "trusted."
 #define XATTR_LEN_MAX 4096
 #define XATTRS_MAX    64
+#define LINKS_LEN_MAX (LABELS_LEN_MAX / 2)
 #define FIELD_LEN     8 /* of a tag and a length, at most */
 
 FIELDS_DEFINE(saved_link, SAVED_LINK_FIELDS);
@@ -50,7 +51,7 @@ static int read_labels(const char *dir, struct saved_labels *out)
 struct walk {
     struct saved_link_list *found;
     const atomic_bool *is_cancelled;
-    size_t len; /* of `found`, encoded */
+    size_t len; /* of all such links, encoded; also of those that `found` lacks */
     char path[PATH_MAX];
 };
 
@@ -89,7 +90,7 @@ static int note_link(struct walk *w, int dir_fd, const char *name)
     w->len += 4 * (size_t)FIELD_LEN + strlen(w->path) + (size_t)len;
     for (size_t i = 0; i < link.xattrs.count; i++)
         w->len += FIELD_LEN + link.xattrs.items[i].len;
-    if (w->len > LABELS_LEN_MAX / 2)
+    if (w->len > LINKS_LEN_MAX)
         goto out;
     if (bytes_set(&link.path, slice_of_str(w->path)) < 0 ||
         bytes_set(&link.target, slice_of(target, (size_t)len)) < 0 ||
@@ -149,12 +150,13 @@ int links_save(const char *dir, const atomic_bool *is_cancelled)
     if (rc == 0)
         rc = walk_dir(&w, AT_FDCWD, path_of("%s/data", dir).text);
     /* Labels that leave no room for the links stay as they are. */
-    if (rc == 0 && all.links.count > 0 &&
-        fields_encode(&saved_labels_type, &all, &bytes, NULL) == 0)
-        rc = file_write(path_of("%s/labels", dir).text, buf_slice(&bytes), 0600);
+    if (rc == 0 && all.links.count > 0)
+        rc = fields_encode(&saved_labels_type, &all, &bytes, NULL) < 0
+                 ? LINKS_LEFT_OUT
+                 : file_write(path_of("%s/labels", dir).text, buf_slice(&bytes), 0600);
     buf_deinit(&bytes);
     fields_deinit(&saved_labels_type, &all);
-    return rc;
+    return rc == 0 && w.len > LINKS_LEN_MAX ? LINKS_LEFT_OUT : rc;
 }
 
 /* --- Restoring */

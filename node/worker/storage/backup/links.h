@@ -23,7 +23,8 @@ FIELDS_STRUCT(saved_link, SAVED_LINK_FIELDS);
 FIELDS_STRUCT(saved_labels, SAVED_LABELS_FIELDS);
 
 /* Adds such links to `labels`, up to half of its limit. Only xattrs named trusted.* count, because a node's security
- * module labels every file itself. */
+ * module labels every file itself. Returns LINKS_LEFT_OUT if not all have fitted. */
+enum { LINKS_LEFT_OUT = 1 };
 NODISCARD int links_save(const char *dir, const atomic_bool *is_cancelled);
 
 /* Mends the restored links. Changes nothing but links that exist in data/, whatever `labels` says. */

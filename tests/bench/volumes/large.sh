@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One volume with `survive` takes much data at full speed, and many files. It is then failed over, rewound, cloned and
 # restored. Prints each step's time and the space in use, and fails if a write fails, the task restarts, or data differs.
-# MEGABYTES and FILES set the sizes; the machine needs about five times that much space.
+# MEGABYTES and FILES set the sizes; the disk must hold both copies of the volume, its clone and its restore.
 set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh

@@ -43,9 +43,13 @@ DAYS=1 expect_exit 0 shoal 1 stack deploy -d blog
 expect_within 60 test -e held
 leave_free 160
 expect_within 30 rsync_may_write_under 101
-rm "$holder/state/ballast"
-expect_within 30 eval '! rsync_may_write_under 1000'
 rm hold
+expect_error 'its disk has no room to copy the files' shoal 1 operation wait deploy:blog
+expect_within 60 prints_match "$photo" sum_of_photo
+rm "$holder/state/ballast"
+leave_free 30 # only the end of a full disk shows that the manager knows of the room
+make_room 1 rm "$holder/state/ballast"
+DAYS=1 expect_exit 0 shoal 1 stack deploy blog
 expect_volume 1 blog_db Mirror.Set.InSync=true Mirror.Mounted=true "Node=h$holder"
 
 say "-- a rewind that lacks the room for deleted files writes nothing"
@@ -60,4 +64,4 @@ expect_match_within 60 '^kept$' in_db 'cat /db/later'
 rm "$holder/state/ballast"
 expect_exit 0 shoal 1 volume rewind --yes --no-undo --to "$with_photo" blog_db
 expect_prints "$photo" sum_of_photo
-say "the disk has kept its reserve"
+say "both were refused, and then worked"

@@ -135,19 +135,33 @@ static int sweep_entry(void *arg, UNUSED int dir_fd, const char *name)
     return 0;
 }
 
+/* A conmon may be storing an exit status right now: it writes ID.XXXXXX, and renames that to ID. */
+static int sweep_exit(void *arg, int dir_fd, const char *name)
+{
+    const struct sweep *s = arg;
+    const char *dot = strrchr(name, '.');
+
+    if (dot != NULL && omap_get(&s->opening->ids, slice_of(name, (size_t)(dot - name))) != NULL)
+        return 0;
+    return sweep_entry(arg, dir_fd, name);
+}
+
 static int sweep(struct opening *o)
 {
     struct runtime *rt = o->rt;
-    struct path dirs[] = { path_of("%s/containers", rt->run_dir.text),
-                           path_of("%s/secrets", rt->run_dir.text),
-                           path_of("%s/exits", rt->state_dir.text) };
+    const struct {
+        struct path path;
+        int (*each)(void *arg, int dir_fd, const char *name);
+    } dirs[] = { { path_of("%s/containers", rt->run_dir.text), sweep_entry },
+                 { path_of("%s/secrets", rt->run_dir.text), sweep_entry },
+                 { path_of("%s/exits", rt->state_dir.text), sweep_exit } };
 
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
-        struct sweep s = { .opening = o, .parent = dirs[i].text };
-        int rc = dir_each(dirs[i].text, sweep_entry, &s);
+        struct sweep s = { .opening = o, .parent = dirs[i].path.text };
+        int rc = dir_each(s.parent, dirs[i].each, &s);
 
         if (rc < 0)
-            return errmsg_system(&o->errmsg, rc, "%s", dirs[i].text);
+            return errmsg_system(&o->errmsg, rc, "%s", s.parent);
     }
     return 0;
 }

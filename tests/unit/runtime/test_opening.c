@@ -58,6 +58,23 @@ TEST(test_leftovers_that_cannot_be_removed_do_not_prevent_opening)
         assert_int_equal(access(path_of("%s/%s", fx.dir, leftovers[i]).text, F_OK), -1);
 }
 
+/* conmon writes the status under such a name, and renames the file. */
+TEST(test_an_exit_status_that_is_being_written_is_no_leftover)
+{
+    struct path written = path_of("%s/exits/ending.8TGD13", fx.state_dir);
+    struct path stray = path_of("%s/exits/removed.8TGD13", fx.state_dir);
+
+    NEED_CONTAINERS();
+    start_forever(&fx, "ending");
+    fixture_close(&fx);
+    assert_int_equal(file_write(written.text, slice_of_str("6"), 0600), 0);
+    assert_int_equal(file_write(stray.text, slice_of_str("6"), 0600), 0);
+    fixture_open(&fx);
+    remove_container(&fx, "ending", REMOVE_FORCE);
+    assert_int_equal(access(written.text, F_OK), 0);
+    assert_int_equal(access(stray.text, F_OK), -1);
+}
+
 static void on_volume(void *owner, int err, const char *message,
                       UNUSED const struct volume_info *volume)
 {
@@ -133,6 +150,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_leftovers_that_cannot_be_removed_do_not_prevent_opening),
+        cmocka_unit_test(test_an_exit_status_that_is_being_written_is_no_leftover),
         cmocka_unit_test(test_a_damaged_volume_is_refused_and_the_others_work),
         cmocka_unit_test(test_a_container_whose_record_is_damaged_keeps_its_files),
         cmocka_unit_test(test_damaged_image_names_are_set_aside),

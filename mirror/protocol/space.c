@@ -30,6 +30,11 @@ uint64_t space_allowance(const struct space_facts *f)
     return f->is_limited ? MIN(of_disk, above(f->reserved, f->files)) : of_disk;
 }
 
+uint64_t space_conversion_allowance(uint64_t room, uint64_t files, uint64_t held)
+{
+    return above(room, above(files, held));
+}
+
 static bool is_disk_short(const struct space_facts *f)
 {
     return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;

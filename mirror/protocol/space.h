@@ -29,6 +29,9 @@ uint64_t space_margin(const struct space_facts *f);
 /* Returns how much the volume's files may grow. */
 uint64_t space_allowance(const struct space_facts *f);
 
+/* The same while a conversion copies files in. It may use only `room`, the disk's space above the whole reserve. */
+uint64_t space_conversion_allowance(uint64_t room, uint64_t files, uint64_t held);
+
 /* Trimming frees the space of deleted files. The state starts as zeros with each mount. */
 struct trimming {
     /* What the image holds beyond its files although it is trimmed, such as the journal. */

@@ -25,6 +25,7 @@
 #include "mirror/gauges.h"
 #include "mirror/image.h"
 #include "mirror/point_files.h"
+#include "mirror/protocol/space.h"
 #include "mirror/thin_files.h"
 #include "node/shared/object/takeover.h"
 #include "node/worker/storage/data_dir.h"
@@ -185,10 +186,11 @@ static void limit_to_disk(struct transfer *t)
     if (t->thin_root >= 0) {
         const struct path target = path_of("/proc/self/fd/%d", t->thin_root);
         const struct ext4_state fs = ext4_examine(target.text);
-        const uint64_t unwritten = fs.used - MIN(fs.used, thin_files_measure(dir.text).held);
+        const uint64_t held = thin_files_measure(dir.text).held;
         const uint64_t room = reserve_room(dir.text, &t->copy->copier->cfg.min_free);
 
-        (void)ext4_limit_free_space(target.text, &fs, room - MIN(room, unwritten));
+        (void)ext4_limit_free_space(target.text, &fs,
+                                    space_conversion_allowance(room, fs.used, held));
     }
     uv_mutex_unlock(&t->lock);
 }

@@ -45,6 +45,13 @@ TEST(test_files_get_the_disk_above_its_floor_and_a_part_of_the_margin)
     }
 }
 
+TEST(test_a_conversion_leaves_room_for_files_that_are_not_on_the_disk_yet)
+{
+    assert_int_equal(space_conversion_allowance(500, 300, 100), 300);
+    assert_int_equal(space_conversion_allowance(500, 100, 300), 500);
+    assert_int_equal(space_conversion_allowance(100, 300, 100), 0);
+}
+
 TEST(test_trimming_spares_the_points_unless_the_disk_is_short)
 {
     static const struct {
@@ -105,6 +112,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_margin_is_refilled_only_from_above_the_reserve),
         cmocka_unit_test(test_files_get_the_disk_above_its_floor_and_a_part_of_the_margin),
+        cmocka_unit_test(test_a_conversion_leaves_room_for_files_that_are_not_on_the_disk_yet),
         cmocka_unit_test(test_trimming_spares_the_points_unless_the_disk_is_short),
         cmocka_unit_test(test_a_trim_is_repeated_only_for_what_it_may_have_missed),
     };

@@ -177,10 +177,11 @@ static int unmount_when_free(const char *dir)
 }
 
 /* A thin image has no space of its own, and other copies and programs use the disk meanwhile. So this is repeated
- * during the transfer, from a thread whose namespace lacks the mount. */
-static void limit_to_disk(struct transfer *t)
+ * during the transfer, from a thread whose namespace lacks the mount. Returns whether it has found a thin mount. */
+static bool limit_to_disk(struct transfer *t)
 {
     const struct path dir = mirror_dir(t->copy);
+    bool is_found = false;
 
     uv_mutex_lock(&t->lock);
     if (t->thin_root >= 0) {
@@ -191,8 +192,10 @@ static void limit_to_disk(struct transfer *t)
 
         (void)ext4_limit_free_space(target.text, &fs,
                                     space_conversion_allowance(room, fs.used, held));
+        is_found = fs.is_mounted;
     }
     uv_mutex_unlock(&t->lock);
+    return is_found;
 }
 
 static void set_thin_root(struct transfer *t, int root)
@@ -227,9 +230,10 @@ static void run_transfer(void *arg)
             gauges_follow(&gauges, dir.text);
         if (is_thin)
             set_thin_root(t, open(dir.text, O_PATH | O_CLOEXEC));
-        limit_to_disk(t);
         t->counters = gauges.counters;
-        t->result = t->run(t->copy, inner.text);
+        t->result = is_thin && !limit_to_disk(t)
+                        ? errmsg_set(why, -EIO, "cannot limit its image to the disk's free space")
+                        : t->run(t->copy, inner.text);
         set_thin_root(t, -1);
         if (t->result == -ENOSPC && t->is_read_only)
             t->files_len = t->copy->job.bytes_total;
@@ -256,7 +260,7 @@ static void follow_transfer(struct transfer *t)
         const uint64_t written =
             gauges_of_device(&(struct gauges){ .counters = t->counters }).written;
 
-        limit_to_disk(t);
+        (void)limit_to_disk(t);
         if (written == 0)
             continue;
         first = MIN(first, written);

@@ -305,10 +305,16 @@ struct path ext4_device_of(const char *target)
  * Before Linux 6.2 neither of the two files exists. */
 bool ext4_limit_dirty_data(const char *target)
 {
-    const struct path bdi = path_of("/sys/block/%s/bdi", ext4_device_of(target).text);
+    struct path device;
+    const int root = hold_mount(target, &device);
+    const struct path bdi = path_of("/sys/block/%s/bdi", device.text);
+    const bool is_limited =
+        root >= 0 &&
+        file_write(path_of("%s/max_bytes", bdi.text).text, slice_of_str(DIRTY_BYTES), 0) == 0 &&
+        file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
 
-    return file_write(path_of("%s/max_bytes", bdi.text).text, slice_of_str(DIRTY_BYTES), 0) == 0 &&
-           file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0) == 0;
+    fd_close(root);
+    return is_limited;
 }
 
 /* Remounts with or without the option `sync`. This also ends any throttling.

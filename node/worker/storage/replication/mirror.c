@@ -530,7 +530,7 @@ static void refresh(struct watch *w)
                                   !reserve_has_room(w->dir.text, w->status.points.rewind_len, NULL);
     w->status.used_percent = fs.used_percent;
     w->status.syncs_writes = fs.syncs_writes;
-    mirror_follow_space(w->copy, w->data_dir.text, &w->status);
+    mirror_follow_space(w->copy, w->data_dir.text, &fs, &w->status);
     w->status.is_removed = mirror_is_removed(w->copy);
     w->status.room = mirror_image_room(w->dir.text);
     w->status.was_not_flushed = was_not_flushed(w);

@@ -3,6 +3,7 @@
 #ifndef NODE_WORKER_STORAGE_REPLICATION_MIRROR_H
 #define NODE_WORKER_STORAGE_REPLICATION_MIRROR_H
 
+#include "mirror/ext4.h"
 #include "mirror/point_view.h"
 #include "node/shared/object/volume_mirror.h"
 #include "node/worker/storage/copier_impl.h"
@@ -61,8 +62,10 @@ NODISCARD int mirror_extract_removed(struct copy *c);
 /* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
 void mirror_name_losses(struct copy *c, struct mirror_status *s);
 
-/* mirror_space.c. For each round of a copy whose mount would be on `target`; completes `s` if it is thin. */
-void mirror_follow_space(struct copy *c, const char *target, struct mirror_status *s);
+/* mirror_space.c. For each round of a copy whose mount would be on `target`, where the round has found `fs`.
+ * Completes `s` if the copy is thin. */
+void mirror_follow_space(struct copy *c, const char *target, const struct ext4_state *fs,
+                         struct mirror_status *s);
 
 /* points.c, on the loop. Accepts NULL. */
 bool copy_serves_points(const struct copy *c);

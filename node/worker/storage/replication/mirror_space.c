@@ -57,22 +57,20 @@ static uint64_t rounded_up(uint64_t n)
     return (n / unit + 1) * unit;
 }
 
-void mirror_follow_space(struct copy *c, const char *target, struct mirror_status *s)
+void mirror_follow_space(struct copy *c, const char *target, const struct ext4_state *fs,
+                         struct mirror_status *s)
 {
     const struct path dir = mirror_dir(c);
     const struct points_command *points = &c->report.command.mirror->points;
-    struct ext4_state fs = { 0 };
     struct space_facts f;
     uint64_t margin;
 
     if (!thin_files_exist(dir.text))
         return;
-    if (s->is_mounted)
-        fs = ext4_examine(target);
-    f = measure(c, &fs);
+    f = measure(c, fs);
     s->held = rounded_up(f.held);
-    if (fs.is_mounted) {
-        s->used_percent = ext4_limit_free_space(target, &fs, space_allowance(&f));
+    if (s->is_mounted && fs->is_mounted) {
+        s->used_percent = ext4_limit_free_space(target, fs, space_allowance(&f));
         f.keeps_points = points->keep != 0;
         f.points_used = s->points.used;
         f.points_budget = c->points_budget;

@@ -19,6 +19,8 @@ cluster_join 1
 for i in 1 2; do shoal $i image import "$WORK/image.tar" web:1 >/dev/null; done
 for net in shop blog both; do shoal 1 network create $net >/dev/null || fail "network $net"; done
 create --name db --constraint node.hostname==h1 --network shop -p 8081:80 web:1 sh -c "$SERVE"
+# Each host numbers its egress subnet by itself. If blog started first, it would have far's address there, and reach itself.
+expect_running 1 db 1
 create --name far --constraint node.hostname==h2 --network shop -p 8084:80 web:1 sh -c "$SERVE"
 create --name blog --constraint node.hostname==h1 --network blog --network both -p 8082:80 web:1 sh -c "$SERVE"
 create --name mate --constraint node.hostname==h1 --network both -p 8083:80 web:1 sh -c "$SERVE"

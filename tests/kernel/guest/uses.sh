@@ -88,7 +88,7 @@ expect_exit 0 shoal 1 volume rewind --yes --to 0s data
 expect_prints 'write back' cat "$device/queue/write_cache"
 exec {held}<&-
 expect_within 60 db_is_on 2
-blank=$(date -u +%FT%TZ) # a rewind over so much blank space asks the point's file system for its free blocks
+blank=$(date -u +%FT%T.%NZ) # a rewind over so much blank space asks the point's file system for its free blocks
 expect_exit 0 sh -c 'yes rubbish | dd of="$0" bs=1M count=20 iflag=fullblock conv=fsync' "$(mounted_on 2)/added"
 expect_exit 0 shoal 1 volume rewind --yes --to "$blank" data
 expect_within 60 db_is_on 2

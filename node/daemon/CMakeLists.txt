@@ -34,7 +34,7 @@ shoal_library(node_maintenance DIR maintenance USES base base_sys runtime_host n
   node_package_cache node_host node_peer manager_role node_member manager_maintenance LIBS PkgConfig::UV)
 shoal_library(node_catalog DIR catalog USES base base_sys base_threads runtime_host runtime node_object node_https
   manager_role node_peer node_agent node_storage node_member manager_plan manager_stacks LIBS PkgConfig::UV
-  PURE_FILES entries.c)
+  PURE_FILES entries.c missing.c)
 shoal_library(node DIR . USES base base_sys base_threads overlaynet_address overlaynet runtime runtime_host node_object
   node_backup manager_role node_agent node_local node_api node_options node_logs node_https_watch node_space node_host
   node_peer node_member node_storage node_maintenance node_task_api node_report manager_history node_notify node_catalog

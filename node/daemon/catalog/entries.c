@@ -227,29 +227,6 @@ struct copy_tag entries_copy_tag(const struct saved_volume *part)
     return tag;
 }
 
-int entries_spare_last_copies(struct backup_history *own, const struct saved_volume_list *saved)
-{
-    struct str_map kept = { 0 };
-    int rc = 0;
-
-    for (size_t i = 0; rc == 0 && i < saved->count; i++)
-        rc = str_map_set(&kept, entries_copy_tag(&saved->items[i]).text, "kept");
-    for (size_t i = own->list.count; rc == 0 && i-- > 0;) {
-        struct snapshot_record *s = &own->list.items[i];
-
-        for (size_t k = 0; rc == 0 && k < s->tags.count; k++) {
-            const char *tag = s->tags.items[k];
-
-            if (strncmp(tag, TAG_COPY, strlen(TAG_COPY)) != 0 || str_map_get(&kept, tag) != NULL)
-                continue;
-            s->is_expired = false;
-            rc = str_map_set(&kept, tag, "kept");
-        }
-    }
-    str_map_clear(&kept);
-    return rc;
-}
-
 static bool is_needed(const struct backup_history *catalog, const char *prefix, const char *value)
 {
     for (size_t i = 0; i < catalog->list.count; i++)

@@ -19,7 +19,8 @@
  * snapshot with those images. */
 #define TAG_USES "uses-"
 /* A backup has one such tag for each volume without a claim; see entries_copy_tag(). */
-#define TAG_COPY "copy-"
+#define TAG_COPY    "copy-"
+#define TAG_MISSING "missing-" /* followed by the number of the manifest's records in `missing` */
 
 struct copy_tag {
     char text[sizeof(TAG_COPY) + 16];
@@ -60,11 +61,6 @@ wall_ns entries_rival(const struct backup_history *catalog, const char *stack, c
  * cannot be read, or if two clusters have had the stack side by side in the week before.  ERR_INVALID */
 NODISCARD int entries_check_newest(const struct backup_history *catalog,
                                    const struct catalog_row *chosen, struct errmsg *why);
-
-/* Keeps the last backup of each volume without a claim that the new backup lacks on that node. `own`
- * has the backups of one stack, and `saved` the parts of the new one.  -ENOMEM */
-NODISCARD int entries_spare_last_copies(struct backup_history *own,
-                                        const struct saved_volume_list *saved);
 
 /* These two functions mark a snapshot as expired if `cluster` made it and no remaining backup
  * needs it. `unfinished` has the IDs of the backups that the catalog may yet get. */

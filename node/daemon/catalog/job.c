@@ -1,6 +1,7 @@
 /* Implements what all catalog jobs need: temporary directories, opening the repository, proposing
  * changes to the cluster, and storing the result. */
 #include "node/daemon/catalog/job.h"
+#include "node/daemon/catalog/missing.h"
 
 #include <errno.h>
 
@@ -83,6 +84,21 @@ int job_open_repository(struct catalog_job *j, const char *name, struct restic *
     return rc;
 }
 
+int job_read_manifest(struct catalog_job *j, const char *snapshot, struct stack_manifest *out)
+{
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, MANIFEST_LEN_MAX);
+    rc = restic_capture(&j->restic,
+                        (const char *const[]){ "dump", "--no-lock", snapshot, "/manifest", NULL },
+                        &bytes);
+    if (rc == 0)
+        rc = stack_manifest_read(buf_slice(&bytes), out, &j->bg.errmsg);
+    buf_wipe(&bytes);
+    return rc;
+}
+
 int job_list(struct catalog_job *j, struct backup_history *h)
 {
     fields_deinit(&backup_history_type, h);
@@ -117,6 +133,7 @@ static int take_order(struct admit *a, void *job)
     if (st == NULL || !id_equal(&order.id, &j->id))
         return -ECANCELED;
     j->restored_at = stack_restored_at(st);
+    j->restored_from = stack_restored_from(st);
     rc = fields_copy(&stack_backups_type, &st->backups, &j->record);
     if (rc == 0)
         rc = catalog_request_take_keys(a->store, order.settings, &j->request, a->err);
@@ -151,9 +168,10 @@ static int store_outcome(struct admit *a, void *outcome)
     return st == NULL
                ? 0
                : admit_catalog_result(a, st,
-                                      &(struct catalog_result){ o->j->work, o->j->id, error.text,
-                                                                o->j->snapshot, o->j->left_out.text,
-                                                                o->j->remark, o->j->rival_at });
+                                      &(struct catalog_result){
+                                          o->j->work, o->j->id, error.text, o->j->snapshot,
+                                          o->j->left_out.text, o->j->remark, o->j->rival_at,
+                                          o->j->missing.text, missing_has_news(&o->j->manifest) });
 }
 
 int job_run(struct background_job *bg)

@@ -45,6 +45,8 @@ struct catalog_job {
     struct errmsg left_out;      /* the images that it may lack, and does */
     const char *remark;          /* about the repository, or NULL */
     wall_ns restored_at;         /* of the stack's last restore that its history has, or 0 */
+    wall_ns restored_from;       /* the time of that restore's backup */
+    struct errmsg missing;       /* as in `record` */
     wall_ns rival_at;            /* as in `record` */
     bool is_catalog_damaged;     /* so an earlier archive of images may be incomplete */
 };
@@ -75,6 +77,10 @@ NODISCARD int job_open_repository(struct catalog_job *j, const char *name, struc
 
 /* Lists the catalog's snapshots into *h, which must be zeroed or hold an earlier list. */
 NODISCARD int job_list(struct catalog_job *j, struct backup_history *h);
+
+/* Reads the manifest of one of those snapshots. The caller owns *out, also after an error. */
+NODISCARD int job_read_manifest(struct catalog_job *j, const char *snapshot,
+                                struct stack_manifest *out);
 
 int job_run(struct background_job *bg);
 

@@ -8,6 +8,7 @@
 #include "base/time/time_text.h"
 #include "node/daemon/catalog/entries.h"
 #include "node/daemon/catalog/job.h"
+#include "node/daemon/catalog/missing.h"
 
 static int read_rows(struct catalog_job *j, const char *stack, struct backup_history *h)
 {
@@ -36,24 +37,14 @@ static int read_rows(struct catalog_job *j, const char *stack, struct backup_his
 int catalog_list(struct catalog_job *j)
 {
     struct backup_history h = { 0 };
-    const int rc = read_rows(j, j->request.stack, &h);
+    int rc = read_rows(j, j->request.stack, &h);
+    const struct snapshot_record *last =
+        entries_find(&h, TAG_STACK, str_or_empty(j->request.stack));
 
+    /* If that backup is damaged, the user needs the list all the more. */
+    if (rc == 0 && last != NULL && job_read_manifest(j, last->id, &j->manifest) == 0)
+        rc = missing_describe(&j->manifest, &h, &j->answer.warnings);
     fields_deinit(&backup_history_type, &h);
-    return rc;
-}
-
-static int read_manifest(struct catalog_job *j, const char *snapshot)
-{
-    struct buf bytes;
-    int rc;
-
-    buf_init(&bytes, MANIFEST_LEN_MAX);
-    rc = restic_capture(&j->restic,
-                        (const char *const[]){ "dump", "--no-lock", snapshot, "/manifest", NULL },
-                        &bytes);
-    if (rc == 0)
-        rc = stack_manifest_read(buf_slice(&bytes), &j->manifest, &j->bg.errmsg);
-    buf_wipe(&bytes);
     return rc;
 }
 
@@ -83,9 +74,11 @@ static int choose_manifest(struct catalog_job *j)
         rc = entries_check_newest(&h, row, &j->bg.errmsg);
     if (rc == 0 && j->request.time == 0)
         rc = warn_of_other_cluster(j, entries_other_cluster(&h, row));
-    fields_deinit(&backup_history_type, &h);
     if (rc == 0)
-        rc = read_manifest(j, row->id);
+        rc = job_read_manifest(j, row->id, &j->manifest);
+    if (rc == 0)
+        rc = missing_describe(&j->manifest, &h, &j->answer.warnings);
+    fields_deinit(&backup_history_type, &h);
     if (rc == 0 && strcmp(j->manifest.stack, row->stack) != 0)
         return errmsg_set(&j->bg.errmsg, ERR_MALFORMED,
                           "backup %.8s is listed under this stack, but contains a different stack; "
@@ -108,8 +101,9 @@ int catalog_restore(struct catalog_job *j)
 {
     struct restore r = { .request = &j->request, .manifest = &j->manifest, .answer = &j->answer };
     uint8_t key[HTTPS_KEY_LEN];
-    int rc = str_is_empty(j->request.trial_of) ? choose_manifest(j)
-                                               : read_manifest(j, j->request.trial_of);
+    int rc = str_is_empty(j->request.trial_of)
+                 ? choose_manifest(j)
+                 : job_read_manifest(j, j->request.trial_of, &j->manifest);
 
     randombytes_buf(key, sizeof(key));
     (void)sodium_bin2hex(r.proxy_key, sizeof(r.proxy_key), key, sizeof(key));

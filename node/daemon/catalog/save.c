@@ -13,8 +13,11 @@
 #include "base/text/parse.h"
 #include "node/daemon/catalog/entries.h"
 #include "node/daemon/catalog/job.h"
+#include "node/daemon/catalog/missing.h"
 #include "node/worker/storage/backup/repair.h"
 #include "node/worker/storage/backup/retention.h"
+
+#define PREVIOUS_ATTEMPTS_MAX 3
 
 /* --- New keys */
 
@@ -90,22 +93,31 @@ static int leave_out(struct catalog_job *j, const struct saved_volume *v)
         &text, 0,
         "the backup leaves out %s, because its node did not see the same storage as the leader",
         v->name);
+    if (stack_manifest_add_unsaved(&j->manifest, v) < 0)
+        return -ENOMEM;
     return j->manifest.omissions.count < STACK_PARTS_MAX &&
                    str_list_append(&j->manifest.omissions, text.text) < 0
                ? -ENOMEM
                : 1;
 }
 
-/* Returns 1 if the backup does without the part. */
-static int find_part(struct catalog_job *j, struct saved_volume *v, struct backup_history *h)
+static int list_volume(struct catalog_job *j, const char *name, struct backup_history *h)
 {
-    const struct snapshot_record *s;
     struct restic r;
-    int rc = job_open_repository(j, v->name, &r);
+    int rc = job_open_repository(j, name, &r);
 
     if (rc == 0)
         rc = restic_list(&r, h);
     restic_close(&r);
+    return rc < 0 ? rc : str_set(&h->volume, name);
+}
+
+/* Returns 1 if the backup does without the part. */
+static int find_part(struct catalog_job *j, struct saved_volume *v, struct backup_history *h)
+{
+    const struct snapshot_record *s;
+    const int rc = list_volume(j, v->name, h);
+
     if (rc < 0 && rc != ERR_NOT_FOUND)
         return rc;
     if ((s = entries_find(h, TAG_BACKUP, j->id.text)) == NULL && !id_is_none(&v->stand_in))
@@ -191,6 +203,8 @@ static int add_manifest(struct catalog_job *j, wall_ns since, const char *damage
     for (size_t i = 0; rc == 0 && i < m->volumes.count; i++)
         if (!id_is_none(&m->volumes.items[i].stand_in))
             rc = buf_printf(&tags, ",%s", entries_copy_tag(&m->volumes.items[i]).text);
+    if (rc == 0 && m->missing.count > 0)
+        rc = buf_printf(&tags, "," TAG_MISSING "%zu", m->missing.count);
     if (rc == 0)
         rc = buf_append_byte(&tags, '\0');
     r.dir = j->memory_dir.text;
@@ -209,6 +223,52 @@ static wall_ns find_since(const struct catalog_job *j, const struct backup_histo
     return since != 0 ? since : j->manifest.taken_at;
 }
 
+static bool is_of_stack(const struct snapshot_record *s, const struct catalog_job *j)
+{
+    return strcmp(snapshot_tag(s, TAG_STACK), j->manifest.stack) == 0;
+}
+
+/* Reads the manifest of this cluster's previous backup. A damaged one must not stop all later backups,
+ * so the one before it stands in. Returns whether there is one. */
+static bool read_previous(struct catalog_job *j, const struct backup_history *catalog,
+                          struct stack_manifest *out)
+{
+    unsigned attempts = 0;
+
+    for (size_t i = catalog->list.count; attempts < PREVIOUS_ATTEMPTS_MAX && i-- > 0;) {
+        const struct snapshot_record *s = &catalog->list.items[i];
+
+        if (!is_of_stack(s, j) || !snapshot_is_of(s, &j->cluster) ||
+            strcmp(snapshot_tag(s, TAG_BACKUP), j->id.text) == 0)
+            continue;
+        /* Most stacks have nothing to compare, and save the run of restic. */
+        if (str_is_empty(snapshot_tag(s, TAG_COPY)) && str_is_empty(snapshot_tag(s, TAG_MISSING)))
+            return false;
+        if (job_read_manifest(j, s->id, out) == 0)
+            return true;
+        fields_deinit(&stack_manifest_type, out);
+        j->bg.errmsg.text[0] = '\0';
+        attempts++;
+    }
+    return false;
+}
+
+static int find_missing(struct catalog_job *j, const struct backup_history *catalog)
+{
+    struct stack_manifest previous = { 0 };
+    struct str_list sentences = { 0 };
+    int rc = read_previous(j, catalog, &previous)
+                 ? missing_follow(&j->manifest, &previous, catalog, j->restored_from)
+                 : 0;
+
+    if (rc == 0)
+        rc = missing_describe(&j->manifest, catalog, &sentences);
+    j->missing = missing_summarize(j->manifest.stack, &sentences);
+    str_list_clear(&sentences);
+    fields_deinit(&stack_manifest_type, &previous);
+    return rc;
+}
+
 static int record(struct catalog_job *j, struct backup_history *catalog)
 {
     struct repair repair = { .remark = "" };
@@ -224,6 +284,8 @@ static int record(struct catalog_job *j, struct backup_history *catalog)
     if (repair.damage[0] != '\0')
         j->shortfall = repair.error;
     if (rc == 0)
+        rc = find_missing(j, catalog);
+    if (rc == 0)
         rc = catalog_save_images(j, catalog);
     if (rc == 0)
         rc = catalog_read_certificates(j);
@@ -235,11 +297,6 @@ static int record(struct catalog_job *j, struct backup_history *catalog)
 }
 
 /* --- The retention */
-
-static bool is_of_stack(const struct snapshot_record *s, const struct catalog_job *j)
-{
-    return strcmp(snapshot_tag(s, TAG_STACK), j->manifest.stack) == 0;
-}
 
 /* Applies the retention rules to the stack's backups, and marks the surplus ones as expired. Only
  * backups older than the one just saved can expire. The last backup that passed a trial restore
@@ -266,7 +323,7 @@ static int mark_expired(struct catalog_job *j, struct backup_history *catalog, w
             &own);
     history_spare_shrinks(&own, &j->cluster);
     if (rc == 0)
-        rc = entries_spare_last_copies(&own, &j->manifest.volumes);
+        rc = missing_spare(&own, &j->manifest);
     for (size_t i = 0, k = 0; rc == 0 && k < own.list.count; i++) {
         struct snapshot_record *s = &catalog->list.items[i];
 
@@ -293,7 +350,7 @@ static int remove_old(struct catalog_job *j, struct backup_history *catalog,
     for (size_t i = 0; rc == 0 && i < volumes->count; i++) {
         struct restic r;
 
-        rc = job_open_repository(j, j->manifest.volumes.items[i].name, &r);
+        rc = job_open_repository(j, volumes->items[i].volume, &r);
         if (rc == 0)
             rc = retention_forget(&r, &volumes->items[i]);
         restic_close(&r);
@@ -344,6 +401,40 @@ static int list_unfinished(struct admit *a, void *job)
     return 0;
 }
 
+static bool is_listed(const struct backup_history_list *all, const char *volume)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (strcmp(all->items[i].volume, volume) == 0)
+            return true;
+    return false;
+}
+
+/* Appends the snapshots of the missing volumes, so that they go with their backups. A repository that
+ * cannot be read may have been deleted by its owner. */
+static int list_missing(struct catalog_job *j, struct backup_history *catalog,
+                        struct backup_history_list *out)
+{
+    const size_t before = out->count;
+    struct backup_history *h;
+    int rc;
+
+    for (size_t i = 0; i < j->manifest.missing.count; i++) {
+        const char *name = j->manifest.missing.items[i].part.name;
+
+        if (is_listed(out, name))
+            continue;
+        if ((h = LIST_ADD(out)) == NULL)
+            return -ENOMEM;
+        if (list_volume(j, name, h) < 0)
+            fields_deinit(&backup_history_type, &out->items[--out->count]);
+        j->bg.errmsg.text[0] = '\0';
+    }
+    if (out->count == before)
+        return 0;
+    rc = job_propose(j, list_unfinished, j); /* in the order of catalog_save() */
+    return rc < 0 ? rc : job_list(j, catalog);
+}
+
 int catalog_save(struct catalog_job *j)
 {
     struct backup_history catalog = { 0 };
@@ -363,6 +454,8 @@ int catalog_save(struct catalog_job *j)
         rc = job_propose(j, list_unfinished, j);
     if (rc == 0)
         rc = record(j, &catalog);
+    if (rc == 0)
+        rc = list_missing(j, &catalog, &volumes.members);
     if (rc == 0)
         rc = conclude(j, &catalog, &volumes.members);
     fields_deinit(&backup_history_type, &catalog);

@@ -26,6 +26,9 @@
 #define TO_TELL_NAMES_APART \
     "use the full name of the service, or take one of the two services off the shared network"
 #define TO_UNBIND ", or start without the data: `shoal volume unbind {VOLUME}`{}"
+#define TO_GET_EARLIER_DATA                                                                       \
+    "if you need that data, `shoal stack restore --at TIME --as NAME {STACK}` makes a copy with " \
+    "it"
 #define TO_STOP_FIRST                                                      \
     "use the order stop-first, or set the label " LABEL_VOLUME_TWO_WRITERS \
     "=true if two writers are "                                            \
@@ -454,6 +457,12 @@
     F(FINDING_STACK_BACKUP_REMARK, "stack_backup", SEVERITY_NOTE, \
       "The last backup of a stack has succeeded, with a remark about its repository or a volume.", \
       "`shoal stack trial {STACK}` tests that backup") \
+    F(FINDING_STACK_BACKUP_MISSES, "stack_backup", SEVERITY_WARNING, \
+      "Within the last day, a stack's backups have begun to lack a volume without a claim.", \
+      TO_GET_EARLIER_DATA) \
+    F(FINDING_STACK_BACKUP_MISSED, "stack_backup", SEVERITY_NOTE, \
+      "Only an earlier backup of a stack has the data of a volume without a claim.", \
+      TO_GET_EARLIER_DATA) \
     F(FINDING_STACK_BACKUP_RIVAL, "stack_backup", SEVERITY_WARNING, \
       "Two clusters back up one stack to the same repository.", \
       "in the cluster that is a rehearsal or was replaced, remove the stack or change its `repository`") \

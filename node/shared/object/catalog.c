@@ -9,6 +9,7 @@
 #define SNAPSHOT_ID_LEN 64
 
 FIELDS_DEFINE(catalog_image, CATALOG_IMAGE_FIELDS);
+FIELDS_DEFINE(missing_volume, MISSING_VOLUME_FIELDS);
 FIELDS_DEFINE(stack_manifest, STACK_MANIFEST_FIELDS);
 FIELDS_DEFINE(catalog_request, CATALOG_REQUEST_FIELDS);
 FIELDS_DEFINE(catalog_row, CATALOG_ROW_FIELDS);
@@ -21,8 +22,13 @@ static bool is_snapshot_id(const char *text)
     return strspn(text, "0123456789abcdef") == SNAPSHOT_ID_LEN;
 }
 
-/* Returns what is wrong with the manifest, or NULL if it is valid. Volume names become part of file
- * paths, so they must not begin with a dot or contain a slash. */
+/* Volume names become part of file paths. */
+static bool is_volume_name(const char *name)
+{
+    return !str_is_empty(name) && name[0] != '.' && strchr(name, '/') == NULL;
+}
+
+/* Returns what is wrong with the manifest, or NULL if it is valid. */
 static const char *find_fault(const struct stack_manifest *m)
 {
     for (size_t i = 0; i < m->services.count; i++)
@@ -31,9 +37,12 @@ static const char *find_fault(const struct stack_manifest *m)
     for (size_t i = 0; i < m->volumes.count; i++) {
         const struct saved_volume *v = &m->volumes.items[i];
 
-        if (!is_snapshot_id(v->snapshot) || v->name[0] == '.' || strchr(v->name, '/') != NULL)
+        if (!is_snapshot_id(v->snapshot) || !is_volume_name(v->name))
             return "a volume has an invalid name or snapshot ID";
     }
+    for (size_t i = 0; i < m->missing.count; i++)
+        if (!is_volume_name(m->missing.items[i].part.name))
+            return "a volume of an earlier backup has an invalid name";
     if (m->images_snapshot[0] != '\0' && !is_snapshot_id(m->images_snapshot))
         return "the ID of the snapshot that stores the container images is invalid";
     if (m->proxy != NULL && m->proxy->task.container == NULL)
@@ -57,6 +66,16 @@ int stack_manifest_read(struct slice bytes, struct stack_manifest *out, struct e
                : errmsg_set(why, ERR_MALFORMED,
                             "the manifest of this backup is invalid: %.300s; choose another backup",
                             fault);
+}
+
+int stack_manifest_add_unsaved(struct stack_manifest *m, const struct saved_volume *part)
+{
+    struct saved_volume *added;
+
+    if (m->unsaved.count == STACK_PARTS_MAX)
+        return 0;
+    return (added = LIST_ADD(&m->unsaved)) == NULL ? -ENOMEM
+                                                   : fields_copy(&saved_volume_type, part, added);
 }
 
 int catalog_request_check(const struct catalog_request *r, struct errmsg *why)

@@ -27,6 +27,15 @@
     X(S, 3, BYTES, LEN(4 * MIB), index, NULL, OPTIONAL)
 FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
 
+/* A volume without a claim whose data an earlier backup has; see node/daemon/catalog/missing.h. */
+#define MISSING_VOLUME_FIELDS(X, S)                                                           \
+    X(S, 1, STRUCT, saved_volume, part, "Volume", OPTIONAL) /* as in that backup */           \
+    X(S, 2, TIME, ANY, last_at, "LastAt", OPTIONAL)         /* the time of that backup */     \
+    X(S, 3, TIME, ANY, until, "KeptUntil", OPTIONAL)        /* 0: its node may yet save it */ \
+    /* It is still saved, but a restore mounts another node's volume in its place. */         \
+    X(S, 4, BOOL, ANY, is_displaced, NULL, OPTIONAL)
+FIELDS_STRUCT(missing_volume, MISSING_VOLUME_FIELDS);
+
 #define STACK_MANIFEST_FIELDS(X, S)                                                                \
     X(S, 1, U32, ANY, format, "Format", REQUIRED)                                                  \
     X(S, 2, STR, LEN(1, OBJECT_NAME_LEN_MAX), stack, "Stack", REQUIRED)                            \
@@ -43,7 +52,10 @@ FIELDS_STRUCT(catalog_image, CATALOG_IMAGE_FIELDS);
     X(S, 12, STR, LEN(SAVED_CERTIFICATES_LEN_MAX), certificates, "Certificates", SECRET(OPTIONAL)) \
     X(S, 13, LIST_STR, COUNT(STACK_PARTS_MAX), omissions, "Omissions", OPTIONAL) /* sentences */   \
     /* The services that had run to their end, and that a restore must not run again. */           \
-    X(S, 14, LIST_STR, COUNT(STACK_SERVICES_MAX), completed, "Completed", OPTIONAL)
+    X(S, 14, LIST_STR, COUNT(STACK_SERVICES_MAX), completed, "Completed", OPTIONAL)                \
+    X(S, 15, LIST, OF(missing_volume, STACK_PARTS_MAX), missing, "Missing", OPTIONAL)              \
+    /* The volumes without a claim that the stack has, and that their nodes have not saved. */     \
+    X(S, 16, LIST, OF(saved_volume, STACK_PARTS_MAX), unsaved, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
 
 /* Decodes a manifest and validates it, including the rules that STACK_MANIFEST_FIELDS cannot
@@ -51,6 +63,9 @@ FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
  * ERR_MALFORMED, ERR_UNSUPPORTED (a later format), -ENOMEM */
 NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out,
                                   struct errmsg *why);
+
+/* Copies `part` into `m->unsaved`, if there is room.  -ENOMEM */
+NODISCARD int stack_manifest_add_unsaved(struct stack_manifest *m, const struct saved_volume *part);
 
 /* --- POST /stacks/backups and /stacks/restore */
 

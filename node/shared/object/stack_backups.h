@@ -34,7 +34,10 @@
     /* If it is anonymous: its place in the first of `services`, and the source, */   \
     /* perhaps a template, of the mount that the manifest has there. */               \
     X(S, 13, STR, LEN(4096), path, NULL, OPTIONAL)                                    \
-    X(S, 14, STR, LEN(512), mounted_as, NULL, OPTIONAL)
+    X(S, 14, STR, LEN(512), mounted_as, NULL, OPTIONAL)                               \
+    /* If it is anonymous: its name on the node, which is another for each task. */   \
+    X(S, 15, STR, LEN(253), anonymous, NULL, OPTIONAL)                                \
+    X(S, 16, STR, LEN(253), node_name, NULL, OPTIONAL) /* if it has no claim */
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
 /* Holds changed backup settings until they have passed a test. The test opens the backup repository
@@ -103,31 +106,34 @@ FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
     X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL)
 FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
 
-#define STACK_BACKUPS_FIELDS(X, S)                                                                \
-    /* The settings in use. Their password and credentials are known to open the repository. */   \
-    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                                 \
-    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                                  \
-    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                                    \
-    /* The sequence number of the running backup, or else of the last one. */                     \
-    X(S, 4, U64, ANY, number, "Number", OPTIONAL)                                                 \
-    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new backup */          \
-    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                                     \
-    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                                \
-    /* When the last backup ended; `error` is set if it failed. */                                \
-    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                             \
-    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                      \
-    /* When the data of the last successful backup was captured. */                               \
-    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                              \
-    /* Identifies the last successful backup. It is the ID of the restic snapshot in which the */ \
-    /* leader saved the stack's specs. */                                                         \
-    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                        \
-    X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)                                       \
-    /* What the last successful backup has to say, in fixed words. */                             \
-    X(S, 13, STR, LEN(BACKUP_ERROR_MAX), remark, "Remark", OPTIONAL)                              \
-    /* The time of a backup that another cluster has made between the last two of this one. */    \
-    X(S, 14, TIME, ANY, rival_at, "OtherClusterAt", OPTIONAL)                                     \
-    /* When the stack lost its settings. 0 while it has some, or if it never had any. */          \
-    X(S, 15, TIME, ANY, stopped_at, "StoppedAt", OPTIONAL)
+#define STACK_BACKUPS_FIELDS(X, S)                                                                 \
+    /* The settings in use. Their password and credentials are known to open the repository. */    \
+    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                                  \
+    X(S, 2, U64, ANY, keys_hash, NULL, OPTIONAL)                                                   \
+    X(S, 3, STRUCT, stack_keys, new_keys, "NewKeys", OPTIONAL)                                     \
+    /* The sequence number of the running backup, or else of the last one. */                      \
+    X(S, 4, U64, ANY, number, "Number", OPTIONAL)                                                  \
+    X(S, 5, BOOL, ANY, is_asked, NULL, OPTIONAL) /* a user has requested a new backup */           \
+    X(S, 6, STRUCT, stack_saving, saving, "Saving", OPTIONAL)                                      \
+    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL) /* 0: never */                                 \
+    /* When the last backup ended; `error` is set if it failed. */                                 \
+    X(S, 8, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                              \
+    X(S, 9, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                       \
+    /* When the data of the last successful backup was captured. */                                \
+    X(S, 10, TIME, ANY, good_at, "GoodAt", OPTIONAL)                                               \
+    /* Identifies the last successful backup. It is the ID of the restic snapshot in which the */  \
+    /* leader saved the stack's specs. */                                                          \
+    X(S, 11, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                         \
+    X(S, 12, STRUCT, stack_trial, trial, "Trial", OPTIONAL)                                        \
+    /* What the last successful backup has to say, in fixed words. */                              \
+    X(S, 13, STR, LEN(BACKUP_ERROR_MAX), remark, "Remark", OPTIONAL)                               \
+    /* The time of a backup that another cluster has made between the last two of this one. */     \
+    X(S, 14, TIME, ANY, rival_at, "OtherClusterAt", OPTIONAL)                                      \
+    /* When the stack lost its settings. 0 while it has some, or if it never had any. */           \
+    X(S, 15, TIME, ANY, stopped_at, "StoppedAt", OPTIONAL)                                         \
+    /* Names the volumes whose data only earlier backups have, and when the last one was found. */ \
+    X(S, 16, STR, LEN(BACKUP_ERROR_MAX), missing, "Missing", OPTIONAL)                             \
+    X(S, 17, TIME, ANY, missed_at, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 
 /* The volumes that a restore downloads from a backup before it starts any service. */

@@ -51,10 +51,10 @@ struct backup_life backup_life_of(const struct backup_settings *s); /* borrows *
 bool backup_life_ends(const struct backup_life *life);
 
 /* The names in JSON are also restic's, but for their case. */
-#define BACKUP_SNAPSHOT_FIELDS(X, S)                               \
-    X(S, 1, STR, LEN(1, 64), id, "ID", REQUIRED)                   \
-    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                       \
-    /* This cluster has saved it while the volume had no claim. */ \
+#define BACKUP_SNAPSHOT_FIELDS(X, S)                                   \
+    X(S, 1, STR, LEN(1, 64), id, "ID", REQUIRED)                       \
+    X(S, 2, TIME, ANY, time, "Time", ALWAYS)                           \
+    /* The listing node has saved it while the volume had no claim. */ \
     X(S, 3, BOOL, ANY, is_local, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
 

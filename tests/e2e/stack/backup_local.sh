@@ -47,6 +47,7 @@ expect_success 'volume shop_state was left out' shoal 1 stack backup shop
 expect_match_within 30 'is backed up, but volume shop_state was left out' shoal 1 doctor
 expect_exit 0 on_worker umount "$WORK/repository"
 expect_success 'leave out shop_state on node h2' shoal 1 stack restore --as copy shop
+expect_match "shop_state on node h2 is no longer saved.*--at ${complete:0:19}Z"
 
 say "-- all comes back on one machine"
 host_kill 1

@@ -246,6 +246,9 @@ static int run_backups(struct invocation *in)
 
     if (status == EXIT_OK)
         status = print_backups(in, &answer.backups);
+    (void)fflush(stdout);
+    for (size_t i = 0; i < answer.warnings.count; i++)
+        (void)stack_report("warning: %s", answer.warnings.items[i]);
     fields_deinit(&catalog_request_type, &request);
     fields_deinit(&catalog_answer_type, &answer);
     return status;

@@ -79,7 +79,8 @@ static void take_result(struct plan *p, struct volume *v)
      * empty volume would hide them, because a restore takes the newest backup by default. */
     if (has_failed && b->next_at != 0)
         b->next_at = MAX(b->next_at, p->now.wall + COPY_RETRY_NS);
-    /* If the volume has got its claim since its stack's last backup, that backup is of this data. */
+    /* If the volume has got its claim since its stack's last backup, and on the node that made that
+     * backup, the backup is of this data. */
     if (error[0] == '\0' && b->snapshots.count > 0 &&
         !b->snapshots.items[b->snapshots.count - 1].is_local)
         b->was_missing = v->protection.awaits_restore = true;

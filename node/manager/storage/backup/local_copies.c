@@ -89,11 +89,13 @@ static void add(struct search *q, struct local_copy c)
         *added = c;
 }
 
-/* Returns the task's node, or NULL unless the task runs. */
+/* Returns the task's node, or NULL unless its container runs. A task is still starting until it is
+ * healthy, and writes meanwhile. */
 static const struct node *node_of(const struct plan *p, const struct task *t)
 {
-    return task_is_live(t) && t->status.state == TASK_RUNNING ? store_node(p->store, &t->node_id)
-                                                              : NULL;
+    return task_is_live(t) && (t->status.state == TASK_STARTING || t->status.state == TASK_RUNNING)
+               ? store_node(p->store, &t->node_id)
+               : NULL;
 }
 
 /* --- Named volumes */

@@ -279,18 +279,21 @@ static int begin_copy(struct plan *p, const struct backup_settings *of_stack,
     if (str_set(&v->backup.job->volume, c->volume) < 0 ||
         (part = LIST_ADD(&saving->volumes)) == NULL)
         return -ENOMEM;
-    rc = fields_copy(&saved_volume_type,
-                     &(struct saved_volume){ .name = name,
-                                             .group = group,
-                                             .services = { &service, !is_further },
-                                             .job = v->backup.job->id,
-                                             .node_id = c->node->id,
-                                             .stand_in = v->id,
-                                             .copy_of = is_further ? unconst(c->name) : NULL,
-                                             .is_per_node = c->is_per_node && !c->is_held,
-                                             .path = unconst(c->path),
-                                             .mounted_as = unconst(c->mounted_as) },
-                     part);
+    rc = fields_copy(
+        &saved_volume_type,
+        &(struct saved_volume){ .name = name,
+                                .group = group,
+                                .services = { &service, !is_further },
+                                .job = v->backup.job->id,
+                                .node_id = c->node->id,
+                                .stand_in = v->id,
+                                .copy_of = is_further ? unconst(c->name) : NULL,
+                                .is_per_node = c->is_per_node && !c->is_held,
+                                .anonymous = c->path != NULL ? unconst(c->volume) : NULL,
+                                .node_name = unconst(node_name(c->node)),
+                                .path = unconst(c->path),
+                                .mounted_as = unconst(c->mounted_as) },
+        part);
     if (rc == 0 && !is_further)
         join_group(&saving->volumes, service);
     return rc;

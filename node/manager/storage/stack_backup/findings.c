@@ -23,6 +23,14 @@ static void check_stack(const struct stack *st, wall_ns now, struct cluster_heal
     else if (!str_is_empty(b->remark))
         finding_add_with(out, FINDING_STACK_BACKUP_REMARK, &st->id, PARTICULARS(st->name),
                          "stack %s is backed up, but %.640s", st->name, b->remark);
+    /* The owner may not need that data, so after a day it is only a note. */
+    if (!str_is_empty(b->missing))
+        finding_add_with(out,
+                         now - b->missed_at < LATE_NS ? FINDING_STACK_BACKUP_MISSES
+                                                      : FINDING_STACK_BACKUP_MISSED,
+                         &st->id, PARTICULARS(st->name),
+                         "the last backup of stack %s lacks earlier data: %.700s", st->name,
+                         b->missing);
     if (b->rival_at != 0)
         finding_add(out, FINDING_STACK_BACKUP_RIVAL, &st->id,
                     "another cluster also backs up stack %s to its repository, so a restore cannot "

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/unconst.h"
 #include "base/utf8.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/backup/local_copies.h"
@@ -22,6 +23,7 @@ struct survey {
     bool is_forecast;                      /* the spec is about to be deployed */
     struct local_copies copies;
     struct str_list *out;
+    struct stack_manifest *manifest; /* of that backup */
 };
 
 static int omit(const struct service_spec *spec, const char *source, const char *reason,
@@ -89,10 +91,17 @@ static int omit_copies(struct survey *s)
     for (size_t i = 0; i < s->copies.count; i++) {
         const struct local_copy *c = &s->copies.items[i];
         const char *reason = why_copy_is_omitted(s, c);
+        const struct saved_volume part = { .name = unconst(c->name),
+                                           .node_id = c->node->id,
+                                           .anonymous =
+                                               c->path != NULL ? unconst(c->volume) : NULL };
         struct errmsg what;
 
+        if (reason == NULL)
+            continue;
         errmsg_set(&what, 0, "%.200s on node %.64s", str_or(c->path, c->name), node_name(c->node));
-        if (reason != NULL && omit(&s->service.spec, what.text, reason, s->out) < 0)
+        if (omit(&s->service.spec, what.text, reason, s->out) < 0 ||
+            (s->manifest != NULL && stack_manifest_add_unsaved(s->manifest, &part) < 0))
             return -ENOMEM;
     }
     return 0;
@@ -266,5 +275,6 @@ int stack_backup_warn(const struct store *s, const struct service_spec *spec, st
 int omissions_record(const struct store *s, const struct service_spec *spec,
                      struct stack_manifest *m)
 {
-    return list(s, spec, &(struct survey){ .saved = &m->volumes, .out = &m->omissions });
+    return list(s, spec,
+                &(struct survey){ .saved = &m->volumes, .out = &m->omissions, .manifest = m });
 }

@@ -88,6 +88,7 @@ static int describe_success(struct operation *op, const struct store *s, const s
     const struct stack_saving *saving = &st->backups.saving;
     const char *images = saving->phase == SAVING_NONE ? str_or_empty(saving->obstacle) : "";
     const char *remark = str_or_empty(st->backups.remark);
+    const char *missing = str_or_empty(st->backups.missing);
     const int omits = has_omissions(s, st);
     char time[TIME_TEXT_MAX];
 
@@ -95,10 +96,10 @@ static int describe_success(struct operation *op, const struct store *s, const s
         return omits;
     time_format(st->backups.good_at / (wall_ns)NS_PER_S * (wall_ns)NS_PER_S, time);
     return operation_say(
-        op, OUTCOME_DONE, "stack %s is backed up, as of %s%s%s%s%s%s", st->name, time,
+        op, OUTCOME_DONE, "stack %s is backed up, as of %s%s%s%s%s%s%s%s", st->name, time,
         omits ? ", but without some data; `shoal survival` lists what was left out" : "",
         images[0] == '\0' ? "" : "; left out, because the leader could not pull it: ", images,
-        remark[0] == '\0' ? "" : "; ", remark);
+        remark[0] == '\0' ? "" : "; ", remark, missing[0] == '\0' ? "" : "; ", missing);
 }
 
 int operation_of_stack_backup(struct operation *op, const struct store *s, const struct stack *st,

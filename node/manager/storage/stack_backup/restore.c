@@ -78,10 +78,9 @@ static const char *find_sharer(struct plan *p, const char *stack, const char *vo
 
 static bool is_restored_from_before(const struct stack *st, wall_ns time)
 {
-    for (size_t i = st == NULL ? 0 : st->revisions.count; i-- > 0;)
-        if (!str_is_empty(st->revisions.items[i].backup_of))
-            return st->revisions.items[i].data_at < time;
-    return false;
+    const wall_ns from = st == NULL ? 0 : stack_restored_from(st);
+
+    return from != 0 && from < time;
 }
 
 static int warn_of_shared(const struct store *s, struct restore *r, const char *volume,

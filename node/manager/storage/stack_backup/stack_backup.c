@@ -60,12 +60,26 @@ int backups_advance(struct admit *a, const struct stack *st, wall_ns *out_due)
 
 /* --- The leader's jobs */
 
-wall_ns stack_restored_at(const struct stack *st)
+static const struct stack_revision *last_restore(const struct stack *st)
 {
     for (size_t i = st->revisions.count; i-- > 0;)
         if (!str_is_empty(st->revisions.items[i].backup_of))
-            return st->revisions.items[i].made_at;
-    return 0;
+            return &st->revisions.items[i];
+    return NULL;
+}
+
+wall_ns stack_restored_at(const struct stack *st)
+{
+    const struct stack_revision *r = last_restore(st);
+
+    return r == NULL ? 0 : r->made_at;
+}
+
+wall_ns stack_restored_from(const struct stack *st)
+{
+    const struct stack_revision *r = last_restore(st);
+
+    return r == NULL ? 0 : r->data_at;
 }
 
 struct catalog_order catalog_order_of(const struct stack *st, enum catalog_work work)
@@ -109,7 +123,11 @@ int admit_catalog_result(struct admit *a, const struct stack *st,
     rc = pass_begin(&b, a, st);
     if (rc == 0 && !str_is_empty(result->snapshot)) {
         b.st.backups.rival_at = result->rival_at;
-        rc = take_remark(&b, result->remark);
+        if (result->is_missing_new)
+            b.st.backups.missed_at = a->wall;
+        rc = copy_error_set(&b.st.backups.missing, str_or_empty(result->missing));
+        if (rc == 0)
+            rc = take_remark(&b, result->remark);
     }
     if (rc == 0 && result->work == CATALOG_TEST_KEYS)
         rc = settings_end_test(&b, result->error);

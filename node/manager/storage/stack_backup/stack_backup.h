@@ -33,6 +33,8 @@ struct errmsg stack_keys_problem(const struct stack *st);
 
 /* Returns when the stack's last restore began, or 0 if its history has none. */
 wall_ns stack_restored_at(const struct stack *st);
+/* Returns the time of the backup that this restore has used, or 0. */
+wall_ns stack_restored_from(const struct stack *st);
 
 /* Appends a sentence for each mount of the service that the stack's backups leave out. -ENOMEM */
 NODISCARD int stack_backup_omissions(const struct store *s, const struct service_spec *spec,
@@ -69,8 +71,10 @@ struct catalog_result {
     /* The images that a successful backup has left to their registries, or NULL. They are stored as
      * `saving.obstacle` until the next backup begins. */
     const char *left_out;
-    const char *remark; /* about the catalog's repository, or NULL */
-    wall_ns rival_at;   /* as in the stack's record */
+    const char *remark;  /* about the catalog's repository, or NULL */
+    wall_ns rival_at;    /* as in the stack's record */
+    const char *missing; /* the same, or NULL */
+    bool is_missing_new;
 };
 /* Records the result of a catalog job in the stack. Does nothing if the stack no longer waits for
  * that job. */

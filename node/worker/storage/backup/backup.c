@@ -143,8 +143,8 @@ static int list(struct copy *c, const struct restic *r)
         if (rc < 0)
             break;
         s->time = h.list.items[i].time;
-        s->is_local = strcmp(snapshot_tag(&h.list.items[i], TAG_LOCAL),
-                             c->report.command.backup->cluster_id.text) == 0;
+        s->is_local = snapshot_is_local(&h.list.items[i], &c->report.command.backup->cluster_id,
+                                        &c->copier->cfg.node_id);
     }
     if (rc == 0)
         rc = background_job_call(&c->job, swap_listing, &newest.snapshots);
@@ -288,7 +288,8 @@ static int add_snapshot(struct copy *c, const struct restic *r, const char *line
     if (backup_is_part(command))
         buf_putf(&tags, "," TAG_BACKUP "%s", command->part.of.text);
     if (!str_is_empty(command->part.source))
-        buf_putf(&tags, "," TAG_LOCAL "%s", command->cluster_id.text);
+        buf_putf(&tags, "," TAG_LOCAL "%s," TAG_NODE "%s", command->cluster_id.text,
+                 c->copier->cfg.node_id.text);
     if (lineage[0] != '\0')
         buf_putf(&tags, "," TAG_LINEAGE "%s," TAG_SYNCED "%" PRId64 "," TAG_CAPTURED "%" PRId64,
                  lineage, c->synced_at, c->captured_at);

@@ -30,6 +30,13 @@ bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster)
     return strcmp(str_or(snapshot_tag(s, TAG_CLUSTER), uncounted), cluster->text) == 0;
 }
 
+bool snapshot_is_local(const struct snapshot_record *s, const struct id *cluster,
+                       const struct id *node)
+{
+    return strcmp(snapshot_tag(s, TAG_LOCAL), cluster->text) == 0 &&
+           strcmp(str_or(snapshot_tag(s, TAG_NODE), node->text), node->text) == 0;
+}
+
 const struct snapshot_record *history_parent(const struct backup_history *h,
                                              const struct id *cluster, const char *lineage)
 {

@@ -17,6 +17,7 @@
 /* Used instead of TAG_CLUSTER on a snapshot that belongs to a backup of a whole stack. */
 #define TAG_PART   "part-"
 #define TAG_LOCAL  "local-" /* followed by the cluster's ID: the volume had no claim */
+#define TAG_NODE   "node-"  /* beside TAG_LOCAL: the ID of the node that had that volume */
 #define TAG_STACK  "stack-"
 #define TAG_BACKUP "backup-" /* followed by the ID of a stack's backup */
 #define TAG_SET    "set-"
@@ -66,6 +67,10 @@ static inline const char *snapshot_tag(const struct snapshot_record *s, const ch
 }
 
 bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster);
+
+/* Whether that node of the cluster has saved it, from a volume without a claim. */
+bool snapshot_is_local(const struct snapshot_record *s, const struct id *cluster,
+                       const struct id *node);
 
 /* Borrows the snapshot from which a backup may take unchanged files: the cluster's newest, if it has
  * this lineage. NULL: none. */

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/daemon/catalog/entries.h"
+#include "node/daemon/catalog/missing.h"
 #include "tests/support/unit.h"
 
 #define SECONDS "000000000"
@@ -153,7 +154,7 @@ TEST(test_the_last_backup_of_a_copy_stays_while_the_new_one_lacks_it)
     add(&h, "c", "stack-s", entries_copy_tag(&further).text);
     for (size_t i = 0; i < h.list.count; i++)
         h.list.items[i].is_expired = true;
-    assert_int_equal(entries_spare_last_copies(&h, &(struct saved_volume_list){ &heir, 1 }), 0);
+    assert_int_equal(missing_spare(&h, &(struct stack_manifest){ .volumes = { &heir, 1 } }), 0);
     for (size_t i = 0; i < h.list.count; i++)
         assert_int_equal(h.list.items[i].is_expired, i != 1);
     fields_deinit(&backup_history_type, &h);

@@ -189,9 +189,21 @@ static int tear_down(UNUSED void **state)
     return 0;
 }
 
+TEST(test_a_snapshot_without_a_claim_is_local_only_to_its_node)
+{
+    const struct id node = { "n" };
+
+    assert_true(snapshot_is_local(ADD(a, "1", "local-c", "node-n"), &cluster, &node));
+    assert_false(snapshot_is_local(ADD(a, "2", "local-c", "node-m"), &cluster, &node));
+    assert_false(snapshot_is_local(ADD(a, "3", "local-d", "node-n"), &cluster, &node));
+    assert_true(snapshot_is_local(ADD(a, "4", "local-c"), &cluster, &node));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_snapshot_without_a_claim_is_local_only_to_its_node,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_only_the_clusters_newest_snapshot_of_the_same_lineage_is_a_parent, set_up,
             tear_down),

@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# A task that is replaced or moves leaves its volumes without a claim behind. The next backup says so, the last one with
+# the data stays, and a restore names it.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_backup.sh
+. ../lib_volume.sh
+need jq restic rsync
+cluster_up 2
+cluster_join 1
+make_small_image
+cd "$WORK"
+expect_exit 0 shoal 1 image import image.tar base:1
+mkdir repository db
+printf '%s\n' 'FROM base:1' 'VOLUME /declared' >db/Dockerfile
+echo word >password
+cat >shop.yaml <<END
+x-shoal: {backup: {repository: $WORK/repository, password-secret: password, keep-last: 1}}
+services:
+  db:
+    {build: db, command: [sleep, 1d], stop_signal: KILL, volumes: [/unnamed],
+     deploy: {placement: {constraints: [node.hostname == h2]}, update_config: {monitor: 100ms}}}
+secrets: {password: {file: password}}
+END
+back_up() { # sets AT
+    expect_exit 0 shoal 1 stack backup shop
+    AT=$(api 1 GET /stacks/shop | jq -r '.Backups.GoodAt[:19] + "Z"')
+}
+# All have one size, because the retention spares a volume that shrinks anyway.
+fill() { expect_exit 0 shoal 1 exec shop_db.1 sh -c "echo $1 >/declared/rows; echo $1 >/unnamed/rows"; }
+expect_exit 0 shoal 1 stack deploy -c shop.yaml shop
+fill one
+back_up
+first=$AT
+
+say "-- another task on the same node"
+expect_exit 0 shoal 1 service update --force shop_db
+fill two
+back_up
+second=$AT
+expect_match "/unnamed of service shop_db on node h2 was replaced.*--at $first"
+expect_match_within 30 "was replaced.*--at $first" shoal 1 doctor
+
+say "-- another node"
+expect_exit 0 shoal 1 service update --constraint-rm 'node.hostname == h2' --constraint-add 'node.hostname == h1' shop_db
+fill new
+back_up
+expect_match "/declared of service shop_db on node h2 was replaced.*--at $second"
+back_up
+expect_success "/unnamed .*--at $first" shoal 1 stack backups shop
+expect_success "/unnamed .*--at $second" shoal 1 stack restore --as newest shop
+expect_exit 0 shoal 1 stack restore --as old --at "$first" shop
+expect_prints $'one\none' shoal 1 exec old_db.1 cat /declared/rows /unnamed/rows
+
+say "-- a task that is not healthy yet"
+expect_exit 0 shoal 1 service update -d --health-cmd 'cat /ready' --health-start-period 1h shop_db
+expect_match_within 60 '[Ss]tarting' shoal 1 service ps shop_db
+expect_within 60 shoal 1 exec shop_db.1 sh -c '[ ! -e /unnamed/rows ] && echo ill >/unnamed/rows'
+back_up
+expect_prints ill restic --no-cache -r repository/shop_db-unnamed_volume -p password dump latest /data/rows
+say "no backup buries a volume in silence"

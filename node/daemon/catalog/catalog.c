@@ -62,6 +62,7 @@ static int job_start(struct catalog *c, struct catalog_job *j, const struct stor
     int rc;
 
     j->catalog = c;
+    j->node = *member_node_id(c->cfg.member);
     j->cluster = store_the_cluster(s)->id;
     j->memory_dir = path_of("%s/" TEMPORARY_DIR "/%s", c->cfg.run_dir, j->id.text);
     j->disk_dir = path_of("%s/" TEMPORARY_DIR "/%s", c->cfg.state_dir, j->id.text);

@@ -80,6 +80,7 @@ int job_open_repository(struct catalog_job *j, const char *name, struct restic *
     const int rc = restic_open(out, &j->bg, &place, name, j->disk_dir.text,
                                bytes_slice(&r->password), bytes_slice(&r->credentials));
 
+    out->node = j->node;
     out->since = 0; /* it completes a backup, so it goes before the uploads of other stacks */
     return rc;
 }

@@ -22,7 +22,7 @@ struct catalog_job {
     struct catalog *catalog;
     struct background_job bg;
     int (*run)(struct catalog_job *j);
-    struct id id, cluster;
+    struct id id, cluster, node;
     /* `memory_dir` is for files with secrets, `disk_dir` for large files. */
     struct path memory_dir, disk_dir;
     struct catalog_request request;

@@ -12,6 +12,7 @@ mkdir "$WORK/bin" "$WORK/repository"
 # A machine without power removes no lock afterwards.
 cat >"$WORK/bin/restic" <<END
 #!/bin/sh
+hostname() { command hostname | sed 's/^[^-]*-//'; } # without the node's ID
 case " \$* " in
 *" unlock "*) [ ! -e "$WORK/dark.\$(hostname)" ] || exit 0 ;;
 *" prune "*) if [ -e "$WORK/cut" ]; then

@@ -472,6 +472,7 @@ static int open_repository(struct copy *c, const char *name, const struct keys *
                                bytes_slice(&keys->password.spec.data),
                                bytes_slice(&keys->credentials.spec.data));
 
+    out->node = c->copier->cfg.node_id;
     out->on_complaint = set_complaint;
     return rc;
 }

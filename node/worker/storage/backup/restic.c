@@ -4,7 +4,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <jansson.h>
+#include <limits.h>
+#include <sched.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -40,6 +43,9 @@
 #define LOCK_IS_DEAD_NS  timer_scaled(2 * LOCK_RENEWAL_NS + 60 * NS_PER_S)
 #define LOCK_CHECK_NS    timer_scaled(15 * NS_PER_S)
 #define LOCK_WAIT_NS_MAX (3600 * NS_PER_S)
+
+#define NAME_ID_LEN   8
+#define NAME_REST_MAX (HOST_NAME_MAX - NAME_ID_LEN - 1)
 
 /* ssh refuses a key that others may read, or whose last line is not ended. */
 static int memory_file(const char *prefix, struct slice bytes)
@@ -274,6 +280,32 @@ static int split_tags(const char *const *args, struct str_list *out)
     return rc;
 }
 
+/* restic takes a lock for dead if it has this host name, and no process here has its ID. Machines may
+ * share a name, so restic gets one that begins with the node's ID. The domain stays, because resolvers
+ * search it.
+ *
+ * Moves this thread into a namespace with that name, and returns the descriptor of its former one.
+ * Without the privilege for that it returns -1, and restic has the machine's name. */
+static int take_own_name(const struct id *node)
+{
+    char machine[HOST_NAME_MAX + 1] = "", name[2 * HOST_NAME_MAX];
+    const int former = open("/proc/thread-self/ns/uts", O_RDONLY | O_CLOEXEC);
+    const char *domain;
+    size_t domain_len;
+
+    if (former < 0 || gethostname(machine, sizeof(machine)) < 0 || unshare(CLONE_NEWUTS) < 0) {
+        fd_close(former);
+        return -1;
+    }
+    domain = machine + strcspn(machine, ".");
+    domain_len = MIN(strlen(domain), (size_t)NAME_REST_MAX);
+    (void)snprintf(name, sizeof(name), "%.*s-%.*s%.*s", NAME_ID_LEN, node->text,
+                   (int)MIN((size_t)(domain - machine), NAME_REST_MAX - domain_len), machine,
+                   (int)domain_len, domain);
+    IGNORE(sethostname(name, strlen(name)));
+    return former;
+}
+
 /* Starts restic through setpriv, which signals restic when the daemon dies. The signal is
  * normally SIGINT, at which restic removes its lock. A restore gets SIGKILL: it has no lock, and
  * may be suspended by make_room(). */
@@ -291,7 +323,7 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
                                    password.text };
     struct process_fds fds[] = { { 2, errors_fd }, { 1, output_fd } };
     struct str_list words = { 0 };
-    int rc = split_tags(args, &words);
+    int rc = split_tags(args, &words), former;
     size_t n = 10;
 
     if (r->kind == REPOSITORY_S3) {
@@ -308,8 +340,12 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
         rc = -E2BIG;
     for (size_t i = 0; rc == 0 && i < words.count; i++)
         argv[n++] = words.items[i];
+    former = id_is_none(&r->node) ? -1 : take_own_name(&r->node);
     if (rc == 0)
         rc = process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
+    if (former >= 0)
+        IGNORE(setns(former, CLONE_NEWUTS)); /* or the namespace ends with the job's thread */
+    fd_close(former);
     str_list_clear(&words);
     return rc;
 }

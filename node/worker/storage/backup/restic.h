@@ -22,6 +22,7 @@ struct restic {
     struct slice server;
     struct slice host; /* as the queue counts its connections */
     mono_ns since;     /* the queue prefers the older job */
+    struct id node;    /* that runs it; the caller sets it, for the name in restic's locks */
     int password_fd, credentials_fd, host_key_fd;
     int authorities_fd; /* the certificates in the credentials for S3, or -1 */
     /* Before 0.16, restic got a password in UTF-16 with one more byte, and so read another one.

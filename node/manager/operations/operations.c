@@ -137,6 +137,7 @@ static int describe_protecting(const struct stack *st, const struct stack_volume
 {
     const struct stack_volume *pending = stack_volumes_find(all, VOLUME_PENDING);
     const struct copy_pace *pace = NULL;
+    bool waits;
     uint64_t done = 0;
 
     for (size_t i = 0; i < all->count; i++) {
@@ -152,10 +153,15 @@ static int describe_protecting(const struct stack *st, const struct stack_volume
             update_later(st->deploy.protection_progressed_at, st->deploy.settings.timeout);
     if (operation_count(op, "protecting", done, all->count, "volumes") < 0)
         return -ENOMEM;
+    waits = pending != NULL &&
+            (copying_is_queued(pending->volume, now) || copying_is_deferred(pending->volume, now));
     return pending == NULL ? operation_say(op, op->state, "%s", "")
                            : operation_say(op, op->state, "waiting for volume %s (%s)%s%s",
                                            pending->volume->name, pending->text.text,
-                                           pace == NULL ? "" : ": ", pace_text(pace).text);
+                                           waits          ? ": " COPY_WAITS
+                                           : pace == NULL ? ""
+                                                          : ": ",
+                                           pace_text(pace).text);
 }
 
 /* The finding about a standby copy has the standby node as its subject. */

@@ -78,11 +78,14 @@ FIELDS_STRUCT(copy_progress, COPY_PROGRESS_FIELDS);
 FIELDS_STRUCT(copy_pace, COPY_PACE_FIELDS);
 
 /* The last long copy of a volume that was seen to advance. */
-#define VOLUME_COPYING_FIELDS(X, S)                    \
-    X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL)          \
-    X(S, 2, ENUM, copy_action, action, NULL, OPTIONAL) \
-    X(S, 3, TIME, ANY, advanced_at, NULL, OPTIONAL)    \
-    X(S, 4, STRUCT, copy_pace, pace, NULL, OPTIONAL)
+#define VOLUME_COPYING_FIELDS(X, S)                                                             \
+    X(S, 1, ID, ANY, copy_id, NULL, OPTIONAL)                                                   \
+    X(S, 2, ENUM, copy_action, action, NULL, OPTIONAL)                                          \
+    X(S, 3, TIME, ANY, advanced_at, NULL, OPTIONAL)                                             \
+    X(S, 4, STRUCT, copy_pace, pace, NULL, OPTIONAL)                                            \
+    X(S, 5, BOOL, ANY, is_queued, NULL, OPTIONAL) /* on its node, at `advanced_at` */           \
+    /* When the fill of a mirror was last seen to wait for other fills; 0 once it may begin. */ \
+    X(S, 6, TIME, ANY, deferred_at, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_copying, VOLUME_COPYING_FIELDS);
 
 #define VOLUME_MOVE_FIELDS(X, S)                                                           \

@@ -15,6 +15,17 @@ const struct copy_pace *copying_pace(const struct volume *v, wall_ns now)
                : NULL;
 }
 
+bool copying_is_queued(const struct volume *v, wall_ns now)
+{
+    return v->copying.is_queued && now - OUTDATED_NS < v->copying.advanced_at;
+}
+
+bool copying_is_deferred(const struct volume *v, wall_ns now)
+{
+    return v->copying.deferred_at != 0 &&
+           now - FILL_CHECK_NS - OUTDATED_NS < v->copying.deferred_at;
+}
+
 void copying_reported(struct plan *p, const struct id *volume, const struct copy_report *r)
 {
     const struct volume *seen = plan_get_volume(p, volume);
@@ -25,13 +36,15 @@ void copying_reported(struct plan *p, const struct id *volume, const struct copy
     /* Of the work that a node queues, only a first copy has a time limit. */
     const bool awaits_turn = r->is_queued && r->command.backup == NULL &&
                              p->now.wall - QUEUED_NS >= seen->copying.advanced_at;
-    struct volume *v = is_news || awaits_turn ? plan_edit_volume(p, volume) : NULL;
+    const bool has_got_turn = is_recorded && seen->copying.is_queued && !r->is_queued;
+    struct volume *v = is_news || awaits_turn || has_got_turn ? plan_edit_volume(p, volume) : NULL;
 
     if (v == NULL)
         return;
     v->copying.copy_id = r->command.copy_id;
     v->copying.action = r->command.action;
     v->copying.pace = r->pace;
+    v->copying.is_queued = r->is_queued && r->command.backup == NULL;
     if (r->pace.rate != 0 || awaits_turn)
         v->copying.advanced_at = p->now.wall;
 }

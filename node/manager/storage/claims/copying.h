@@ -15,6 +15,14 @@ void copying_reported(struct plan *p, const struct id *volume, const struct copy
 /* Returns the pace of the copy that advances now, or NULL. `v` may be NULL. */
 const struct copy_pace *copying_pace(const struct volume *v, wall_ns now);
 
+#define FILL_CHECK_NS (30 * (int64_t)NS_PER_S) /* how often a fill that waits is looked at */
+#define COPY_WAITS    "waiting for other backups, restores or copies on its nodes"
+
+/* Whether a first copy waits in its node's queue now. */
+bool copying_is_queued(const struct volume *v, wall_ns now);
+/* Whether the fill of a mirror waits for other fills now. */
+bool copying_is_deferred(const struct volume *v, wall_ns now);
+
 /* Both return "" for NULL. */
 struct errmsg pace_text(const struct copy_pace *pace); /* "120 of 500 MB, 20.0 MB/s, 19s left" */
 struct errmsg pace_rate_text(const struct copy_pace *pace); /* the same without the bytes */

@@ -134,7 +134,14 @@ static int add_pace(const struct operation_view *w, const struct volume *v, stru
 {
     const struct copy_pace *pace = copying_pace(v, w->now);
     const bool has_bytes = op->total > 0;
+    const bool waits = copying_is_queued(v, w->now)
+                           ? is_part_of(v->copying.action, op->kind)
+                           : copying_is_deferred(v, w->now) &&
+                                 (op->kind == OPERATION_MOVE || op->kind == OPERATION_MIRROR);
 
+    if (waits && op->state == OUTCOME_IN_PROGRESS)
+        return operation_say(op, op->state, "%s: " COPY_WAITS,
+                             str_or(op->message, str_or(op->phase, "copying")));
     if (pace == NULL || op->state != OUTCOME_IN_PROGRESS ||
         !is_part_of(v->copying.action, op->kind))
         return 0;

@@ -2,9 +2,8 @@
  * another, so a copy that is stuck leaves no other volume without a mirror. */
 #include "node/manager/storage/replication/fill_turns.h"
 
+#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/replication/mirror.h"
-
-#define CHECK_NS (30 * (int64_t)NS_PER_S)
 
 static bool is_filled(const struct plan *p, const struct mirror_copy *copy,
                       const struct mirror_view *view)
@@ -52,7 +51,7 @@ static bool cannot_wait(const struct volume_mirror *m, const struct id *node)
            (m->set.needs_both && !m->set.is_in_sync) || !mirror_copy_is_made(&m->set.holder);
 }
 
-bool fill_has_turn(struct plan *p, const struct group *g, const struct id *node)
+static bool may_begin(const struct plan *p, const struct group *g, const struct id *node)
 {
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
@@ -60,20 +59,40 @@ bool fill_has_turn(struct plan *p, const struct group *g, const struct id *node)
         if (volume_is_mirrored(v) && cannot_wait(v->mirror, node))
             return true;
     }
-    if (g->count == 0 ||
-        (!is_busy(p, node) && !is_busy(p, &plan_get_volume(p, &g->volumes[0])->node_id)))
+    return g->count == 0 ||
+           (!is_busy(p, node) && !is_busy(p, &plan_get_volume(p, &g->volumes[0])->node_id));
+}
+
+static void record_wait(struct plan *p, const struct group *g, bool waits)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const wall_ns at = plan_get_volume(p, &g->volumes[i])->copying.deferred_at;
+        struct volume *v;
+
+        if ((waits ? p->now.wall - FILL_CHECK_NS >= at : at != 0) &&
+            (v = group_edit(p, g, i)) != NULL)
+            v->copying.deferred_at = waits ? p->now.wall : 0;
+    }
+}
+
+bool fill_has_turn(struct plan *p, const struct group *g, const struct id *node)
+{
+    const bool has_turn = may_begin(p, g, node);
+
+    record_wait(p, g, !has_turn);
+    if (has_turn)
         return true;
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *seen = plan_get_volume(p, &g->volumes[i]);
         struct volume *v;
 
         if (volume_is_mirrored(seen) && id_is_none(&seen->mirror->set.mirror.node_id) &&
-            p->now.wall - CHECK_NS >= seen->copying.advanced_at &&
+            p->now.wall - FILL_CHECK_NS >= seen->copying.advanced_at &&
             (v = group_edit(p, g, i)) != NULL) {
             v->copying.pace = (struct copy_pace){ 0 };
             v->copying.advanced_at = p->now.wall;
         }
     }
-    plan_wake_at(p, p->now.wall + CHECK_NS);
+    plan_wake_at(p, p->now.wall + FILL_CHECK_NS);
     return false;
 }

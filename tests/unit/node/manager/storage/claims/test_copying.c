@@ -135,9 +135,33 @@ TEST(test_a_first_copy_that_waits_for_its_turn_does_not_stand_still)
     world_deinit(&l.w);
 }
 
+static void tell_wait(void *is_queued, const struct id *node, const struct copy_command *command)
+{
+    struct copy_report r = { .command = *command, .is_queued = *(bool *)is_queued };
+
+    if (command->action == COPY_SEND_LAST)
+        assert_int_equal(
+            control_reported(l.w.control, node, &(struct report){ .copies = { &r, 1 } }, l.w.now),
+            0);
+}
+
+TEST(test_a_move_says_that_it_waits_until_it_has_its_turn)
+{
+    begin_last_pass();
+    for (int i = 0; i < 2; i++) {
+        bool is_queued = i == 0;
+
+        volume_each_command(claim_of(&l.w, "b"), tell_wait, &is_queued);
+        (void)world_settle(&l.w);
+        assert_int_equal(move_says("waiting for other backups"), is_queued);
+    }
+    world_deinit(&l.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_move_says_that_it_waits_until_it_has_its_turn),
         cmocka_unit_test(test_a_pace_tells_only_what_is_known),
         cmocka_unit_test(test_the_last_pass_of_a_move_ends_only_when_it_stands_still),
         cmocka_unit_test(test_an_operation_shows_the_pace_until_its_node_falls_silent),

@@ -80,6 +80,7 @@ static const struct {
     { " cannot be reached: ", "its repository cannot be reached" },
     { "dial tcp", "its repository cannot be reached" },
     { "ssh: connect to host", "its repository cannot be reached" },
+    { "another restic has locked", "another restic has locked its repository" },
     { "restic tries again", "restic tries again after an error" },
 };
 

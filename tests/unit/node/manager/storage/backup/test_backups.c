@@ -140,6 +140,8 @@ static void test_the_outline_of_an_error_quotes_nothing_that_a_node_has_written(
         { "node h2: repository sftp://u@h//b/data: ssh: connect to host 192.0.2.1 port 22",
           "node h2: its repository cannot be reached" },
         { "node h2: restic tries again: hunter2", "node h2: restic tries again after an error" },
+        { "node h2: restic tries again: another restic has locked the repository",
+          "node h2: another restic has locked its repository" },
         { "node h2: the backup is saved, but old backups were not removed: hunter2",
           "node h2: the backup is saved, but old ones were not removed" },
         { "node h2: repository sftp://u@h//b/data: Fatal: hunter2",

@@ -8,21 +8,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "mirror/control.h"
 #include "mirror/ext4.h"
-#include "mirror/gauges.h"
 #include "mirror/image.h"
 #include "mirror/point_files.h"
 #include "mirror/protocol/space.h"
@@ -31,6 +26,7 @@
 #include "node/worker/storage/data_dir.h"
 #include "node/worker/storage/queue.h"
 #include "node/worker/storage/replication/image_size.h"
+#include "node/worker/storage/replication/image_transfer.h"
 #include "node/worker/storage/replication/mirror.h"
 #include "node/worker/storage/reserve.h"
 #include "node/worker/storage/staging.h"
@@ -39,10 +35,7 @@
 #include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 
-#define NAME_WAIT_MS   10000
-#define BUSY_WAIT_MS   10000
-#define BUSY_POLL_MS   20
-#define COUNT_EVERY_MS 100
+#define NAME_WAIT_MS 10000
 
 /* Unlike mirror_image_open(), it also works while a process has the copy. */
 static int peek(const char *dir, struct mirror_image *out)
@@ -80,19 +73,6 @@ bool mirror_describe(const char *dir, struct disk_copy *out)
 
 /* --- Copying between a directory and the image, which no process serves meanwhile */
 
-struct transfer {
-    struct copy *copy;
-    /* Copies the files while the image is mounted. `inner` is the volume's directory in that mount. */
-    int (*run)(struct copy *c, const char *inner);
-    bool is_read_only;
-    int result;
-    uv_mutex_t lock;     /* of `thin_root` */
-    int thin_root;       /* the mount of a thin image while it is written, or -1 */
-    uint64_t files_len;  /* of the files in the image, if `run` has lacked space */
-    atomic_int counters; /* those of the image's device while it is written, or -1; see gauges.h */
-    int ended;           /* an eventfd */
-};
-
 static struct path plain_dir(const struct copy *c)
 {
     return copy_data_dir(c, c->report.command.volume);
@@ -125,7 +105,7 @@ static int check_fits(struct copy *c, const char *inner)
     return rc;
 }
 
-static int copy_all_in(struct copy *c, const char *inner)
+static int copy_all_in(struct copy *c, const char *inner, UNUSED void *arg)
 {
     int rc = check_fits(c, inner);
 
@@ -135,7 +115,7 @@ static int copy_all_in(struct copy *c, const char *inner)
     return rc == -ENOSPC ? refuse_as_too_small(c, inner, "") : rc;
 }
 
-static int precopy_in(struct copy *c, const char *inner)
+static int precopy_in(struct copy *c, const char *inner, UNUSED void *arg)
 {
     int rc = check_fits(c, inner);
 
@@ -150,13 +130,18 @@ static int precopy_in(struct copy *c, const char *inner)
     return rc;
 }
 
-static int copy_all_out(struct copy *c, const char *inner)
+static int copy_rest_in(struct copy *c, const char *inner, UNUSED void *arg)
+{
+    return send_last_into(c, inner);
+}
+
+static int copy_all_out(struct copy *c, const char *inner, void *out_len)
 {
     const struct disk_limit *min_free = &c->copier->cfg.min_free;
     const struct path to = path_of("%s/data", c->dir.text);
     int rc = dir_make(to.text, 0755);
 
-    c->job.bytes_total = changes_size(inner, &c->job.is_cancelled).bytes;
+    c->job.bytes_total = *(uint64_t *)out_len = changes_size(inner, &c->job.is_cancelled).bytes;
     if (rc == 0 && !reserve_has_room(to.text, c->job.bytes_total, min_free))
         return errmsg_set(
             &c->job.errmsg, -ENOSPC,
@@ -164,136 +149,9 @@ static int copy_all_out(struct copy *c, const char *inner)
     return rc < 0 ? rc : rsync_clone(&c->job, inner, to.text, min_free);
 }
 
-/* Unmounts `dir`, retrying on EBUSY. If another thread forks, the child inherits our open
- * descriptors. They keep the mount busy until the child calls exec. */
-static int unmount_when_free(const char *dir)
+static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner, void *arg))
 {
-    for (int waited = 0; umount(dir) < 0; waited += BUSY_POLL_MS) {
-        if (errno != EBUSY || waited >= BUSY_WAIT_MS)
-            return -errno;
-        uv_sleep(BUSY_POLL_MS);
-    }
-    return 0;
-}
-
-/* A thin image has no space of its own, and other copies and programs use the disk meanwhile. So this is repeated
- * during the transfer, from a thread whose namespace lacks the mount. Returns whether it has found a thin mount. */
-static bool limit_to_disk(struct transfer *t)
-{
-    const struct path dir = mirror_dir(t->copy);
-    bool is_found = false;
-
-    uv_mutex_lock(&t->lock);
-    if (t->thin_root >= 0) {
-        const struct path target = path_of("/proc/self/fd/%d", t->thin_root);
-        const struct ext4_state fs = ext4_examine(target.text);
-        const uint64_t held = thin_files_measure(dir.text).held;
-        const uint64_t room = reserve_room(dir.text, &t->copy->copier->cfg.min_free);
-
-        (void)ext4_limit_free_space(target.text, &fs,
-                                    space_conversion_allowance(room, fs.used, held));
-        is_found = fs.is_mounted;
-    }
-    uv_mutex_unlock(&t->lock);
-    return is_found;
-}
-
-static void set_thin_root(struct transfer *t, int root)
-{
-    uv_mutex_lock(&t->lock);
-    fd_close(t->thin_root);
-    t->thin_root = root;
-    uv_mutex_unlock(&t->lock);
-}
-
-/* The thread ends in another mount namespace. */
-static void run_transfer(void *arg)
-{
-    struct transfer *t = arg;
-    struct errmsg *why = &t->copy->job.errmsg;
-    const struct path dir = mirror_dir(t->copy), inner = path_of("%s/" EXT4_DATA_DIR, dir.text);
-    const bool is_thin = !t->is_read_only && thin_files_exist(dir.text);
-    int file =
-        open(path_of("%s/image", dir.text).text, (t->is_read_only ? O_RDONLY : O_RDWR) | O_CLOEXEC);
-    struct path name;
-    int device = file < 0 ? errmsg_system(why, -errno, "%s/image", dir.text)
-                          : ext4_open_device(file, &name, why);
-    int rc;
-
-    t->result = device < 0 ? device
-                           : (t->is_read_only ? ext4_mount_read_only : ext4_mount)(name.text,
-                                                                                   dir.text, why);
-    if (t->result == 0) {
-        struct gauges gauges = GAUGES_NONE;
-
-        if (!t->is_read_only)
-            gauges_follow(&gauges, dir.text);
-        if (is_thin)
-            set_thin_root(t, open(dir.text, O_PATH | O_CLOEXEC));
-        t->counters = gauges.counters;
-        t->result = is_thin && !limit_to_disk(t)
-                        ? errmsg_set(why, -EIO, "cannot limit its image to the disk's free space")
-                        : t->run(t->copy, inner.text);
-        set_thin_root(t, -1);
-        if (t->result == -ENOSPC && t->is_read_only)
-            t->files_len = t->copy->job.bytes_total;
-        if (t->result == 0)
-            t->result = file_system_sync(dir.text);
-        /* `inner` may have been bind-mounted, to confine rsync to that directory. If it was not,
-         * this unmount fails harmlessly. */
-        (void)unmount_when_free(inner.text);
-        rc = unmount_when_free(dir.text);
-        if (rc < 0 && t->result == 0)
-            t->result = errmsg_system(why, rc, "cannot unmount its image");
-    }
-    fd_close(device);
-    fd_close(file);
-    (void)eventfd_write(t->ended, 1);
-}
-
-/* Returns when the transfer has ended. The device may have served another image before. */
-static void follow_transfer(struct transfer *t)
-{
-    uint64_t first = UINT64_MAX;
-
-    while (poll(&(struct pollfd){ t->ended, POLLIN, 0 }, 1, COUNT_EVERY_MS) <= 0) {
-        const uint64_t written =
-            gauges_of_device(&(struct gauges){ .counters = t->counters }).written;
-
-        (void)limit_to_disk(t);
-        if (written == 0)
-            continue;
-        first = MIN(first, written);
-        t->copy->image_written = written - first + 1;
-    }
-}
-
-static int await_transfer(struct transfer *t)
-{
-    struct copy *c = t->copy;
-    uv_thread_t thread;
-    int rc;
-
-    t->counters = t->thin_root = -1;
-    if ((t->ended = eventfd(0, EFD_CLOEXEC)) < 0)
-        return -errno;
-    CHECK(uv_mutex_init(&t->lock) == 0);
-    rc = uv_thread_create(&thread, run_transfer, t);
-    if (rc == 0) {
-        follow_transfer(t);
-        CHECK(uv_thread_join(&thread) == 0);
-        rc = t->result;
-    }
-    c->job.bytes_done = c->job.bytes_total = c->image_written = 0;
-    fd_close(t->counters);
-    uv_mutex_destroy(&t->lock);
-    close(t->ended);
-    return rc;
-}
-
-static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner))
-{
-    return await_transfer(&(struct transfer){ .copy = c, .run = run });
+    return image_transfer(c, &(struct image_work){ .run = run });
 }
 
 /* --- The name */
@@ -409,7 +267,7 @@ static int fill_rest(void *job)
 {
     int rc = mark_name(copy_of(job));
 
-    return rc < 0 ? rc : transfer(copy_of(job), send_last_into);
+    return rc < 0 ? rc : transfer(copy_of(job), copy_rest_in);
 }
 
 /* Checks that this node can mount a mirrored volume. A mirror's node must be able to as well, or
@@ -580,9 +438,10 @@ static bool fits_in_place_of_points(const struct copy *c, uint64_t files_len)
  * case the copy fails or is cancelled. */
 static int copy_out(struct copy *c, const char *data)
 {
-    struct transfer t = { .copy = c, .run = copy_all_out, .is_read_only = true };
+    uint64_t files_len = 0;
+    struct image_work work = { .run = copy_all_out, .arg = &files_len, .is_read_only = true };
     const struct path dir = mirror_dir(c);
-    int rc = await_transfer(&t);
+    int rc = image_transfer(c, &work);
     const bool must_replay_journal = rc == -EROFS;
 
     if (rc == 0 || c->job.is_cancelled)
@@ -590,13 +449,14 @@ static int copy_out(struct copy *c, const char *data)
     if (!must_replay_journal && rc != -ENOSPC)
         return rc;
     tree_remove_leftover(data);
-    if (!must_replay_journal && !fits_in_place_of_points(c, t.files_len))
+    if (!must_replay_journal && !fits_in_place_of_points(c, files_len))
         return rc;
     c->job.errmsg.text[0] = '\0';
     rc = mark_all(dir.text);
     if (rc == 0)
         rc = point_files_remove(dir.text);
-    return rc < 0 ? rc : transfer(c, copy_all_out);
+    work.is_read_only = false;
+    return rc < 0 ? rc : image_transfer(c, &work);
 }
 
 static int stage_files(struct copy *c, const char *volume)

@@ -119,6 +119,7 @@ static const struct {
     [CAPABILITY_STACK_BACKUPS] = { .name = "stack-backups" },
     [CAPABILITY_SPARES] = { .name = "mirror-spares" },
     [CAPABILITY_THIN] = { .name = "thin-images" },
+    [CAPABILITY_DIRECT_FILL] = { .name = "direct-fill" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

@@ -87,8 +87,9 @@ enum capability {
     CAPABILITY_STACK_BACKUPS,
 
     /* Since 0.16.0 */
-    CAPABILITY_SPARES, /* it replaces a mirror by way of a spare: mirror/state/set.h */
-    CAPABILITY_THIN,   /* thin images: `reserved` in mirror/state/set.h */
+    CAPABILITY_SPARES,      /* it replaces a mirror by way of a spare: mirror/state/set.h */
+    CAPABILITY_THIN,        /* thin images: `reserved` in mirror/state/set.h */
+    CAPABILITY_DIRECT_FILL, /* it restores into a new image: struct fetched_image */
 
     CAPABILITY_COUNT
 };

@@ -5,6 +5,7 @@
 #ifndef NODE_SHARED_OBJECT_VOLUME_BACKUP_H
 #define NODE_SHARED_OBJECT_VOLUME_BACKUP_H
 
+#include "mirror/state/set.h"
 #include "node/shared/object/task_spec.h"
 
 #define BACKUP_SNAPSHOTS_MAX 256 /* the newest are listed */
@@ -94,6 +95,14 @@ FIELDS_ENUM(barrier, BARRIER_LIST);
     X(S, 5, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
 
+/* The image of the mirrored volume that a stack's restore writes the files into. It has the ID of the job. A node that
+ * cannot make or fill it fetches plain files. */
+#define FETCHED_IMAGE_FIELDS(X, S)                                                     \
+    X(S, 1, U64, RANGE(0, MIRROR_SIZE_MAX), size, NULL, OPTIONAL) /* 0: plain files */ \
+    X(S, 2, BOOL, ANY, is_thin, NULL, OPTIONAL)                                        \
+    X(S, 3, BOOL, ANY, is_by_service, NULL, OPTIONAL) /* a label of a service asks for it */
+FIELDS_STRUCT(fetched_image, FETCHED_IMAGE_FIELDS);
+
 /* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. A node before 0.14
  * skips tag 12, and one before 0.16 tag 14. */
 #define BACKUP_COMMAND_FIELDS(X, S)                                                              \
@@ -112,6 +121,7 @@ FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
     /* of a mirrored volume: changes with each rewind, and not with a failover */                \
     X(S, 14, ID, ANY, lineage, NULL, OPTIONAL)                                                   \
     X(S, 15, BOOL, ANY, skips_damaged, NULL, OPTIONAL) /* a fetch takes what can be read */      \
+    X(S, 20, STRUCT, fetched_image, image, NULL, OPTIONAL)                                       \
     /* only their tasks may run the hook; none: any container, as for an admin's own hook */     \
     X(S, 12, LIST_ID, COUNT(HOOK_SERVICES_MAX), hook_services, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
@@ -160,6 +170,7 @@ FIELDS_STRUCT(installation, INSTALLATION_FIELDS);
     X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */     \
     /* Only in a stand-in (volume_is_stand_in()): the volume's name on the node. */        \
     X(S, 18, STR, LEN(253), volume, NULL, OPTIONAL)                                        \
+    X(S, 25, STRUCT, mirror_copy, image, NULL, OPTIONAL) /* that its node has installed */ \
     X(S, 17, ENUM, barrier, reached, NULL, OPTIONAL)                                       \
     X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL)                           \
     X(S, 16, STR, LEN(BACKUP_ERROR_MAX), complaint, "Complaint",                           \

@@ -220,7 +220,8 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     /* After a success: the `remark` of a backup, or what a fetch has `skipped`. */            \
     X(S, 51, STR, LEN(COPY_ERROR_MAX), remark, NULL, OPTIONAL)                                 \
     X(S, 70, STRUCT, copy_pace, pace, NULL, OPTIONAL)                                          \
-    X(S, 75, BOOL, ANY, is_queued, NULL, OPTIONAL) /* behind other work of its node */         \
+    X(S, 75, BOOL, ANY, is_queued, NULL, OPTIONAL)       /* behind other work of its node */   \
+    X(S, 80, STRUCT, mirror_copy, image, NULL, OPTIONAL) /* a fetched one that is installed */ \
     X(S, 41, ENUM, barrier, reached, NULL, OPTIONAL)                                           \
     X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)

@@ -32,6 +32,7 @@
 #include "node/worker/storage/btrfs.h"
 #include "node/worker/storage/copier_impl.h"
 #include "node/worker/storage/data_dir.h"
+#include "node/worker/storage/replication/fetched_image.h"
 #include "node/worker/storage/replication/mirror.h"
 #include "node/worker/storage/reserve.h"
 #include "node/worker/storage/set.h"
@@ -354,9 +355,11 @@ static void begin_command(struct copy *c)
 
 static int run_sweep(struct background_job *bg)
 {
-    int rc = mirror_is_removed(copy_of(bg)) ? mirror_extract_removed(copy_of(bg))
-                                            : mirror_extract(copy_of(bg), /*is_orphan=*/true);
+    int rc = fetched_image_discard(copy_of(bg));
 
+    if (rc == 0)
+        rc = mirror_is_removed(copy_of(bg)) ? mirror_extract_removed(copy_of(bg))
+                                            : mirror_extract(copy_of(bg), /*is_orphan=*/true);
     if (rc == 0)
         rc = trial_clear(copy_of(bg));
     if (rc == 0)

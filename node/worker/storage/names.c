@@ -13,6 +13,7 @@
 #include "node/worker/storage/copier_impl.h"
 #include "node/worker/storage/data_dir.h"
 #include "node/worker/storage/freeze.h"
+#include "node/worker/storage/replication/fetched_image.h"
 #include "node/worker/storage/replication/mirror.h"
 #include "node/worker/storage/staging.h"
 #include "runtime/volume/incomplete.h"
@@ -480,10 +481,12 @@ int run_install(struct background_job *bg)
 
     if (rc == 0 && adopts)
         rc = check_source_fits(bg);
-    if (rc == 0)
+    if (rc == 0 && !fetched_image_is_wanted(c))
         rc = adopts ? stage_source(bg) : mirror_extract(copy_of(bg), /*is_orphan=*/false);
     if (rc == 0)
         rc = try_install(bg, &has_volume);
+    if (rc == 0 && fetched_image_is_wanted(c))
+        rc = fetched_image_install(copy_of(bg));
     if (rc < 0 && c->report.command.mirror != NULL &&
         staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) == 1)
         return -EINPROGRESS; /* its image may be gone */

@@ -77,3 +77,24 @@ forget_calls
 expect_within 60 shoal 1 volume rm data
 expect_saved '.mirrors/*' removed
 expect_saved '.copies/*' removed
+
+say "-- a restored image is whole on disk before it is reported, and no longer the job's before it serves"
+expect_exit 0 shoal 1 image import image.tar base:latest
+echo word >password
+cat >shop.yaml <<END
+x-shoal: {survive: true, backup: {repository: $WORK/repository, password-secret: password}}
+services:
+  db: {image: base, stop_signal: KILL, command: [sleep, 1d], volumes: ["data:/data"], deploy: {update_config: {monitor: 100ms}}}
+volumes: {data: {}}
+secrets: {password: {file: password}}
+END
+expect_exit 0 shoal 1 stack deploy -c shop.yaml shop
+expect_exit 0 shoal 1 stack backup shop
+expect_exit 0 shoal 1 stack rm shop
+expect_within 60 shoal 1 volume rm shop_data
+forget_calls
+expect_exit 0 shoal 1 stack restore --repository "$WORK/repository" --password-file password shop
+holder=$(holder_of shop_data 1)
+job=$(basename "$(realpath "$(volumes_of "$holder")/shop_data/mirrored")")
+expect_flush '' "syncfs */.mirrors/$job" "unmount */.mirrors/$job"
+expect_flush "remove */.copies/$job" "flush */$holder/*/.copies"

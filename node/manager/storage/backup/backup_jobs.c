@@ -37,6 +37,7 @@
 #include "base/time/cron.h"
 #include "base/time/timer_scale.h"
 #include "node/manager/plan/invariants.h"
+#include "node/manager/storage/backup/fetched_image.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/protection/protection.h"
@@ -59,7 +60,7 @@
 #define COPY_COMMAND_FIXED_LEN   80
 #define BACKUP_COMMAND_FIXED_LEN 176
 #define SET_LEN                  40
-#define PART_LEN                 56
+#define PART_LEN                 72
 #define LISTED_ID_LEN            32
 
 /* Steps that are never stored. */
@@ -429,6 +430,7 @@ static void hand_over(struct plan *p, struct volume *v)
         volume_add_leftover(p, v, fresh_id(p), v->node_id, COPY_DIVERGE);
     volume_hand_over(p, v, to);
     v->state = VOLUME_BOUND;
+    fetched_image_take_over(p, v, job);
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     v->backup.restored_from = job->taken_at;
@@ -474,6 +476,8 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     /* The report on installing has no time, and must not erase the time of the fetched backup. */
     if (job->step != BACKUP_INSTALLING)
         job->taken_at = r->taken_at;
+    else if (job->command.image.size != 0)
+        job->image = r->image;
     if (job->step == BACKUP_SAVING)
         copy_set_error(p, &v->backup.remark, str_or_empty(r->remark));
     if (str_is_empty(error) && (job->step == BACKUP_FETCHING || job->step == BACKUP_COPYING))

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/storage/backup/fetched_image.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/volumes/impl.h"
@@ -101,8 +102,8 @@ static const struct node *choose_node(const struct plan *p, const struct stack *
 
 /* --- One volume */
 
-static int begin(struct plan *p, const struct stack *st, const struct node *n,
-                 struct saved_volume *part, struct errmsg *why)
+static int begin(struct plan *p, const struct stack *st, const struct stack_content *wanted,
+                 const struct node *n, struct saved_volume *part, struct errmsg *why)
 {
     const struct stack_data *d = &st->deploy.data;
     const wall_ns taken_at = stack_last(st)->data_at;
@@ -129,6 +130,8 @@ static int begin(struct plan *p, const struct stack *st, const struct node *n,
                                       .point.time = taken_at,
                                       .files = part->files,
                                       .size = part->size };
+    if (!part->is_per_node)
+        v->backup.job->command.image = fetched_image_choose(p, wanted, v, n);
     part->job = v->backup.job->id;
     part->node_id = n->id;
     return 0;
@@ -180,5 +183,5 @@ int part_await_fetch(struct plan *p, struct stack *st, const struct stack_conten
                           "the volume must be restored on a node that can run all services that "
                           "mount it, and no such node is available; see `shoal node "
                           "ls`");
-    return begin(p, st, n, part, why);
+    return begin(p, st, wanted, n, part, why);
 }

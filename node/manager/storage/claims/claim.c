@@ -177,7 +177,7 @@ void volume_release(struct plan *p, struct volume *v)
     v->state = VOLUME_UNBOUND;
 }
 
-static uint64_t whole_extents(uint64_t size)
+uint64_t mirror_whole_extents(uint64_t size)
 {
     return (size + MIRROR_EXTENT_LEN - 1) / MIRROR_EXTENT_LEN * MIRROR_EXTENT_LEN;
 }
@@ -213,7 +213,7 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
         return false;
     }
     if (size != 0)
-        m->size = whole_extents(size);
+        m->size = mirror_whole_extents(size);
     str_clear(&m->failure);
     /* The volume has no image yet, so its conversion begins. Normally most files are copied while
      * the tasks still run. A small volume that no task uses skips this precopying, so that the next
@@ -368,8 +368,9 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
     /* A label creates or grows a mirror, and never shrinks it. A size that the nodes have refused
      * is not requested again, or the attempt would repeat endlessly. */
     if (seen != NULL && volume_may_begin(p->store, seen, ACTIVITY_LABELLED_SIZE) &&
-        (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&
-                                  seen->mirror->refused_size != whole_extents(w->mirror_size))) &&
+        (seen->mirror == NULL ||
+         (seen->mirror->size < w->mirror_size &&
+          seen->mirror->refused_size != mirror_whole_extents(w->mirror_size))) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {
         /* Record that a service's label has begun this mirror. Only such a mirror ends when the
          * label is removed. */

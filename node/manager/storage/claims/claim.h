@@ -39,6 +39,9 @@ void volume_release(struct plan *p, struct volume *v);
 /* Whether its holder and all managers have CAPABILITY_ONLINE_MIRRORS. */
 bool volume_changes_online(const struct plan *p, const struct volume *v);
 
+/* Returns the size of an image for which `size` is requested. */
+uint64_t mirror_whole_extents(uint64_t size);
+
 /* Begins to mirror the volume, or changes the size that it is to have; 0 keeps that. False: out of memory. */
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size);
 /* The same for a plain volume with about `files` bytes, whose images are to be thin. */

@@ -166,6 +166,31 @@ static void add_stack_backups(struct wish *w, const struct service *s,
                   fields_equal(&backup_settings_type, &others, &w->settings));
 }
 
+/* The largest size wins. But a size that a user has given always replaces a size that Shoal has
+ * chosen, which also ends the automatic growth. */
+static void add_mirror(struct wanted_volume *chosen, const struct wanted_volume *mount)
+{
+    if (mount->mirror_size > chosen->mirror_size ||
+        (mount->mirror_size != 0 && chosen->is_sized_by_shoal))
+        *chosen = *mount;
+}
+
+struct wanted_volume protection_mirror_wanted_by(struct plan *p,
+                                                 const struct stack_service_list *services,
+                                                 const struct volume *v)
+{
+    struct wanted_volume chosen = { 0 };
+
+    for (size_t i = 0; i < services->count; i++) {
+        const struct service coming = { .spec = *services->items[i].spec }; /* borrows */
+        const struct wanted_volume *mount = mount_in_any_slot(p, &coming, v);
+
+        if (mount != NULL && !mount->is_cache)
+            add_mirror(&chosen, mount);
+    }
+    return chosen;
+}
+
 static void add_service(struct plan *p, struct wish *w, const struct service *s,
                         const struct wanted_volume *mount)
 {
@@ -198,11 +223,7 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
     w->points = points_wish_merge(w->points, points_wish_of(labels));
     if (write_delay != 0 && (w->write_delay == 0 || write_delay < w->write_delay))
         w->write_delay = write_delay;
-    /* The largest size wins. But a size that a user has given always replaces a size that Shoal has
-     * chosen, which also ends the automatic growth. */
-    if (mount->mirror_size > w->mirror.mirror_size ||
-        (mount->mirror_size != 0 && w->mirror.is_sized_by_shoal))
-        w->mirror = *mount;
+    add_mirror(&w->mirror, mount);
 }
 
 static struct wish wish_for(struct plan *p, const struct volume *v)
@@ -373,10 +394,12 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
         follow_mirror_label(p, v, &w->mirror, holder);
 }
 
-/* Returns whether the service label that enabled the mirror has been removed. */
+/* Returns whether the service label that enabled the mirror has been removed. During a restore, its service may be
+ * yet to come. */
 static bool has_lost_mirror_label(const struct volume *v, const struct wish *w)
 {
-    return w->is_mounted && v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label;
+    return w->is_mounted && v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label &&
+           id_is_none(&v->clone.id);
 }
 
 bool protection_chooses_size(struct plan *p, const struct volume *v)

@@ -4,7 +4,9 @@
 #define NODE_MANAGER_STORAGE_PROTECTION_PROTECTION_H
 
 #include "node/manager/plan/plan.h"
+#include "node/manager/storage/claims/wanted.h"
 #include "node/manager/storage/requests.h"
+#include "node/shared/object/stack.h"
 #include "node/shared/object/volume_mirror.h"
 
 /* The error message for a new backup password or credentials that do not work. It is a printf
@@ -40,6 +42,11 @@ bool protection_has_data_in(struct plan *p, const struct service *s, const struc
 
 /* Whether the service's labels would apply to the volume, once any replica has used it. */
 bool protection_may_reach(struct plan *p, const struct service *s, const struct volume *v);
+
+/* Returns the mount whose labels decide the volume's mirror once these services exist, or zeros. */
+struct wanted_volume protection_mirror_wanted_by(struct plan *p,
+                                                 const struct stack_service_list *services,
+                                                 const struct volume *v);
 
 /* Whether Shoal chooses the mirrored volume's size automatically, because no label fixes it. */
 bool protection_chooses_size(struct plan *p, const struct volume *v);

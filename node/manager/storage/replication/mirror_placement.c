@@ -375,9 +375,12 @@ static void place_missing(struct plan *p, struct volume *v)
 {
     const struct group g = group_by_tasks(p, v);
     struct errmsg why;
-    const struct node *n = mirror_choose_node(p, &g, v, &why);
+    const struct node *n;
 
-    if (n != NULL) {
+    /* The volume is filled before its first services exist, and they say where the mirror may be. */
+    if (g.service_count == 0 && v->services.count == 0 && v->protection.mirror == ORIGIN_LABELS)
+        return;
+    if ((n = mirror_choose_node(p, &g, v, &why)) != NULL) {
         mirror_place_group(p, &g, n->id, SPARE_FOR_FITNESS);
         return;
     }

@@ -160,6 +160,8 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
             backup.hook_services.count = 0;
         backup.lineage = m->command->backup->lineage;             /* nodes before 0.16 drop it */
         backup.skips_damaged = m->command->backup->skips_damaged; /* and this */
+        if (m->command->backup->image.size == 0)                  /* and this */
+            backup.image = (struct fetched_image){ 0 };
         as_read.backup = &backup;
     }
     as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */

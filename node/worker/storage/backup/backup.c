@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "base/unconst.h"
@@ -19,6 +20,7 @@
 #include "node/worker/storage/btrfs.h"
 #include "node/worker/storage/copier_impl.h"
 #include "node/worker/storage/data_dir.h"
+#include "node/worker/storage/replication/fetched_image.h"
 #include "node/worker/storage/replication/mirror.h"
 #include "node/worker/storage/set.h"
 #include "node/worker/storage/staging.h"
@@ -31,6 +33,7 @@
 #define SECRET_WAIT_S  300
 #define BOOT_ID_LEN    36
 #define TAGS_LEN_MAX   (128 * KIB) /* of one argument */
+#define IMAGE_FREE_MIN MIB         /* at which a restore into an image turns its zeros into holes */
 
 /* --- On the loop */
 
@@ -434,18 +437,69 @@ static int complete_fetched(struct copy *c, bool is_damaged)
     return rc;
 }
 
+struct download {
+    struct restic restic; /* borrows; its directory gets the snapshot's two entries */
+    const char *id;
+    struct errmsg skipped;
+    int result;
+};
+
+static int download(struct copy *c, struct download *d, const struct disk_limit *min_free)
+{
+    d->result = c->report.command.backup->skips_damaged
+                    ? restic_salvage(&d->restic, d->id, min_free, &d->skipped)
+                    : restic_restore(&d->restic, d->id, min_free);
+    if (d->result == 0 && (d->result = links_restore(d->restic.dir)) < 0)
+        errmsg_system(&c->job.errmsg, d->result, "cannot restore the symbolic links");
+    return d->result;
+}
+
+/* A snapshot and an image have the files in a directory of the same name. */
+static int download_into_mount(struct copy *c, UNUSED const char *inner, void *arg)
+{
+    struct download *d = arg;
+    const struct path labels = path_of("%s/labels", d->restic.dir);
+    int rc = download(c, d, &(struct disk_limit){ .bytes = IMAGE_FREE_MIN, .percent = 100 });
+    struct buf bytes;
+
+    buf_init(&bytes, LABELS_LEN_MAX);
+    if (rc == 0)
+        rc = file_read(AT_FDCWD, labels.text, &bytes);
+    if (rc == 0)
+        rc = file_write(path_of("%s/labels", c->dir.text).text, buf_slice(&bytes), 0600);
+    buf_deinit(&bytes);
+    return rc < 0 ? rc : tree_remove(labels.text);
+}
+
+/* Plain files are the way out if the image is at fault: the data then comes back all the same. */
+static int download_to_disk(struct copy *c, struct download *d)
+{
+    const struct path image_dir = mirror_dir(c);
+    int rc;
+
+    if (c->report.command.backup->image.size != 0) {
+        d->restic.dir = image_dir.text;
+        rc = fetched_image_fill(c, &(struct image_work){ .run = download_into_mount, .arg = d });
+        d->restic.dir = c->dir.text;
+        if (rc == 0 || c->job.is_cancelled || (d->result < 0 && d->result != -ENOSPC))
+            return rc;
+        log_warn("volumes", "volume %s is restored as plain files first: %s",
+                 c->report.command.volume, str_or(c->job.errmsg.text, err_text(rc)));
+        c->job.errmsg.text[0] = d->skipped.text[0] = '\0';
+        if ((rc = fetched_image_discard(c)) < 0)
+            return rc;
+    }
+    return download(c, d, &c->copier->cfg.min_free);
+}
+
 static int fetch_snapshot(struct copy *c, const struct restic *r, const struct snapshot_record *s)
 {
     const struct backup_command *command = c->report.command.backup;
-    const struct disk_limit *min_free = &c->copier->cfg.min_free;
-    struct errmsg skipped = { "" };
-    int rc = command->skips_damaged ? restic_salvage(r, s->id, min_free, &skipped)
-                                    : restic_restore(r, s->id, min_free);
+    struct download d = { .restic = *r, .id = s->id };
+    int rc = download_to_disk(c, &d);
 
-    if (rc == 0 && (rc = links_restore(c->dir.text)) < 0)
-        errmsg_system(&c->job.errmsg, rc, "cannot restore the symbolic links");
     if (rc == 0)
-        rc = remark(c, skipped.text);
+        rc = remark(c, d.skipped.text);
     c->taken_at = MAX(s->time, 1);
     if (rc == -ENOSPC)
         return errmsg_set(&c->job.errmsg, rc, "no space left on its disk; make room there");
@@ -458,7 +512,7 @@ static int fetch_snapshot(struct copy *c, const struct restic *r, const struct s
      * cannot be given up later. */
     if (rc == 0 && copy_is_in_set(c))
         rc = copy_refuse_standalone(c);
-    return rc < 0 ? rc : complete_fetched(c, skipped.text[0] != '\0');
+    return rc < 0 ? rc : complete_fetched(c, d.skipped.text[0] != '\0');
 }
 
 struct keys {
@@ -579,6 +633,8 @@ static int use_secrets(struct background_job *bg)
     btrfs_snapshot_remove(c->dir.text);
     if (rc == 0)
         rc = await_secret(bg, &command->credentials_id, &keys.credentials);
+    if (rc == 0)
+        rc = fetched_image_discard(c);
     if (rc == 0)
         rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
     if (rc == 0)

@@ -28,6 +28,7 @@
 #include "mirror/image.h"
 #include "mirror/write_back.h"
 #include "node/worker/images/images.h"
+#include "node/worker/storage/replication/fetched_image.h"
 #include "node/worker/storage/reserve.h"
 #include "runtime/volume/mirrored.h"
 
@@ -625,6 +626,15 @@ static void make(struct watch *w)
     (void)await_packet(w, DISK_RETRY_NS / NS_PER_MS);
 }
 
+static void await_hand_over(struct watch *w)
+{
+    for (int rc; !w->copy->job.is_cancelled && (rc = fetched_image_hand_over(w->copy)) < 0;) {
+        note_error(w, rc);
+        (void)background_job_call(&w->copy->job, publish, w);
+        (void)await_packet(w, RETRY_NS / NS_PER_MS);
+    }
+}
+
 int run_mirror(struct background_job *bg)
 {
     struct copy *c = copy_of(bg);
@@ -641,6 +651,7 @@ int run_mirror(struct background_job *bg)
     is_made = mirror_copy_is_made(own_copy(&w));
     w.wake = eventfd(0, EFD_CLOEXEC); /* without it, a new command waits for the end of a round */
     (void)background_job_call(bg, set_wake, &w.wake);
+    await_hand_over(&w);
     while (!bg->is_cancelled)
         (is_made ? run_round : make)(&w);
     (void)mirror_await_room(c, 0);

@@ -33,6 +33,10 @@ NODISCARD int mirror_stop(struct copy *c, const char *volume);
 
 /* mirror_data.c */
 NODISCARD int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN]);
+/* Makes an image with an empty file system, and no state yet. `reserved` is 0 unless it is thin. */
+NODISCARD int mirror_make_blank(struct copy *c, uint64_t size, uint64_t reserved);
+NODISCARD int mirror_read_key(const struct copy *c, uint8_t out_key[MIRROR_KEY_LEN]);
+bool mirror_is_unused(const char *dir); /* no process has ever served the image */
 NODISCARD int mirror_allocate(struct copy *c, uint64_t size);
 
 /* The volume's name leads to this copy, or no longer does. Plain data under it is set aside. */

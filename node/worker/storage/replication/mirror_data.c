@@ -49,8 +49,7 @@ static int peek(const char *dir, struct mirror_image *out)
     return rc;
 }
 
-/* Returns whether no process has ever served the image. */
-static bool is_unused(const char *dir)
+bool mirror_is_unused(const char *dir)
 {
     struct mirror_image image;
     int rc = peek(dir, &image);
@@ -68,7 +67,7 @@ bool mirror_describe(const char *dir, struct disk_copy *out)
     out->is_behind = !is_whole || image.header.state.is_behind;
     if (is_whole && stat(path_of("%s/image", dir).text, &st) == 0)
         out->time = (wall_ns)st.st_mtime * (wall_ns)NS_PER_S;
-    return !is_unused(dir);
+    return !mirror_is_unused(dir);
 }
 
 /* --- Copying between a directory and the image, which no process serves meanwhile */
@@ -200,7 +199,7 @@ int mirror_give_name(struct copy *c, const char *volume)
 
     if (!mirrored_by(data_dir.text, c->id.text))
         return 0;
-    if (data_dir_is_empty(data_dir.text) && !is_unused(mirror_dir(c).text))
+    if (data_dir_is_empty(data_dir.text) && !mirror_is_unused(mirror_dir(c).text))
         rc = retired_set(data_dir.text);
     if (rc < 0)
         return errmsg_system(&c->job.errmsg, rc, "cannot mark %s", data_dir.text);
@@ -221,10 +220,10 @@ static int check_room(struct copy *c, uint64_t len)
         (double)len / 1e6);
 }
 
-static int make_thin(struct copy *c)
+static int make_thin(struct copy *c, uint64_t reserved)
 {
     const struct path dir = mirror_dir(c);
-    int rc = check_room(c, MAX(c->report.command.mirror->reserved, MIRROR_MARGIN));
+    int rc = check_room(c, MAX(reserved, MIRROR_MARGIN));
 
     if (rc == 0 && (rc = thin_files_set_margin(dir.text, MIRROR_MARGIN)) < 0)
         errmsg_system(&c->job.errmsg, rc, "cannot allocate %s/margin", dir.text);
@@ -290,9 +289,8 @@ static int check_host(struct copy *c, const char *data_dir)
     return check_no_other_mount(c, data_dir);
 }
 
-static int make_empty_image(struct copy *c)
+static int allocate_anew(struct copy *c, uint64_t size, uint64_t reserved)
 {
-    const struct copy_command *command = &c->report.command;
     const struct path dir = mirror_dir(c);
     int rc = mirror_discard(c);
 
@@ -301,10 +299,33 @@ static int make_empty_image(struct copy *c)
     if (rc == 0)
         rc = dir_make(dir.text, 0700);
     if (rc == 0)
-        rc = staging_set_name(dir.text, command->volume, &c->job.errmsg);
-    if (rc == 0 && command->mirror->reserved != 0)
-        rc = make_thin(c);
-    return rc < 0 ? rc : mirror_allocate(c, command->mirror->set.size);
+        rc = staging_set_name(dir.text, c->report.command.volume, &c->job.errmsg);
+    if (rc == 0 && reserved != 0)
+        rc = make_thin(c, reserved);
+    return rc < 0 ? rc : mirror_allocate(c, size);
+}
+
+static int make_empty_image(struct copy *c)
+{
+    const struct mirror_command *command = c->report.command.mirror;
+
+    return allocate_anew(c, command->set.size, command->reserved);
+}
+
+int mirror_make_blank(struct copy *c, uint64_t size, uint64_t reserved)
+{
+    const int rc = allocate_anew(c, size, reserved);
+
+    return rc < 0 ? rc : format(c);
+}
+
+int mirror_read_key(const struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
+{
+    struct mirror_image image;
+    const int rc = peek(mirror_dir(c).text, &image);
+
+    memcpy(out_key, image.key, MIRROR_KEY_LEN);
+    return rc;
 }
 
 static int precopy_in_turn(struct copy *c)
@@ -356,8 +377,7 @@ static int make_image(struct copy *c)
 int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
 {
     const bool precopies = c->report.command.mirror->precopies;
-    struct mirror_image image;
-    int rc = peek(mirror_dir(c).text, &image);
+    int rc = mirror_read_key(c, out_key);
 
     if (rc == -ENOENT) {
         rc = !precopies ? make_image(c) : c->is_precopied ? 0 : precopy(c);
@@ -365,9 +385,8 @@ int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
         if (rc < 0 && !(c->job.is_cancelled && c->is_precopied))
             IGNORE(mirror_discard(c)); /* the sweep tries again */
         else if (rc == 0 && !precopies)
-            rc = peek(mirror_dir(c).text, &image);
+            rc = mirror_read_key(c, out_key);
     }
-    memcpy(out_key, image.key, MIRROR_KEY_LEN);
     return rc;
 }
 
@@ -510,8 +529,8 @@ int mirror_extract(struct copy *c, bool is_orphan)
     if (rc < 0)
         return rc;
     rc = peek(mirror_dir(c).text, &image);
-    empty.is_worthless =
-        mirror_image_room(dir.text) == 0 || (rc == 0 && is_orphan && is_unused(mirror_dir(c).text));
+    empty.is_worthless = mirror_image_room(dir.text) == 0 ||
+                         (rc == 0 && is_orphan && mirror_is_unused(mirror_dir(c).text));
     if (deletion_refusal(&empty) == NULL)
         return mirror_discard(c);
     if (rc < 0 || (is_orphan && image.header.state.is_partial))

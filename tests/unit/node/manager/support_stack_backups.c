@@ -109,6 +109,10 @@ static void do_node_job(UNUSED void *ctx, const struct id *node, const struct co
                              .has_ended = true,
                              .error = unconst(site.node_error[n]) };
 
+    if (command->action == COPY_MIRROR)
+        return;
+    if (command->action == COPY_INSTALL && command->backup->image.size != 0)
+        r.image.key[0] = !site.fetches_plain_files;
     if (command->action == COPY_SAVE && !str_is_empty(command->backup->part.source))
         r.error = unconst(site.local_error);
     if (command->action == COPY_SAVE && r.error == NULL) {

@@ -14,6 +14,7 @@ extern struct backup_lab {
     const char *node_error[2], *leader_error[CATALOG_WORK_COUNT];
     const char *local_error; /* of each job that saves a volume without a claim */
     bool is_leader_idle;
+    bool fetches_plain_files;     /* where a command asks for an image */
     unsigned recorded, fetched;   /* backups, and volumes */
     struct buf manifest;          /* of the last backup */
     struct catalog_answer answer; /* of the last restore */

@@ -4,6 +4,8 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/stacks/stacks.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/volume_mirror.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_dispatch.h"
 #include "tests/unit/node/manager/support_stack_backups.h"
@@ -135,6 +137,71 @@ TEST(test_a_copy_has_its_own_volumes_and_neither_ports_nor_backups)
     assert_true(copy->endpoint == NULL || copy->endpoint->ports.count == 0);
     assert_null(labels_first_of(&copy->labels, LABEL_BACKUP_PREFIX));
     assert_int_equal(store_count(site.w.store, OBJECT_SECRET), 2);
+}
+
+/* Restores the stack as if s_a had had `survive: true`, until only s_b is left to fetch. */
+static const struct volume *restore_surviving(void)
+{
+    struct stack_manifest m;
+
+    assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);
+    for (size_t i = 0; i < m.services.count; i++)
+        if (strcmp(m.services.items[i].name, "s_a") == 0) {
+            assert_int_equal(str_map_set(&m.services.items[i].spec->labels, LABEL_SURVIVE, "true"),
+                             0);
+            assert_int_equal(
+                str_set(&m.services.items[i].spec->task.placement->constraints.items[0],
+                        "node.hostname==h3"),
+                0);
+        }
+    buf_clear(&site.manifest);
+    assert_int_equal(fields_encode(&stack_manifest_type, &m, &site.manifest, NULL), 0);
+    fields_deinit(&stack_manifest_type, &m);
+    site.stops_before[1] = BARRIER_READY;
+    assert_int_equal(restore(NULL), 0);
+    site_run(10);
+    assert_int_equal(site.fetched, 1);
+    assert_int_equal(claim_of(&site.w, "s_a")->state, VOLUME_BOUND);
+    return claim_of(&site.w, "s_a");
+}
+
+TEST(test_a_volume_that_is_to_survive_is_fetched_into_its_image)
+{
+    const struct volume *v;
+
+    site_replace_cluster(3);
+    v = restore_surviving();
+    assert_true(volume_is_mirrored(v) && mirror_copy_is_made(&v->mirror->set.holder));
+    assert_true(id_equal(&v->mirror->set.holder.id, &v->backup.last_job));
+    assert_true(id_equal(&v->mirror->set.holder.node_id, &v->node_id));
+    assert_int_equal(v->mirror->set.epoch, 1);
+    assert_int_equal(v->protection.mirror, ORIGIN_LABELS);
+    assert_true(id_is_none(&v->mirror->set.mirror.node_id)); /* its service will have a say */
+    assert_int_equal(claim_of(&site.w, "s_b")->backup.job->command.image.size, 0);
+}
+
+TEST(test_a_node_that_has_fetched_plain_files_keeps_them)
+{
+    site_replace_cluster(3);
+    site.fetches_plain_files = true;
+    assert_null(restore_surviving()->mirror);
+}
+
+TEST(test_no_image_is_filled_while_a_manager_could_lose_it)
+{
+    struct engine_plugin kept[CAPABILITY_COUNT];
+    struct node_description d;
+    struct engine_plugin_list all;
+
+    site_replace_cluster(3);
+    d = store_node(site.w.store, &site.w.nodes[0])->description; /* borrows */
+    all = d.engine.plugins;
+    d.engine.plugins = (struct engine_plugin_list){ .items = kept };
+    for (size_t i = 0; i < all.count; i++)
+        if (strcmp(all.items[i].name, capability_name(CAPABILITY_DIRECT_FILL)) != 0)
+            kept[d.engine.plugins.count++] = all.items[i];
+    describe_node(&site.w, &site.w.nodes[0], &d);
+    assert_null(restore_surviving()->mirror);
 }
 
 static int read_changed(const char *volume, const char *snapshot, uint32_t format)
@@ -396,6 +463,9 @@ int main(void)
         CASE(test_a_stack_or_volume_that_exists_is_not_replaced),
         CASE(test_an_external_secret_that_differs_stays_with_a_warning),
         CASE(test_a_copy_has_its_own_volumes_and_neither_ports_nor_backups),
+        CASE(test_a_volume_that_is_to_survive_is_fetched_into_its_image),
+        CASE(test_a_node_that_has_fetched_plain_files_keeps_them),
+        CASE(test_no_image_is_filled_while_a_manager_could_lose_it),
         CASE(test_a_manifest_cannot_name_another_path_or_an_option),
         CASE(test_a_restored_stack_waits_for_its_schedule),
         CASE(test_backups_continue_with_a_newer_key_of_the_request),

@@ -1,0 +1,52 @@
+/* Chooses the image that a restore fills, and makes it the holder's copy.
+ *
+ * Invariant: the volume counts as mirrored only from the report that the image is whole and installed. Until then
+ * the image is a part of the job, and goes with it. */
+#include "node/manager/storage/backup/fetched_image.h"
+
+#include "node/manager/plan/nodes.h"
+#include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/mirror_size.h"
+#include "node/manager/storage/protection/protection.h"
+#include "node/shared/object/capability.h"
+
+/* An older leader would hand the volume over without its image. */
+static bool is_possible(const struct plan *p, const struct volume *v, const struct node *n)
+{
+    return id_is_none(&v->node_id) && v->mirror == NULL &&
+           node_has(&n->description, CAPABILITY_DIRECT_FILL) &&
+           manager_lacking(p->store, CAPABILITY_DIRECT_FILL) == NULL &&
+           check_converts_to_mirror(n, &(struct errmsg){ "" }) == 0;
+}
+
+struct fetched_image fetched_image_choose(struct plan *p, const struct stack_content *wanted,
+                                          const struct volume *v, const struct node *n)
+{
+    struct wanted_volume w = protection_mirror_wanted_by(p, &wanted->services, v);
+
+    if (w.mirror_size == 0 || !is_possible(p, v, n))
+        return (struct fetched_image){ 0 };
+    w = mirror_size_at_first(p, &w, n);
+    return (struct fetched_image){ .size = mirror_whole_extents(w.mirror_size),
+                                   .is_thin = w.is_thin,
+                                   .is_by_service = w.is_mirrored_by_service };
+}
+
+void fetched_image_take_over(struct plan *p, struct volume *v, const struct backup_job *job)
+{
+    const struct fetched_image *image = &job->command.image;
+
+    if (!mirror_copy_is_made(&job->image) ||
+        !(image->is_thin ? volume_want_thin_mirror(p, v, image->size, v->clone.files)
+                         : volume_want_mirror(p, v, image->size)))
+        return;
+    v->mirror->set.holder = job->image;
+    v->mirror->set.holder.id = job->id;
+    v->mirror->set.holder.node_id = job->node_id;
+    v->mirror->set.version++;
+    mirror_set_begin_epoch(&v->mirror->set);
+    v->mirror->phase = MIRROR_ON;
+    v->mirror->is_precopying = false;
+    if (image->is_by_service)
+        v->protection.mirror = ORIGIN_LABELS;
+}

@@ -5,6 +5,8 @@
 
 /* No host has this name (RFC 9476) and none is asked, so only nodes can have such an image. */
 #define CLUSTER_REGISTRY "shoal.alt"
+/* Follows the stack's name in the images that carry the paths of its project. */
+#define PROJECT_FILES_SUFFIX "-project-files"
 
 struct cluster_repository {
     char text[256];

@@ -2,9 +2,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "base/text/cluster_registry.h"
 #include "runtime/build/builder_impl.h"
 #include "runtime/container/bundle/rootfs.h"
 
@@ -74,12 +76,21 @@ int builder_scratch(struct builder *b, struct stack **out, struct errmsg *f)
     return 0;
 }
 
+/* A project's data that only fills a volume. The cache would keep it after the image is gone. */
+static bool is_used_once(const struct build_options *o)
+{
+    return o->no_cache && o->names.count == 1 &&
+           strstr(o->names.items[0], PROJECT_FILES_SUFFIX ":") != NULL;
+}
+
 /* The first steps count as used last. They stay longest, as the later ones are worthless without them. */
 void builder_release(struct builder *b)
 {
     for (struct build_resource *r = b->resources; r != NULL; r = r->next) {
         if (r->entry != NULL && r->entry->record.kind == CACHE_CONTEXT)
             build_cache_unlock(&b->rt->build_cache, r->entry);
+        if (r->entry != NULL && is_used_once(&b->options))
+            build_cache_forget(&b->rt->build_cache, r->entry);
         if (r->entry != NULL)
             build_cache_release(&b->rt->build_cache, r->entry);
     }

@@ -242,6 +242,13 @@ void build_cache_release(struct build_cache *c, struct cache_entry *e)
     uv_mutex_unlock(&c->mutex);
 }
 
+void build_cache_forget(struct build_cache *c, const struct cache_entry *e)
+{
+    uv_mutex_lock(&c->mutex);
+    forget(c, e);
+    uv_mutex_unlock(&c->mutex);
+}
+
 struct digest build_cache_diff_id(struct build_cache *c, const struct cache_entry *e)
 {
     struct digest id = { "" };

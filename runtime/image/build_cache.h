@@ -75,6 +75,8 @@ NODISCARD int build_cache_complete(struct build_cache *c, struct cache_entry *e)
 void build_cache_unlock(struct build_cache *c,
                         struct cache_entry *e); /* forgets one that is not complete */
 void build_cache_release(struct build_cache *c, struct cache_entry *e);
+/* No later build finds it, and the next prune or trim removes it. An image keeps the layer. */
+void build_cache_forget(struct build_cache *c, const struct cache_entry *e);
 
 struct digest build_cache_diff_id(struct build_cache *c,
                                   const struct cache_entry *e); /* "": none */

@@ -50,44 +50,46 @@ FIELDS_ENUM(container_mount_origin, CONTAINER_MOUNT_ORIGIN_ENUM);
 FIELDS_ENUM(container_fill, CONTAINER_FILL_ENUM);
 
 /* Rows that apply to one kind only are marked. */
-#define CONTAINER_MOUNT_FIELDS(X, S)                                                              \
-    X(S, 1, ENUM, container_mount_kind, kind, "Type", REQUIRED)                                   \
-    X(S, 2, STR, LEN(1, CONTAINER_PATH_LEN_MAX), target, "Target", REQUIRED)                      \
-    /* For a bind mount, the absolute path on the host. For a volume, its name, or "" if it is */ \
-    /* anonymous. For an image mount, the image's reference. */                                   \
-    X(S, 3, STR, LEN(CONTAINER_PATH_LEN_MAX), source, "Source", OPTIONAL)                         \
-    X(S, 4, BOOL, ANY, read_only, "ReadOnly", OPTIONAL)                                           \
-    X(S, 5, ENUM, container_propagation, propagation, "Propagation", OPTIONAL) /* bind */         \
-    X(S, 6, BOOL, ANY, non_recursive, "NonRecursive", OPTIONAL)                /* bind */         \
-    X(S, 7, BOOL, ANY, create_mountpoint, "CreateMountpoint", OPTIONAL) /* bind: mkdir -p */      \
-    X(S, 8, BOOL, ANY, no_copy, "NoCopy", OPTIONAL) /* volume: do not fill from the image */      \
-    X(S, 9, STR, LEN(CONTAINER_PATH_LEN_MAX), subpath, "Subpath", OPTIONAL) /* volume, image */   \
-    X(S, 10, MAP_STR, COUNT(128), labels, "Labels", OPTIONAL)          /* volume, when created */ \
-    X(S, 11, MAP_STR, COUNT(128), driver_options, "Options", OPTIONAL) /* volume, when created */ \
-    X(S, 12, U64, ANY, size_bytes, "SizeBytes", OPTIONAL)  /* tmpfs; 0 = half of memory */        \
-    X(S, 13, U32, RANGE(0, 07777), mode, "Mode", OPTIONAL) /* tmpfs; 0 = 01777 */                 \
-    X(S, 14, LIST_STR, COUNT(32), options, "TmpfsOptions", OPTIONAL) /* "exec", "uid=5" .. */     \
-    X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */     \
-    X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */     \
-    X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)                            \
-    /* Volumes only: do not create a missing volume. */                                           \
-    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL)                                               \
-    /* The options of -v, such as "ro,z", kept for inspection. */                                 \
-    X(S, 19, STR, LEN(255), words, NULL, OPTIONAL)                                                \
-    X(S, 20, BOOL, ANY, was_anonymous, NULL, OPTIONAL) /* inherited volume */                     \
-    /* This field and the next three apply only to volumes. */                                    \
-    X(S, 21, ENUM, container_fill, fill, NULL, OPTIONAL)                                          \
-    /* The image that has the files for the volume. Empty if there are no files. */               \
-    X(S, 22, STR, LEN(CONTAINER_PATH_LEN_MAX), fill_image, NULL, OPTIONAL)                        \
-    /* The file or folder to copy. It lies in the root directory of `fill_image`. */              \
-    X(S, 23, STR, LEN(255), fill_subpath, NULL, OPTIONAL)                                         \
-    /* The name that the copied file gets in the volume. Empty if `fill_subpath` is a folder. */  \
-    X(S, 24, STR, LEN(255), fill_name, NULL, OPTIONAL)                                            \
-    /* Volumes only. Mounting an empty volume normally gives it the owner of the container */     \
-    /* image's directory at `target`, which can undo another container's chown. With this */      \
-    /* flag, a volume that does not belong to root keeps its owner. The flag is ignored if the */ \
-    /* image's directory has files, or with `subpath` or `driver_options`. */                     \
-    X(S, 25, BOOL, ANY, keeps_owner, NULL, OPTIONAL)
+#define CONTAINER_MOUNT_FIELDS(X, S)                                                                     \
+    X(S, 1, ENUM, container_mount_kind, kind, "Type", REQUIRED)                                          \
+    X(S, 2, STR, LEN(1, CONTAINER_PATH_LEN_MAX), target, "Target", REQUIRED)                             \
+    /* For a bind mount, the absolute path on the host. For a volume, its name, or "" if it is */        \
+    /* anonymous. For an image mount, the image's reference. */                                          \
+    X(S, 3, STR, LEN(CONTAINER_PATH_LEN_MAX), source, "Source", OPTIONAL)                                \
+    X(S, 4, BOOL, ANY, read_only, "ReadOnly", OPTIONAL)                                                  \
+    X(S, 5, ENUM, container_propagation, propagation, "Propagation", OPTIONAL) /* bind */                \
+    X(S, 6, BOOL, ANY, non_recursive, "NonRecursive", OPTIONAL)                /* bind */                \
+    X(S, 7, BOOL, ANY, create_mountpoint, "CreateMountpoint", OPTIONAL) /* bind: mkdir -p */             \
+    X(S, 8, BOOL, ANY, no_copy, "NoCopy", OPTIONAL) /* volume: do not fill from the image */             \
+    X(S, 9, STR, LEN(CONTAINER_PATH_LEN_MAX), subpath, "Subpath", OPTIONAL) /* volume, image */          \
+    X(S, 10, MAP_STR, COUNT(128), labels, "Labels", OPTIONAL)          /* volume, when created */        \
+    X(S, 11, MAP_STR, COUNT(128), driver_options, "Options", OPTIONAL) /* volume, when created */        \
+    X(S, 12, U64, ANY, size_bytes, "SizeBytes", OPTIONAL)  /* tmpfs; 0 = half of memory */               \
+    X(S, 13, U32, RANGE(0, 07777), mode, "Mode", OPTIONAL) /* tmpfs; 0 = 01777 */                        \
+    X(S, 14, LIST_STR, COUNT(32), options, "TmpfsOptions", OPTIONAL) /* "exec", "uid=5" .. */            \
+    X(S, 15, BOOL, ANY, read_only_non_recursive, "ReadOnlyNonRecursive", OPTIONAL) /* bind */            \
+    X(S, 16, BOOL, ANY, read_only_forced, "ReadOnlyForceRecursive", OPTIONAL)      /* bind */            \
+    X(S, 17, ENUM, container_mount_origin, origin, "Origin", OPTIONAL)                                   \
+    /* Volumes only: do not create a missing volume. */                                                  \
+    X(S, 18, BOOL, ANY, must_exist, NULL, OPTIONAL)                                                      \
+    /* The options of -v, such as "ro,z", kept for inspection. */                                        \
+    X(S, 19, STR, LEN(255), words, NULL, OPTIONAL)                                                       \
+    X(S, 20, BOOL, ANY, was_anonymous, NULL, OPTIONAL) /* inherited volume */                            \
+    /* This field and the next three apply only to volumes. */                                           \
+    X(S, 21, ENUM, container_fill, fill, NULL, OPTIONAL)                                                 \
+    /* The image that has the files for the volume. Empty if there are no files. */                      \
+    X(S, 22, STR, LEN(CONTAINER_PATH_LEN_MAX), fill_image, NULL, OPTIONAL)                               \
+    /* The file or folder to copy. It lies in the root directory of `fill_image`. */                     \
+    X(S, 23, STR, LEN(255), fill_subpath, NULL, OPTIONAL)                                                \
+    /* The name that the copied file gets in the volume. Empty if `fill_subpath` is a folder. */         \
+    X(S, 24, STR, LEN(255), fill_name, NULL, OPTIONAL)                                                   \
+    /* Volumes only. Mounting an empty volume normally gives it the owner of the container */            \
+    /* image's directory at `target`, which can undo another container's chown. With this */             \
+    /* flag, a volume that does not belong to root keeps its owner. The flag is ignored if the */        \
+    /* image's directory has files, or with `subpath` or `driver_options`. */                            \
+    X(S, 25, BOOL, ANY, keeps_owner, NULL, OPTIONAL)                                                     \
+    /* An image with the files that `fill_image` only lists. The node needs it only for a new volume. */ \
+    X(S, 26, STR, LEN(CONTAINER_PATH_LEN_MAX), fill_whole, NULL, OPTIONAL)
 FIELDS_STRUCT(container_mount, CONTAINER_MOUNT_FIELDS);
 
 /* A secret or a config. Secret bytes live on a tmpfs of their own and are mounted read-only. */

@@ -47,10 +47,11 @@ static const struct digest unknown = { "unknown" }; /* differs from every real d
 
 struct walk {
     const struct sent_files *s;
-    bool is_first;                /* the application has not used the volume yet */
-    bool knows_before;            /* the files of the volume's present version are known */
-    bool is_pristine;             /* no entry visited so far was changed by the application */
-    bool records_digests;         /* during the first fill */
+    bool is_first;        /* the application has not used the volume yet */
+    bool has_whole;       /* this first fill has copied the files that the version only lists */
+    bool knows_before;    /* the files of the volume's present version are known */
+    bool is_pristine;     /* no entry visited so far was changed by the application */
+    bool records_digests; /* during the first fill */
     json_t *rules, *rules_before; /* of the two versions; NULL: it has none */
     /* One version was made from the other, or both from a third. What the new one lacks was then
      * deleted by the user, and is not just missing in another checkout. */
@@ -492,7 +493,7 @@ static int copy_entries(struct level l)
     struct sent_names names = { 0 };
     int rc, written;
 
-    if (!l.w->is_first)
+    if (!l.w->is_first || l.w->has_whole)
         sent_names_read(l.to, &names);
     l.names = &names;
     l.visit = copy_entry;
@@ -757,9 +758,9 @@ static int prepare_update(struct level top)
     return rc < 0 ? rc : remove_in_folder(top);
 }
 
-static int copy_top(struct walk *w, int volume, int before)
+static int copy_top(struct walk *w, int from_dir, int volume, int before)
 {
-    const int from = open_dir(w->s->from_dir, w->s->from_name);
+    const int from = open_dir(from_dir, w->s->from_name);
     const struct level top = { .w = w, .from = from, .to = volume, .before = before };
     struct stat st = { 0 };
     int rc = from < 0 ? from : fstat(from, &st) < 0 ? -errno : 0;
@@ -773,16 +774,57 @@ static int copy_top(struct walk *w, int volume, int before)
         rc = copy_entries(top);
     if (rc == 0 && w->is_first)
         rc = set_metadata(volume, &st);
-    EACH_FIELD (kept, w->is_first ? json_object_get(w->rules, "Kept") : NULL)
-        w->s->on_kept(w->s->ctx, kept.key, "the volume is new, and only an earlier deploy had it");
     fd_close(from);
+    return rc;
+}
+
+static bool lacks_whole(const struct walk *w)
+{
+    const int dir = w->s->open_whole(w->s->ctx);
+
+    fd_close(dir);
+    return dir < 0;
+}
+
+/* No container holds that image. If it is removed meanwhile, the copy may lack files. */
+static int copy_whole(struct walk *w, int volume)
+{
+    const int dir = w->s->open_whole(w->s->ctx);
+    const int rc = dir < 0 ? 0 : copy_top(w, dir, volume, -1);
+
+    fd_close(dir);
+    w->has_whole = dir >= 0 && !lacks_whole(w);
+    return w->has_whole ? rc : ERR_NOT_FOUND;
+}
+
+static void report_unsent(const struct walk *w, int volume)
+{
+    EACH_FIELD (kept, json_object_get(w->rules, "Kept")) {
+        const int fd = file_open_in_root(volume, kept.key, O_PATH | O_NOFOLLOW, 0);
+
+        if (fd < 0)
+            w->s->on_kept(w->s->ctx, kept.key,
+                          "the volume is new, and only an earlier deploy had it");
+        fd_close(fd);
+    }
+}
+
+static int copy_version(struct walk *w, int volume, int before)
+{
+    int rc = w->is_first && w->s->open_whole != NULL ? copy_whole(w, volume) : 0;
+
+    if (rc == 0)
+        rc = copy_top(w, w->s->from_dir, volume, before);
+    if (rc == 0 && w->is_first)
+        report_unsent(w, volume);
     return rc;
 }
 
 /* A volume that an import or a copy has filled is newer than the first version of its files. */
 static bool wants_update(const struct walk *w, bool is_unmarked)
 {
-    return w->s->updates || w->is_related || (w->rules != NULL && !is_unmarked);
+    return w->s->updates || w->is_related ||
+           (json_object_get(w->rules, "First") != NULL && !is_unmarked);
 }
 
 static int apply_folder(struct walk *w, int volume)
@@ -796,6 +838,9 @@ static int apply_folder(struct walk *w, int volume)
     w->is_first = is_new || strcmp(had, FILLING) == 0;
     if (!w->is_first && (s->from_dir < 0 || strcmp(had, s->version) == 0))
         return 0;
+    /* The volume gets no mark, so files that a restore puts there count as the application's. */
+    if (is_new && s->open_whole != NULL && lacks_whole(w))
+        return ERR_NOT_FOUND;
     before = open_before(w, had);
     if (!w->is_first && !wants_update(w, is_unmarked)) {
         fd_close(before);
@@ -803,7 +848,7 @@ static int apply_folder(struct walk *w, int volume)
     }
     rc = is_new ? record_version(volume, FILLING) : 0;
     if (rc == 0)
-        rc = s->from_dir < 0 ? start_empty(w, volume) : copy_top(w, volume, before);
+        rc = s->from_dir < 0 ? start_empty(w, volume) : copy_version(w, volume, before);
     fd_close(before);
     /* After a failure, remove the files copied so far. Otherwise a container that mounts this as an
      * ordinary volume would mistake them for the application's data. */
@@ -851,6 +896,13 @@ int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f
     sent_entries_clear(&w.entries);
     json_decref(w.rules_before);
     json_decref(w.rules);
+    if (rc == ERR_NOT_FOUND && w.is_first && s->open_whole != NULL && !w.has_whole)
+        return errmsg_set(
+            f, ERR_INVALID,
+            "it is empty, and this node cannot get the project's files for it, which "
+            "the cluster keeps only until they have filled a volume. Run `shoal stack "
+            "deploy` in a copy of the project that has them. If you have rewound the "
+            "volume or restored it empty, choose a later time, or remove it first");
     return rc < 0 ? errmsg_system(f, rc, "cannot copy the project's files%s%.300s",
                                   w.path[0] == '\0' ? "" : ", at ", w.path)
                   : 0;

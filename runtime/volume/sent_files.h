@@ -41,6 +41,9 @@ struct sent_files {
     void (*on_deleted)(void *ctx, const char *path);
     /* Opens the `from_dir` of an earlier version. Returns a negative number if it is gone. */
     int (*open_version)(void *ctx, const char *version);
+    /* If set, a new volume first gets the files of the directory that this opens, which is like
+     * `from_dir`. It returns a negative number if that is gone, and the volume then stays new. */
+    int (*open_whole)(void *ctx);
     void *ctx;
 };
 

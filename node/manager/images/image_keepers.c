@@ -396,10 +396,17 @@ mono_ns image_keepers_reconcile(struct plan *p)
 
 /* --- Changes */
 
+static bool is_filled(const struct object *volume)
+{
+    return volume != NULL && object_volume(volume)->is_filled;
+}
+
 bool image_keepers_may_change(const struct store_change *c)
 {
     const struct service *before, *after;
 
+    if (c->kind == OBJECT_VOLUME)
+        return is_filled(c->before) != is_filled(c->after);
     if (c->kind != OBJECT_SERVICE)
         return c->kind == OBJECT_NODE || c->kind == OBJECT_STACK_CONTENT ||
                c->kind == OBJECT_MAINTENANCE;

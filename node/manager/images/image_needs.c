@@ -49,8 +49,25 @@ static int add(struct omap *all, const char *reference, const char *service, uin
     return 0;
 }
 
-static int add_spec(struct omap *all, const struct service_spec *spec, const char *service,
-                    enum kept_use use)
+static int add_first_fills(struct omap *all, const struct store *s, const struct task_spec *task,
+                           const char *service, enum kept_use use)
+{
+    struct str_map fills = { 0 };
+    int rc = task_list_first_fills(task, &fills);
+
+    for (size_t i = 0; rc == 0 && i < fills.count; i++) {
+        const struct volume *v =
+            object_volume(store_find_name(s, OBJECT_VOLUME, fills.items[i].key));
+
+        if (v == NULL || !v->is_filled)
+            rc = add(all, fills.items[i].value, service, 0, use);
+    }
+    str_map_clear(&fills);
+    return rc;
+}
+
+static int add_spec(struct omap *all, const struct store *store, const struct service_spec *spec,
+                    const char *service, enum kept_use use)
 {
     struct str_list images = { 0 };
     int rc = spec == NULL ? 0 : image_needs_of_task(&spec->task, &images);
@@ -58,10 +75,11 @@ static int add_spec(struct omap *all, const struct service_spec *spec, const cha
     for (size_t i = 0; rc == 0 && i < images.count; i++)
         rc = add(all, images.items[i], service, 0, use);
     str_list_clear(&images);
-    return rc;
+    return rc < 0 || spec == NULL ? rc : add_first_fills(all, store, &spec->task, service, use);
 }
 
-static int add_revision(struct omap *all, const struct revision *revision, const char *service)
+static int add_revision(struct omap *all, const struct store *store,
+                        const struct revision *revision, const char *service)
 {
     struct service_spec spec = { 0 };
     int rc;
@@ -70,20 +88,20 @@ static int add_revision(struct omap *all, const struct revision *revision, const
         return 0;
     rc = fields_decode(&service_spec_type, bytes_slice(&revision->spec), &spec, NULL);
     if (rc == 0)
-        rc = add_spec(all, &spec, service, KEPT_USE_FORMER);
+        rc = add_spec(all, store, &spec, service, KEPT_USE_FORMER);
     fields_deinit(&service_spec_type, &spec);
     return rc == -ENOMEM ? rc : 0;
 }
 
-static int add_service(struct omap *all, const struct service *s)
+static int add_service(struct omap *all, const struct store *store, const struct service *s)
 {
     const char *name = str_or_empty(s->spec.name);
-    int rc = add_spec(all, &s->spec, name, KEPT_USE_CURRENT);
+    int rc = add_spec(all, store, &s->spec, name, KEPT_USE_CURRENT);
 
     if (rc == 0)
-        rc = add_spec(all, s->previous_spec, name, KEPT_USE_FORMER);
+        rc = add_spec(all, store, s->previous_spec, name, KEPT_USE_FORMER);
     for (size_t i = 0; rc == 0 && i < s->revisions.count; i++)
-        rc = add_revision(all, &s->revisions.items[i], name);
+        rc = add_revision(all, store, &s->revisions.items[i], name);
     return rc;
 }
 
@@ -129,10 +147,10 @@ int image_needs_read(const struct store *s, struct omap *out)
 
     STORE_EACH_STORED (&it, s, OBJECT_SERVICE, struct service, service)
         if (rc == 0 && !service->pending_delete)
-            rc = add_service(out, service);
+            rc = add_service(out, s, service);
     STORE_EACH (&it, s, OBJECT_STACK_CONTENT, struct stack_content, c)
         for (size_t i = 0; rc == 0 && i < c->services.count; i++)
-            rc = add_spec(out, c->services.items[i].spec, c->services.items[i].name,
+            rc = add_spec(out, s, c->services.items[i].spec, c->services.items[i].name,
                           KEPT_USE_FORMER);
     for (const struct omap_node *e = omap_first(out); e != NULL; e = omap_next(e)) {
         const struct needed_image *need = omap_value(e);

@@ -342,8 +342,15 @@ static bool is_own_sysctl(const char *key)
 static int check_images(struct scope_check *sc, const struct task_container *c)
 {
     struct str_list images = { 0 };
-    int rc = container_list_images(c, &images);
+    struct project_file_list files;
+    int rc = project_files_read(c, &files, &(struct errmsg){ "" }) == -ENOMEM
+                 ? -ENOMEM
+                 : container_list_images(c, &images);
 
+    for (size_t i = 0; rc == 0 && i < files.count; i++)
+        if (!str_is_empty(files.items[i].whole))
+            rc = str_list_append(&images, files.items[i].whole);
+    project_files_clear(&files);
     for (size_t i = 0; rc == 0 && i < images.count; i++)
         rc = scope_check_image_name(sc, images.items[i], IMAGE_TO_RUN);
     str_list_clear(&images);

@@ -11,6 +11,8 @@
 #define STACK_SUPPORT_FIELDS(X, S)                                                                \
     /* True if all managers support backups of whole stacks. */                                   \
     X(S, 20, BOOL, ANY, backs_up, "BacksUp", OPTIONAL)                                            \
+    /* True if all nodes know `Whole` in project_files.h. */                                      \
+    X(S, 21, BOOL, ANY, fills_once, "FillsOnce", OPTIONAL)                                        \
     /* Each of the next three flags is true if all managers support a feature. In order, the */   \
     /* features are stack deploys, Docker Compose semantics, and protection of rewind points */   \
     /* from deletion. */                                                                          \

@@ -10,6 +10,7 @@
 #include "node/shared/object/generic.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/mirror_writes.h"
+#include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/log_collector.h"
 
@@ -119,7 +120,7 @@ static const struct {
     [CAPABILITY_STACK_BACKUPS] = { .name = "stack-backups" },
     [CAPABILITY_SPARES] = { .name = "mirror-spares" },
     [CAPABILITY_THIN] = { .name = "thin-images" },
-    [CAPABILITY_DIRECT_FILL] = { .name = "direct-fill" },
+    [CAPABILITY_DIRECT_FILL] = { .name = "direct-fill", .is_needed = task_has_first_fill },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

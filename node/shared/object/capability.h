@@ -89,7 +89,7 @@ enum capability {
     /* Since 0.16.0 */
     CAPABILITY_SPARES,      /* it replaces a mirror by way of a spare: mirror/state/set.h */
     CAPABILITY_THIN,        /* thin images: `reserved` in mirror/state/set.h */
-    CAPABILITY_DIRECT_FILL, /* it restores into a new image: struct fetched_image */
+    CAPABILITY_DIRECT_FILL, /* struct fetched_image, and `whole` in project_files.h */
 
     CAPABILITY_COUNT
 };

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/shared/object/sidecar.h"
 
 FIELDS_ENUM_DEFINE(project_file_use, PROJECT_FILE_USE_LIST);
 FIELDS_DEFINE(project_file, PROJECT_FILE_FIELDS);
@@ -84,4 +85,45 @@ int container_list_images(const struct task_container *c, struct str_list *out)
             rc = str_list_append(out, files.items[i].image);
     project_files_clear(&files);
     return rc;
+}
+
+int container_list_first_fills(const struct task_container *c, struct str_map *out)
+{
+    struct project_file_list files;
+    int rc = project_files_read(c, &files, &(struct errmsg){ "" }) == -ENOMEM ? -ENOMEM : 0;
+
+    for (size_t i = 0; i < files.count; i++) {
+        const struct project_file *f = &files.items[i];
+
+        for (size_t k = 0; rc == 0 && !str_is_empty(f->whole) && k < c->mounts.count; k++)
+            if (strcmp(str_or_empty(c->mounts.items[k].target), f->target) == 0)
+                rc = str_map_set(out, str_or_empty(c->mounts.items[k].source), f->whole);
+    }
+    project_files_clear(&files);
+    return rc;
+}
+
+int task_list_first_fills(const struct task_spec *spec, struct str_map *out)
+{
+    struct sidecar_list sidecars;
+    int rc;
+
+    if (!task_has_first_fill(spec))
+        return 0;
+    rc = sidecars_read(spec, &sidecars, &(struct errmsg){ "" });
+    if (rc != -ENOMEM)
+        rc = container_list_first_fills(spec->container, out);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = container_list_first_fills(&sidecars.items[i].container, out);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+bool task_has_first_fill(const struct task_spec *spec)
+{
+    const struct task_container *c = spec->container;
+
+    return c != NULL &&
+           (strstr(str_or_empty(str_map_get(&c->labels, LABEL_FILES)), "\"Whole\":") != NULL ||
+            strstr(str_or_empty(str_map_get(&c->labels, LABEL_SIDECARS)), "\"Whole\\\":") != NULL);
 }

@@ -30,20 +30,23 @@
     E(FILES_SETTINGS, 2, "settings")
 FIELDS_ENUM(project_file_use, PROJECT_FILE_USE_LIST);
 
-#define PROJECT_FILE_FIELDS(X, S)                                                                 \
-    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)                         \
-    /* The path within the project, such as "./data". */                                          \
-    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path", REQUIRED)                             \
-    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                           \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                              \
-    /* If `path` is a single file: its name in the volume. "" if `path` is a folder. */           \
-    X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                                \
-    /* The size of the volume's initial contents, rounded down to a multiple of 1 MiB. */         \
-    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                                   \
-    /* True if `path` contained files when it was uploaded. Hidden files such as .gitkeep, and */ \
-    /* files in hidden folders, do not count. If this is true and a later deploy finds the */     \
-    /* folder empty, as in a fresh Git checkout, the services keep the uploaded files. */         \
-    X(S, 7, BOOL, ANY, has_files, "HasFiles", OPTIONAL)
+#define PROJECT_FILE_FIELDS(X, S)                                                                    \
+    X(S, 1, STR, LEN(1, OBJECT_TEXT_LEN_MAX), target, "Target", REQUIRED)                            \
+    /* The path within the project, such as "./data". */                                             \
+    X(S, 2, STR, LEN(1, OBJECT_TEXT_LEN_MAX), path, "Path", REQUIRED)                                \
+    X(S, 3, ENUM, project_file_use, use, "Use", ALWAYS)                                              \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), image, "Image", OPTIONAL)                                 \
+    /* If `path` is a single file: its name in the volume. "" if `path` is a folder. */              \
+    X(S, 5, STR, LEN(255), name, "Name", OPTIONAL)                                                   \
+    /* The size of the volume's initial contents, rounded down to a multiple of 1 MiB. */            \
+    X(S, 6, U64, ANY, bytes, "Bytes", OPTIONAL)                                                      \
+    /* True if `path` contained files when it was uploaded. Hidden files such as .gitkeep, and */    \
+    /* files in hidden folders, do not count. If this is true and a later deploy finds the */        \
+    /* folder empty, as in a fresh Git checkout, the services keep the uploaded files. */            \
+    X(S, 7, BOOL, ANY, has_files, "HasFiles", OPTIONAL)                                              \
+    /* For a large folder of data: an image with all its files, most of which `image` only lists. */ \
+    /* Only a new volume needs it. */                                                                \
+    X(S, 8, STR, LEN(OBJECT_TEXT_LEN_MAX), whole, "Whole", OPTIONAL)
 FIELDS_STRUCT(project_file, PROJECT_FILE_FIELDS);
 
 /* Parses the container's label into *out, which the caller frees with project_files_clear().
@@ -58,5 +61,14 @@ void project_files_clear(struct project_file_list *list);
  * in the label LABEL_FILES. If that label is invalid, they are omitted, because the container
  * will never run. Returns 0 or -ENOMEM. */
 NODISCARD int container_list_images(const struct task_container *c, struct str_list *out);
+
+/* Adds the images that only a new volume needs to `out`, each with the name of that volume as its
+ * key. Returns 0 or -ENOMEM. */
+NODISCARD int container_list_first_fills(const struct task_container *c, struct str_map *out);
+/* The same for all containers of a task. */
+NODISCARD int task_list_first_fills(const struct task_spec *spec, struct str_map *out);
+
+/* Whether a container of the task has such an image. It parses no label. */
+bool task_has_first_fill(const struct task_spec *spec);
 
 #endif /* NODE_SHARED_OBJECT_PROJECT_FILES_H */

@@ -76,6 +76,8 @@ FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
     X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                           \
     /* that has used it first, if it is named after that stack: node/manager/storage/claims/owner.c */ \
     X(S, 14, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                                  \
+    /* A task has put a project's files into it, and its mirror had them: project_files.h */           \
+    X(S, 15, BOOL, ANY, is_filled, "Filled", OPTIONAL)                                                 \
     X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                                 \
     X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                                    \
     X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                        \
@@ -124,12 +126,13 @@ FIELDS_STRUCT(pending_copy, PENDING_COPY_FIELDS);
 FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
 
 /* A claim as it was when the task got its node, or was found running there. */
-#define TASK_VOLUME_FIELDS(X, S)                                                     \
-    X(S, 1, ID, ANY, id, NULL, REQUIRED)                                             \
-    X(S, 2, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                  \
-    X(S, 3, U64, ANY, epoch, NULL, REQUIRED)                                         \
-    X(S, 4, BOOL, ANY, must_exist, NULL, OPTIONAL) /* the node does not create it */ \
-    X(S, 5, BOOL, ANY, is_cache, NULL, OPTIONAL)   /* the slot may go elsewhere without it */
+#define TASK_VOLUME_FIELDS(X, S)                                                              \
+    X(S, 1, ID, ANY, id, NULL, REQUIRED)                                                      \
+    X(S, 2, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                           \
+    X(S, 3, U64, ANY, epoch, NULL, REQUIRED)                                                  \
+    X(S, 4, BOOL, ANY, must_exist, NULL, OPTIONAL) /* the node does not create it */          \
+    X(S, 5, BOOL, ANY, is_cache, NULL, OPTIONAL)   /* the slot may go elsewhere without it */ \
+    X(S, 6, BOOL, ANY, is_filled, NULL, OPTIONAL)
 FIELDS_STRUCT(task_volume, TASK_VOLUME_FIELDS);
 
 /* Both borrow; NULL: none. The first also finds one that is_removed. */

@@ -266,7 +266,7 @@ static int fill_from_project(const struct task_container *c, const struct projec
             strcmp(str_or_empty(c->mounts.items[i].target), f->target) != 0)
             continue;
         m->fill = f->use == FILES_DATA ? CONTAINER_FILL_ONCE : CONTAINER_FILL_UPDATE;
-        return str_set(&m->fill_image, f->image) < 0 ||
+        return str_set(&m->fill_image, f->image) < 0 || str_set(&m->fill_whole, f->whole) < 0 ||
                        str_set(&m->fill_subpath, PROJECT_FILES_ENTRY) < 0 ||
                        str_set(&m->fill_name, f->name) < 0
                    ? -ENOMEM

@@ -78,6 +78,7 @@ struct driver_operation {
     unsigned container;           /* the container's index in the task */
     struct id container_id;
     struct str_list images; /* the images that the container needs */
+    size_t needed_count;    /* of `images`; the others are for new volumes, and may be gone */
     size_t image_index;     /* the image that is being looked up or fetched */
     /* A container's stop signal is delayed while TCP connections wait in its accept queue, because
      * the kernel resets those connections when the server closes its listening socket. The queue is

@@ -26,6 +26,13 @@ static void on_image_present(void *owner, int err, const char *message)
 {
     struct driver_operation *op = owner;
 
+    /* A volume that is new to the managers may have its files, as after a restore. The runtime knows. */
+    if (err < 0 && op->image_index >= op->needed_count) {
+        log_info("agent", "task %s: cannot fetch the first files of a volume: %s", op->task_id.text,
+                 message);
+        err = 0;
+        message = "";
+    }
     if (err < 0 || op->driver == NULL || ++op->image_index == op->images.count)
         operation_done(op, err, message);
     else
@@ -75,13 +82,31 @@ static void inspect_image(struct driver_operation *op)
                           on_image_inspected, op);
 }
 
+static int list_first_fills(struct driver_operation *op, const struct task_container *c)
+{
+    struct str_map fills = { 0 };
+    int rc = container_list_first_fills(c, &fills);
+
+    for (size_t i = 0; rc == 0 && i < fills.count; i++) {
+        const struct task_volume *v = task_volume_find(&op->task.volumes, fills.items[i].key);
+
+        if (v == NULL || !v->is_filled)
+            rc = str_list_append(&op->images, fills.items[i].value);
+    }
+    str_map_clear(&fills);
+    return rc;
+}
+
 static int list_images(struct driver_operation *op)
 {
     const struct sidecar *s = sidecars_get(&op->sidecars, op->container);
+    const struct task_container *c = s == NULL ? op->task.spec.container : &s->container;
+    const int rc = op->kind == AGENT_IMAGE_PREPULL
+                       ? str_list_append(&op->images, op->task.prepull->images.items[op->container])
+                       : container_list_images(c, &op->images);
 
-    if (op->kind == AGENT_IMAGE_PREPULL)
-        return str_list_append(&op->images, op->task.prepull->images.items[op->container]);
-    return container_list_images(s == NULL ? op->task.spec.container : &s->container, &op->images);
+    op->needed_count = op->images.count;
+    return rc < 0 || op->kind == AGENT_IMAGE_PREPULL ? rc : list_first_fills(op, c);
 }
 
 static void ensure_image(struct driver_operation *op)

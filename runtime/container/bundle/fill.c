@@ -22,7 +22,7 @@
 
 struct reports {
     const struct container *c;
-    const char *target;
+    const char *target, *whole;
     unsigned count;
 };
 
@@ -62,21 +62,37 @@ static void on_deleted(void *reports, const char *path)
     report(reports, path, "deleted", "it is no longer in the Compose project");
 }
 
+/* Takes `image`. */
+static int open_layer(struct image_store *store, struct image *image)
+{
+    struct path root;
+    const int rc = image_only_layer(store, image, &root, &(struct errmsg){ "" });
+
+    image_deinit(image);
+    return rc < 0 ? rc : open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+}
+
 static int open_version(void *reports, const char *version)
 {
     struct image_store *store = &((struct reports *)reports)->c->rt->images;
-    struct errmsg ignored = { "" };
     struct digest manifest;
     struct image image;
-    struct path root;
-    int rc;
 
     if (digest_parse(slice_of_str(version), &manifest) < 0 ||
-        image_open(store, &manifest, &image, &ignored) < 0)
+        image_open(store, &manifest, &image, &(struct errmsg){ "" }) < 0)
         return -1;
-    rc = image_only_layer(store, &image, &root, &ignored);
-    image_deinit(&image);
-    return rc < 0 ? rc : open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    return open_layer(store, &image);
+}
+
+static int open_whole(void *reports)
+{
+    const struct reports *r = reports;
+    struct image_store *store = &r->c->rt->images;
+    struct image image;
+
+    if (image_resolve(store, r->whole, &image, &(struct errmsg){ "" }) < 0)
+        return -1;
+    return open_layer(store, &image);
 }
 
 static int find_user(const struct container *c, int root_fd, struct sent_files *s, struct errmsg *f)
@@ -161,7 +177,8 @@ int bundle_fill_volume(const struct container *c, size_t index, int root_fd, con
                             .on_kept = on_kept,
                             .on_deleted = on_deleted,
                             .open_version = open_version,
-                            .ctx = &(struct reports){ c, m->target, 0 } };
+                            .open_whole = str_is_empty(m->fill_whole) ? NULL : open_whole,
+                            .ctx = &(struct reports){ c, m->target, m->fill_whole, 0 } };
     int rc = find_user(c, root_fd, &s, f);
 
     if (rc == 0 && !str_is_empty(m->fill_image))

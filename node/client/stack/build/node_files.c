@@ -55,7 +55,7 @@ static bool build_image(struct stack_api *api, const char *repository, int fd, i
     if (context_read_archive(fd, at(root, "Name") != NULL, context, &packed, &why) < 0)
         return stack_report("%s", why.text);
     name = json_sprintf("%s:%s", repository, packed.text);
-    if (!build_request_quietly(api, context, text_at(name, "")))
+    if (!build_request_quietly(api, context, text_at(name, ""), /*is_used_once=*/false))
         return false;
     if ((digest = stack_api_digest(api, text_at(name, ""))) == NULL)
         return stack_report("%s", api->why);
@@ -85,7 +85,7 @@ static bool fetch(struct stack_api *api, const char *repository, json_t *root)
 bool stack_fetch_paths(struct stack_api *api, const char *stack, json_t *roots)
 {
     const struct cluster_repository repository =
-        cluster_repository_of(path_of("%s-project-files", stack).text);
+        cluster_repository_of(path_of("%s" PROJECT_FILES_SUFFIX, stack).text);
 
     EACH_FIELD (root, roots) {
         if (at(root.value, "From") == NULL)

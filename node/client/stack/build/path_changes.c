@@ -265,6 +265,16 @@ static bool is_large(const struct path_versions *v)
     return path_is_data(v->caution) && bytes > (json_int_t)PATH_RESENT_BYTES_MAX;
 }
 
+json_t *path_changes_first(const json_t *local, const char *checkout)
+{
+    json_auto_t *sent = json_pack("{s:O, s:{s:s}}", "Entries", local, "Rules", "Sender", checkout);
+    json_t *out = path_changes_decide(&(struct path_versions){
+        .sent = sent, .local = local, .checkout = checkout, .caution = SENT_IN_DATA });
+
+    (void)json_object_del(spec_at(out, "Rules"), "First");
+    return out;
+}
+
 json_t *path_changes_decide(const struct path_versions *v)
 {
     const char *first = str_or(text_at(v->sent, "Rules.First"), text_at(v->sent, "Version"));

@@ -39,6 +39,8 @@ json_t *path_changes_lacking(const struct path_versions *v);
  *   - "Rules": its rules, as in docs/formats/stack.md.
  *   - "Written", "Deleted", "Doubted", "Spared": arrays of paths. A spared file is another checkout's. */
 json_t *path_changes_decide(const struct path_versions *v);
+/* The same for the first version of a folder of data. If it is large, the rules have "Kept". */
+json_t *path_changes_first(const json_t *local, const char *checkout);
 
 /* In data, .git is compared like other files. Elsewhere it is only sent along. */
 static inline bool path_is_data(enum sent_caution caution)

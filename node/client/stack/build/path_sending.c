@@ -21,7 +21,7 @@
 
 struct sending {
     struct stack_api *api;
-    const char *repository, *source;
+    const char *stack, *repository, *source;
     const char *path; /* as the user knows it */
     json_t *root;
     struct fingerprint checkout;
@@ -47,7 +47,8 @@ FILE *stack_open_scratch_file(void)
     return file;
 }
 
-static bool build(const struct sending *s, const struct context_path *p, const char *name)
+static bool build(const struct sending *s, const struct context_path *p, const char *name,
+                  bool is_used_once)
 {
     FILE *context = stack_open_scratch_file();
     struct fingerprint packed;
@@ -63,7 +64,7 @@ static bool build(const struct sending *s, const struct context_path *p, const c
                            "that writes to that path, and deploy again",
                            s->path);
     else
-        is_good = build_request_quietly(s->api, fileno(context), name);
+        is_good = build_request_quietly(s->api, fileno(context), name, is_used_once);
     if (context != NULL)
         (void)fclose(context); /* deletes it */
     return is_good;
@@ -76,7 +77,8 @@ static bool report_unreadable(const struct errmsg *why)
                         why->text);
 }
 
-static bool send_image(const struct sending *s, const struct context_path *p)
+/* Names the image in that `member` of the root. */
+static bool send_image(const struct sending *s, const struct context_path *p, const char *member)
 {
     json_auto_t *name = NULL, *digest = NULL;
     struct fingerprint fingerprint;
@@ -87,14 +89,14 @@ static bool send_image(const struct sending *s, const struct context_path *p)
     name = json_sprintf("%s:%s", s->repository, fingerprint.text);
     /* Reuse the last deploy's image if the files are unchanged. Look the image up by digest,
      * because a node that fetched it from another node may lack the tag. */
-    if (stack_is_same_tag(text_at(s->root, "Image"), text_at(name, "")))
-        digest = stack_api_own_digest(s->api, text_at(s->root, "Image"));
+    if (stack_is_same_tag(text_at(s->root, member), text_at(name, "")))
+        digest = stack_api_own_digest(s->api, text_at(s->root, member));
     if (digest != NULL)
         return true;
     digest = stack_api_own_digest(s->api, text_at(name, ""));
     if (digest == NULL && !s->is_dry) {
         stack_say(s->path, "sending");
-        if (!build(s, p, text_at(name, "")))
+        if (!build(s, p, text_at(name, ""), strcmp(member, "Whole") == 0))
             return stack_report(
                 "cannot send bind-mounted path %s to the cluster; no service was changed", s->path);
         if ((digest = stack_api_digest(s->api, text_at(name, ""))) == NULL)
@@ -103,18 +105,20 @@ static bool send_image(const struct sending *s, const struct context_path *p)
                 "looking up that image afterwards failed. Deploy again. %s",
                 s->path, s->api->why);
     }
-    spec_put(s->root, "Image",
+    spec_put(s->root, member,
              digest == NULL ? json_incref(name)
                             : json_sprintf("%s@%s", text_at(name, ""), text_at(digest, "")));
     return s->is_dry || build_share(s->api, text_at(name, ""), digest);
 }
 
-static bool send_whole(const struct sending *s)
+static bool send_whole(const struct sending *s, const char *member)
 {
     json_auto_t *rules = json_pack("{s:s}", "Sender", s->checkout.text);
 
-    return send_image(s, &(struct context_path){
-                             .path = s->source, .hollow = at(s->root, "Hollow"), .rules = rules });
+    return send_image(s,
+                      &(struct context_path){
+                          .path = s->source, .hollow = at(s->root, "Hollow"), .rules = rules },
+                      member);
 }
 
 /* Adds the "Bytes" of a file of the earlier image to its entry. */
@@ -158,12 +162,14 @@ static bool send_changes(const struct sending *s, const struct path_versions *v,
             *text_at(e.value, "Link") == '\0' && !fetch_file(s, e.key, e.value))
             return false;
     }
-    return send_image(s, &(struct context_path){ .path = s->source,
-                                                 .hollow = at(s->root, "Hollow"),
-                                                 .packed = at(changes, "Packed"),
-                                                 .packs_git = !path_is_data(v->caution),
-                                                 .added = at(changes, "Fetched"),
-                                                 .rules = at(changes, "Rules") });
+    return send_image(s,
+                      &(struct context_path){ .path = s->source,
+                                              .hollow = at(s->root, "Hollow"),
+                                              .packed = at(changes, "Packed"),
+                                              .packs_git = !path_is_data(v->caution),
+                                              .added = at(changes, "Fetched"),
+                                              .rules = at(changes, "Rules") },
+                      "Image");
 }
 
 /* --- Output */
@@ -237,8 +243,9 @@ static bool send_uncompared(const struct sending *s, const char *why)
     if (json_is_true(at(s->root, "Sends"))) {
         const struct path had = path_of("%s", text_at(s->root, "Image"));
 
-        if (!send_whole(s))
+        if (!send_whole(s, "Image"))
             return false;
+        spec_put(s->root, "Whole", NULL);
         if (!stack_is_same_tag(had.text, text_at(s->root, "Image")))
             (void)stack_report("warning: the services lose the files of %s that your copy lacks, "
                                "and this manager cannot list them: %s",
@@ -311,6 +318,71 @@ static bool is_as_first_sent(const struct sending *s)
     return digest != NULL;
 }
 
+/* --- Large folders of data */
+
+static bool can_fill_once(const struct sending *s)
+{
+    struct stack_api once = { .client = s->api->client };
+    json_auto_t *answer = NULL;
+
+    return text_is(s->root, "Use", "data") && at(s->root, "Name") == NULL &&
+           number_at(s->root, "Bytes") >= (json_int_t)PATH_RESENT_BYTES_MAX &&
+           exit_of(stack_api_try(&once, "GET", "stacks", s->stack, "", NULL, &answer)) == EXIT_OK &&
+           json_is_true(at(answer, "FillsOnce"));
+}
+
+/* The cluster keeps a path's image for as long as a revision names it. So that of a large folder
+ * only lists most files, like the image of an update, and another one fills the volume. */
+static bool send_first(const struct sending *s)
+{
+    json_auto_t *local = NULL, *changes = NULL;
+    struct errmsg why;
+
+    if (!can_fill_once(s))
+        return send_whole(s, "Image");
+    local = checkout_list(&(struct checkout_query){ s->source, at(s->root, "Hollow"), NULL, true },
+                          &why);
+    if (local == NULL)
+        return report_unreadable(&why);
+    if ((changes = path_changes_first(local, s->checkout.text)) == NULL)
+        return stack_report("out of memory");
+    if (at(changes, "Rules.Kept") == NULL)
+        return send_whole(s, "Image");
+    return send_whole(s, "Whole") &&
+           send_changes(s, &(struct path_versions){ .local = local, .caution = SENT_IN_DATA },
+                        changes);
+}
+
+/* Sends the folder again if its volume is new, and the image that has filled the former one is gone. */
+static bool renew_whole(const struct sending *s)
+{
+    const char *name = text_at(s->root, "Volume");
+    json_auto_t *volume = NULL, *digest = NULL;
+    struct path_facts facts;
+    int status;
+
+    if (at(s->root, "Whole") == NULL)
+        return true;
+    status = stack_api_try(s->api, "GET", "cluster/volumes", name, "", NULL, &volume);
+    if (status != HTTP_NOT_FOUND && !stack_api_check(s->api, status, name))
+        return false;
+    if (json_is_true(at(volume, "Filled")) ||
+        (digest = stack_api_own_digest(s->api, text_at(s->root, "Whole"))) != NULL)
+        return true;
+    facts = stack_path_examine(s->source, NULL);
+    /* A checkout from Git may have only the few files of the folder that are not ignored. */
+    if (facts.kind == PATH_FOLDER && facts.bytes <= PATH_BYTES_MAX &&
+        facts.bytes >= (uint64_t)number_at(s->root, "Bytes") / 2)
+        return send_whole(s, "Whole");
+    (void)stack_report("warning: the cluster no longer has the first files of %s, and your copy "
+                       "%s. If the volume %s is empty, its services do not start. To begin with "
+                       "other files, remove the stack and that volume first",
+                       s->path,
+                       facts.bytes > PATH_BYTES_MAX ? "is too large to send" : "lacks most of them",
+                       name);
+    return true;
+}
+
 static bool send_path(const struct sending *s)
 {
     /* A fresh one does not limit the time, which a large image needs. */
@@ -319,8 +391,10 @@ static bool send_path(const struct sending *s)
     json_auto_t *sent = NULL;
     int status;
 
+    if (!renew_whole(s))
+        return false;
     if (at(s->root, "Caution") == NULL)
-        return !json_is_true(at(s->root, "Sends")) || send_whole(s);
+        return !json_is_true(at(s->root, "Sends")) || send_first(s);
     if (*image == '\0')
         return send_compared(s, NULL);
     if (is_as_first_sent(s))
@@ -333,10 +407,11 @@ static bool send_path(const struct sending *s)
 bool stack_send_paths(struct stack_api *api, const char *stack, json_t *roots, bool is_dry)
 {
     const struct cluster_repository repository =
-        cluster_repository_of(path_of("%s-project-files", stack).text);
+        cluster_repository_of(path_of("%s" PROJECT_FILES_SUFFIX, stack).text);
 
     EACH_FIELD (root, roots) {
         if (!send_path(&(struct sending){ .api = api,
+                                          .stack = stack,
                                           .repository = repository.text,
                                           .source = root.key,
                                           .path = text_at(root.value, "Path"),

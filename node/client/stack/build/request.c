@@ -86,12 +86,14 @@ bool build_request(struct stack_api *api, const struct context *c, const json_t 
     return is_good;
 }
 
-bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image)
+bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image, bool is_used_once)
 {
     return lseek(tar_fd, 0, SEEK_SET) == 0 &&
-           exit_of(client_upload_quietly(
-               api->client, path_of("/build?dockerfile=" CONTEXT_DOCKERFILE "&t=%s", image).text,
-               tar_fd, "Content-Type: application/x-tar")) == EXIT_OK;
+           exit_of(client_upload_quietly(api->client,
+                                         path_of("/build?dockerfile=" CONTEXT_DOCKERFILE "&t=%s%s",
+                                                 image, is_used_once ? "&nocache=1" : "")
+                                             .text,
+                                         tar_fd, "Content-Type: application/x-tar")) == EXIT_OK;
 }
 
 bool build_share(struct stack_api *api, const char *image, const json_t *digest)

@@ -10,8 +10,9 @@
 bool build_request(struct stack_api *api, const struct context *c, const json_t *query,
                    const char *image);
 
-/* Requests an image build from the build context already packed in `tar_fd`. Prints only errors. */
-bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image);
+/* Requests an image build from the build context already packed in `tar_fd`. Prints only errors.
+ * `is_used_once`: the build cache does not keep the files. */
+bool build_request_quietly(struct stack_api *api, int tar_fd, const char *image, bool is_used_once);
 
 /* Asks the other managers to fetch the image, so that the deploy does not depend on one node. Call
  * this before a spec uses the image. If they fail to fetch it, a warning is printed. Returns false

@@ -439,8 +439,8 @@ static void name_volume(const struct planner *p, const json_t *bind, bool is_fil
 
 static void keep_volume(const json_t *held, json_t *root)
 {
-    static const char *const members[] = { "Use",   "Volume",   "Name",    "Image",
-                                           "Bytes", "HasFiles", "NewParts" };
+    static const char *const members[] = { "Use",   "Volume",   "Name",     "Image",
+                                           "Bytes", "HasFiles", "NewParts", "Whole" };
 
     for (size_t i = 0; i < ARRAY_LEN(members); i++)
         spec_put(root, members[i], json_deep_copy(at(held, members[i])));

@@ -18,6 +18,7 @@
  *   - "Links": some bind mounts reach this root through a symbolic link. This maps their source
  *     paths to the real paths.
  *   - "Image": the image in which the cluster has the root's files, if any.
+ *   - "Whole": for a large folder of data, the image that fills a new volume; see project_files.h.
  *   - "Bytes", "HasFiles": the root's approximate size when it got its volume, and whether it had
  *     files when last sent.
  *   - "NewParts": subfolders such as "/a" that a writer now mounts in place of another part of the root.

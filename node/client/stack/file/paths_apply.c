@@ -22,7 +22,8 @@ struct rewrite {
 static void mount_root(const struct rewrite *w, const json_t *root, const char *below,
                        const char *target, bool is_read_only)
 {
-    static const char *const recorded[] = { "Path", "Use", "Image", "Name", "Bytes", "HasFiles" };
+    static const char *const recorded[] = { "Path",  "Use",      "Image", "Name",
+                                            "Bytes", "HasFiles", "Whole" };
     const char *subpath = str_or(text_at(root, "Name"), below);
     json_t *entry = json_pack("{s:s}", "Target", target), *mount;
 

@@ -44,6 +44,8 @@ static int put_support(const struct store *store, const char *name, struct json_
         .is_managed = manager_lacking(store, CAPABILITY_STACKS) == NULL,
         .reads_as_compose = manager_lacking(store, CAPABILITY_COMPOSE) == NULL,
         .pins_points = manager_lacking(store, CAPABILITY_PINS) == NULL,
+        .fills_once = manager_lacking(store, CAPABILITY_DIRECT_FILL) == NULL &&
+                      live_node_lacking(store, CAPABILITY_DIRECT_FILL) == NULL,
         .backs_up = manager_lacking(store, CAPABILITY_STACK_BACKUPS) == NULL
     };
     int rc = stack_former_services(store, name, &support.former_services);

@@ -100,6 +100,7 @@ void volume_unbind(struct volume *v, wall_ns now)
 {
     v->node_id = (struct id){ "" };
     v->state = VOLUME_UNBOUND;
+    v->is_filled = false;
     v->unbound_at = now;
     str_list_clear(&v->services);
     volume_keep_leftovers(v);
@@ -175,6 +176,7 @@ void volume_release(struct plan *p, struct volume *v)
     v->backup.drop_at = p->now.wall + DISCARD_WAIT_NS;
     v->node_id = (struct id){ "" };
     v->state = VOLUME_UNBOUND;
+    v->is_filled = false;
 }
 
 uint64_t mirror_whole_extents(uint64_t size)
@@ -444,6 +446,7 @@ const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
     used->epoch = v->epoch;
     used->is_cache = volume_is_cache(p, t, w);
     used->must_exist = !used->is_cache && v->made_at != 0;
+    used->is_filled = v->is_filled;
     return v;
 }
 

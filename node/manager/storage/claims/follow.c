@@ -5,6 +5,7 @@
  * each. The creation time tells a volume from another volume of the same name. */
 #include "node/manager/storage/hooks.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -14,6 +15,7 @@
 #include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/claims/recovery.h"
 #include "node/shared/object/fixed_texts.h"
+#include "node/shared/object/project_files.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
 
@@ -52,6 +54,7 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
         return;
     if (v->state == VOLUME_MISSING || (v->made_at != 0 && v->made_at != made_at)) {
         volume_keep_leftovers(v);
+        v->is_filled = false;
         if (v->standby != NULL)
             /* The volume was created again, so the standby copy has other data. Epoch 0 keeps
              * refreshes from overwriting that copy. */
@@ -167,6 +170,26 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
     return true;
 }
 
+/* The image stands in for a mirror that the volume lacks, unless both would be on the only node. */
+static bool may_count_as_filled(const struct plan *p, const struct volume *v)
+{
+    return !v->is_filled && v->state == VOLUME_BOUND &&
+           (!volume_is_mirrored(v) || volume_has_two_copies(v) ||
+            store_count(p->store, OBJECT_NODE) == 1);
+}
+
+/* The mirror may have caught up after the task's last report. */
+static void follow_first_fill(struct plan *p, const struct volume *v)
+{
+    for (size_t i = 0; may_count_as_filled(p, v) && i < v->services.count; i++) {
+        const struct service *s =
+            object_service(store_find_name(p->store, OBJECT_SERVICE, v->services.items[i]));
+
+        if (s != NULL && task_has_first_fill(&s->spec.task))
+            volumes_follow_tasks(p, &s->id);
+    }
+}
+
 void volumes_follow_nodes(struct plan *p)
 {
     struct store_iter it;
@@ -177,6 +200,8 @@ void volumes_follow_nodes(struct plan *p)
     if (store_count(p->store, OBJECT_VOLUME) == 0)
         STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
             volumes_follow_tasks(p, &s->id);
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored)
+        follow_first_fill(p, stored);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         const struct volume *v = plan_get_volume(p, &stored->id);
         const struct node *holder = v == NULL ? NULL : plan_get_node(p, &v->node_id);
@@ -239,12 +264,31 @@ static bool may_have_data(struct plan *p, const struct volume *v)
     return false;
 }
 
+/* A container starts only on filled volumes, and a task runs only with all its containers. */
+static void note_filled(struct plan *p, const struct task *t, const struct volume *seen)
+{
+    struct str_map fills = { 0 };
+    struct volume *v;
+
+    if (!may_count_as_filled(p, seen) ||
+        (t->status.state != TASK_RUNNING && t->status.state != TASK_COMPLETE))
+        return;
+    if (task_list_first_fills(&t->spec, &fills) < 0)
+        p->err = -ENOMEM;
+    else if (str_map_get(&fills, seen->name) != NULL &&
+             (v = plan_edit_volume(p, &seen->id)) != NULL)
+        v->is_filled = true;
+    str_map_clear(&fills);
+}
+
 static void follow_task(struct plan *p, const struct task *t, const struct task_volume *used)
 {
     const struct volume *v = plan_get_volume(p, &used->id);
 
     if (v == NULL || !id_equal(&v->node_id, &t->node_id))
         return;
+    if (used->epoch == v->epoch)
+        note_filled(p, t, v);
     if (v->state != VOLUME_NEW || used->epoch != v->epoch ||
         (t->status.state < TASK_RUNNING && !task_is_dead(p, t)))
         return;

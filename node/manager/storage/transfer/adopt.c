@@ -181,5 +181,6 @@ void adoption_failed(struct plan *p, struct volume *v)
         return;
     v->node_id = (struct id){ "" };
     v->state = VOLUME_UNBOUND;
+    v->is_filled = false;
     v->backup.drop_at = p->now.wall + ERROR_KEPT_NS;
 }

@@ -28,6 +28,7 @@ struct row {
     const char *name;    /* of a single file */
     const char *deleted; /* the paths that are reported as deleted */
     bool is_once, is_same_version;
+    bool needs_whole;  /* the folder "whole" */
     bool reports_many; /* `kept` is not checked */
     bool lacks_names;  /* the top folder, after the first call, as with 0.15.0 */
     uid_t uid;
@@ -69,6 +70,11 @@ static int open_version(UNUSED void *kept, const char *version)
     return open(path_of("%s/sent.%s", dir, version).text, O_RDONLY | O_CLOEXEC);
 }
 
+static int open_whole(UNUSED void *kept)
+{
+    return open(path_of("%s/whole", dir).text, O_RDONLY | O_CLOEXEC);
+}
+
 static int try_apply(const struct row *row, const char *version, struct path *kept,
                      struct errmsg *why)
 {
@@ -85,6 +91,7 @@ static int try_apply(const struct row *row, const char *version, struct path *ke
                                   .on_kept = on_kept,
                                   .on_deleted = on_deleted,
                                   .open_version = open_version,
+                                  .open_whole = row->needs_whole ? open_whole : NULL,
                                   .ctx = kept };
     const int rc = sent_files_apply(&s, volume, why);
 
@@ -378,6 +385,64 @@ TEST(test_a_version_with_rules_is_compared_file_by_file)
     check(rows, ARRAY_LEN(rows));
 }
 
+#define LISTED                                                                              \
+    HOME "mkdir whole; cp -a files whole; rm files/db; echo '{\"Caution\": 3" KEPT_DB "}' " \
+         ">rules; "
+
+TEST(test_only_a_new_volume_needs_the_files_that_a_version_lists)
+{
+    static const struct row rows[] = {
+        { .why = "it gets them, and the version's own files on top",
+          .is_once = true,
+          .needs_whole = true,
+          .first = LISTED "echo 2 >files/a.yaml",
+          .holds = "is a.yaml 2; is b.yaml 1; cmp v/db whole/files/db" },
+        { .why = "an update does without them",
+          .is_once = true,
+          .needs_whole = true,
+          .first = LISTED,
+          .second = RULES(3, KEPT_DB) "rm -r whole; echo 2 >files/a.yaml",
+          .holds = "is a.yaml 2; [ -s v/db ]" },
+        { .why = "a listed file that the application has deleted stays deleted",
+          .is_once = true,
+          .needs_whole = true,
+          .first = LISTED,
+          .second = RULES(0, "") "rm -r whole v/db; echo 2 >files/db",
+          .holds = "[ ! -e v/db ]",
+          .kept = "/db;" },
+        { .why = "a listed file that a later copy of the folder lacks is named",
+          .is_once = true,
+          .needs_whole = true,
+          .first = LISTED "rm whole/files/db",
+          .holds = "[ ! -e v/db ]",
+          .kept = "/db;" },
+        { .why = "a restored volume is left alone",
+          .is_once = true,
+          .needs_whole = true,
+          .first = LISTED "rm -r whole; echo own >v/db",
+          .holds = "[ $(ls -A v) = db ]" },
+        { .why = "another first version does not update data",
+          .is_once = true,
+          .needs_whole = true,
+          .first = LISTED,
+          .second = "echo 2 >files/a.yaml",
+          .holds = "is a.yaml 1" },
+    };
+    struct path kept = { "" };
+    struct errmsg why = { "" };
+
+    check(rows, ARRAY_LEN(rows));
+    assert_int_equal(dir_clear(dir), 0);
+    run("mkdir v; " LISTED "mv whole away");
+    assert_true(try_apply(&rows[0], "1", &kept, &why) < 0);
+    assert_non_null(strstr(why.text, "shoal stack deploy"));
+    run("[ -z \"$(ls -A v)\" ]; echo restored >v/db");
+    apply(&rows[0], "1", &kept);
+    run("rm v/db; mv away whole");
+    apply(&rows[0], "1", &kept);
+    run("[ -s v/db ]");
+}
+
 TEST(test_an_interrupted_first_copy_is_completed)
 {
     struct path kept = { "" };
@@ -420,6 +485,7 @@ int main(void)
         cmocka_unit_test(test_settings_replace_only_what_the_application_has_not_written),
         cmocka_unit_test(test_what_the_application_has_deleted_stays_deleted),
         cmocka_unit_test(test_a_version_with_rules_is_compared_file_by_file),
+        cmocka_unit_test(test_only_a_new_volume_needs_the_files_that_a_version_lists),
         cmocka_unit_test(test_an_interrupted_first_copy_is_completed),
         cmocka_unit_test(test_a_folder_from_a_failed_update_has_its_owner_and_mode),
     };

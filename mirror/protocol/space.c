@@ -35,9 +35,14 @@ uint64_t space_conversion_allowance(uint64_t room, uint64_t files, uint64_t held
     return above(room, above(files, held));
 }
 
+/* Below its reserve a disk deletes points. If all of them would not bring it back there, or if writes are
+ * being refused, they go anyway, so a trim costs none. Without points it never does. */
 static bool is_disk_short(const struct space_facts *f)
 {
-    return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;
+    if (!f->keeps_points)
+        return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;
+    return f->disk_free + f->points_used <= f->disk_reserve ||
+           f->disk_free <= space_floor(f->disk_reserve);
 }
 
 /* Trimmed data moves to the points. Unless the disk needs the space, a rewind must be able to bring it back:

@@ -61,10 +61,15 @@ TEST(test_trimming_spares_the_points_unless_the_disk_is_short)
                  { 9000, 5000, 1900, 100 * MIB },
                  { 9000, 5000, 1990, 0 },
                  { 2500, 5000, 100, 1400 * MIB },
-                 { 2063, 5000, 4000, UINT64_MAX },
-                 { 2063, 104, 0, UINT64_MAX },
-                 { 2063, 103, 0, 0 },
-                 { 2064, 104, 0, 0 } };
+                 { 2000, 5000, 4000, 0 },
+                 { 1100, 5000, 0, 100 * MIB },
+                 { 900, 5000, 101, 0 },
+                 { 900, 5000, 100, UINT64_MAX },
+                 { 501, 5000, 4000, 0 },
+                 { 500, 5000, 4000, UINT64_MAX },
+                 { 1000, 104, 0, UINT64_MAX },
+                 { 1000, 103, 0, 0 },
+                 { 1001, 104, 0, 0 } };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct space_facts f = facts(rows[i].disk_free, rows[i].held, 64, 100);
@@ -107,6 +112,14 @@ TEST(test_a_trim_is_repeated_only_for_what_it_may_have_missed)
     assert_true(begins(&t, 636, 400, 30));
 }
 
+TEST(test_without_points_a_little_is_trimmed_well_before_the_reserve)
+{
+    const struct space_facts low = facts(2063, 104, 64, 100), ample = facts(2064, 104, 64, 100);
+
+    assert_int_equal(trimming_begin(&(struct trimming){ 0 }, &low, 1), UINT64_MAX);
+    assert_int_equal(trimming_begin(&(struct trimming){ 0 }, &ample, 1), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +128,7 @@ int main(void)
         cmocka_unit_test(test_a_conversion_leaves_room_for_files_that_are_not_on_the_disk_yet),
         cmocka_unit_test(test_trimming_spares_the_points_unless_the_disk_is_short),
         cmocka_unit_test(test_a_trim_is_repeated_only_for_what_it_may_have_missed),
+        cmocka_unit_test(test_without_points_a_little_is_trimmed_well_before_the_reserve),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

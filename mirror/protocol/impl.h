@@ -342,7 +342,7 @@ struct points {
     } served;
     /* How many files of rewind points were found damaged in the last full comparison. */
     uint32_t damaged;
-    bool has_taken_undo_point, has_command, has_policy;
+    bool has_taken_undo_point, lacks_undo_point, has_command, has_policy;
     struct buffer *marker_load;
     /* Identifies, by its time, the rewind point to restore if the current rewind is interrupted. A
      * rewind stores this time in a marker in the first sector of the disk image (see

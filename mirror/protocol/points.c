@@ -392,12 +392,14 @@ static void take_due_points(struct replica *r)
      * point. A second take() would add a newer one if the data had changed meanwhile, as it can
      * when a bad sector is repaired. */
     if (p->command.step == REWIND_MARKING) {
-        if (!p->has_taken_undo_point)
+        if (!p->has_taken_undo_point) {
             take(r, 0, &(enum point_purpose){ POINT_FOR_REWIND });
+            p->lacks_undo_point = point_log_current(r->cfg.points) == NULL && r->disk_error == 0;
+        }
         p->has_taken_undo_point = true;
         return;
     }
-    p->has_taken_undo_point = false;
+    p->has_taken_undo_point = p->lacks_undo_point = false;
     if (is_mark_due(r, &p->of_managers))
         serve_mark(r, &p->of_managers);
     if (is_mark_due(r, &p->of_node))
@@ -608,6 +610,7 @@ struct points_status points_status(const struct replica *r)
     if (command->step == REWIND_NONE)
         return s;
     s.current = current != NULL && current->is_confirmed ? current->since : 0;
+    s.lacks_room = command->step == REWIND_MARKING && r->points.lacks_undo_point;
     s.has_undo_point = points_find(all, command->undo_point) != NULL;
     target = points_find(all, command->target);
     s.has_target = target != NULL;

@@ -65,7 +65,7 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     X(S, 4, BOOL, ANY, has_undo_point, NULL, OPTIONAL)                                             \
     /* An upper bound on the bytes that the rewind writes. */                                      \
     X(S, 5, U64, ANY, rewind_len, NULL, OPTIONAL)                                                  \
-    /* There is no room to save the data that the rewind overwrites. */                            \
+    /* There is no room to save the data that the rewind overwrites, or for its undo point. */     \
     X(S, 6, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                 \
     X(S, 7, ENUM, rewind_outcome, outcome, NULL, OPTIONAL)                                         \
     /* Tells the managers which request for an extra rewind point the holder handled last. A */    \

@@ -42,6 +42,7 @@
     /* True if the mirror must take over, because the holder has failed to undo the rewind. */   \
     X(S, 50, BOOL, ANY, leaves_holder, NULL, OPTIONAL)                                           \
     X(S, 11, BOOL, ANY, has_no_undo, "NoUndo", OPTIONAL)                                         \
+    X(S, 12, BOOL, ANY, is_mirror_checked, NULL, OPTIONAL) /* for room */                        \
     /* True if the mirror has the rewind point that it needs to take over while the rewind is */ \
     /* writing. That point is normally `undo_point`. With --no-undo, it is `target`. */          \
     X(S, 10, BOOL, ANY, mirror_has_undo_point, NULL, OPTIONAL)

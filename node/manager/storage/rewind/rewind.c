@@ -234,6 +234,25 @@ static void follow_check(struct plan *p, struct volume *v, const struct mirror_s
     rewind_of(v)->is_done = true;
 }
 
+/* A mirror that runs out of space leaves, and catches up later. But if writes need both copies, the
+ * rewind would then wait half written, with the tasks stopped. */
+void rewind_check_mirror(struct plan *p, struct volume *v, const struct mirror_status *s)
+{
+    struct volume_rewind *r = rewind_of(v);
+    struct errmsg why;
+
+    if (r->step != REWIND_CHECKING || !v->mirror->set.needs_both)
+        return;
+    r->is_mirror_checked = true;
+    if (!s->points.lacks_room || (r->has_no_undo && !mirror_is_thin(v->mirror)))
+        return;
+    errmsg_set(&why, 0,
+               "the node of its mirror needs %.0f MB of free space for the rewind. Free some space "
+               "there, or run `shoal volume mirror` with --min-copies 1 first",
+               (double)s->points.rewind_len / 1e6);
+    note_error(p, v, why.text);
+}
+
 void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
                           const char *error)
 {
@@ -257,6 +276,10 @@ void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_
         /* Check the target point again: after a failover, the new holder may lack it. */
         if (r->undo_point != 0)
             follow_check(p, v, s);
+        else if (s->points.lacks_room)
+            note_error(p, v,
+                       "its holder's disk is too full to begin a rewind, also one with --no-undo; "
+                       "free some space on that node");
         r->is_done = r->undo_point != 0;
         break;
     case REWIND_WRITING:
@@ -389,6 +412,8 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
             why, 0,
             "volume %.100s has not finished %s within ten minutes; see `shoal volume status`",
             v->name, enum_text(&rewind_step_names, (int)r->step));
+    if (r->step == REWIND_CHECKING && v->mirror->set.needs_both && !r->is_mirror_checked)
+        return false;
     return r->step == REWIND_STOPPING
                ? v->mirror->phase == MIRROR_UNMOUNTING && !v->mirror->is_mounted
                : r->is_done;

@@ -527,8 +527,9 @@ static void refresh(struct watch *w)
                                             .is_lost = rc == ERR_NOT_FOUND };
     }
     mounting_describe(&w->copy->mounting, w->command, w->has_mount, &w->status);
-    w->status.points.lacks_room = w->status.points.rewind_len != 0 &&
-                                  !reserve_has_room(w->dir.text, w->status.points.rewind_len, NULL);
+    if (w->status.points.rewind_len != 0)
+        w->status.points.lacks_room =
+            !reserve_has_room(w->dir.text, w->status.points.rewind_len, NULL);
     w->status.used_percent = fs.used_percent;
     w->status.syncs_writes = fs.syncs_writes;
     mirror_follow_space(w->copy, w->data_dir.text, &fs, &w->status);

@@ -1,4 +1,5 @@
 /* A rewind without an undo takes no space on either copy, and each point that stays still reads back. */
+#include <errno.h>
 #include <string.h>
 
 #include "mirror/points/marker.h"
@@ -162,6 +163,21 @@ TEST(test_the_next_point_gets_all_records_again)
                       states[5]);
 }
 
+TEST(test_a_holder_says_that_it_has_no_room_for_the_undo_point)
+{
+    pair_begin(DAY_OF_POINTS);
+    fill(2, 1);
+    await_point(1);
+    fill(2, 2);
+    pair.holder.files_error = -ENOSPC;
+    set_step(REWIND_MARKING);
+    assert_true(replica_status(pair.holder.replica).points.lacks_room);
+    pair.holder.files_error = 0;
+    set_step(REWIND_NONE);
+    set_step(REWIND_MARKING);
+    assert_false(replica_status(pair.holder.replica).points.lacks_room);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +185,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_sector_that_the_target_lacks_is_still_saved, pair_end),
         cmocka_unit_test_teardown(test_a_restart_brings_no_point_back, pair_end),
         cmocka_unit_test_teardown(test_the_next_point_gets_all_records_again, pair_end),
+        cmocka_unit_test_teardown(test_a_holder_says_that_it_has_no_room_for_the_undo_point,
+                                  pair_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

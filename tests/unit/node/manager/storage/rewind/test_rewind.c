@@ -403,6 +403,45 @@ TEST(test_a_request_for_a_time_within_a_rewind_gets_the_point_before)
     assert_int_equal(rewind_of("a")->target, ORIGIN);
 }
 
+TEST(test_a_holder_without_room_for_the_undo_point_ends_the_rewind)
+{
+    begin_with_points();
+    t.says[t.holder].points.current = 0;
+    assert_int_equal(ask_rewind(target), 0);
+    run(15);
+    expect_step(REWIND_MARKING);
+    t.says[t.holder].points.lacks_room = true;
+    expect_end(OUTCOME_FAILED, "too full to begin a rewind");
+}
+
+TEST(test_a_full_mirror_refuses_a_rewind_only_if_writes_need_it)
+{
+    struct id task;
+
+    begin_writing();
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    expect_end(OUTCOME_DONE, "has the data of");
+    assert_int_equal(ask("a", (struct mirror_request){ .min_copies = 2 }), 0);
+    run(5);
+    task = db_task();
+    t.says[t.mirror].points.lacks_room = true;
+    assert_int_equal(ask_rewind(target), 0);
+    expect_end(OUTCOME_FAILED, "the node of its mirror needs");
+    assert_true(db_still_runs(task));
+
+    t.says[t.mirror].points.lacks_room = false;
+    assert_int_equal(ask_rewind(target), 0);
+    run(15);
+    expect_end(OUTCOME_DONE, "has the data of");
+
+    t.says[t.mirror].points.lacks_room = true;
+    assert_int_equal(ask("a", (struct mirror_request){ .min_copies = 1 }), 0);
+    run(5);
+    assert_int_equal(ask_rewind(target), 0);
+    run(15);
+    expect_end(OUTCOME_DONE, "has the data of");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -433,6 +472,9 @@ int main(void)
         cmocka_unit_test_teardown(test_a_failed_rewind_leaves_the_record_of_the_last_good_one, end),
         cmocka_unit_test_teardown(test_a_request_for_a_time_within_a_rewind_gets_the_point_before,
                                   end),
+        cmocka_unit_test_teardown(test_a_holder_without_room_for_the_undo_point_ends_the_rewind,
+                                  end),
+        cmocka_unit_test_teardown(test_a_full_mirror_refuses_a_rewind_only_if_writes_need_it, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

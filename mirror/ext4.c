@@ -517,18 +517,20 @@ static unsigned percent_used(uint64_t free_count, uint64_t count)
 
 /* Unlike the blocks that are reserved for root, these clusters are denied to every user. Data that a write has
  * already put into the page cache keeps its blocks. */
-unsigned ext4_limit_free_space(const char *target, const struct ext4_state *now, uint64_t len)
+int ext4_limit_free_space(const char *target, const struct ext4_state *now, uint64_t len)
 {
     const uint64_t kept = MAX((now->free - MIN(now->free, len)) / BLOCK_LEN, KEPT_BLOCKS_MIN);
     const uint64_t available = now->free - MIN(now->free, kept * BLOCK_LEN);
     struct path device;
     const int root = available == now->available ? -1 : hold_mount(target, &device);
+    int rc = 0;
 
     if (root >= 0)
-        IGNORE(file_write(path_of("/sys/fs/ext4/%s/reserved_clusters", device.text).text,
-                          slice_of_str(path_of("%" PRIu64, kept).text), 0));
+        rc = file_write(path_of("/sys/fs/ext4/%s/reserved_clusters", device.text).text,
+                        slice_of_str(path_of("%" PRIu64, kept).text), 0);
     fd_close(root);
-    return MAX(percent_used(available, now->used + available), now->inodes_percent);
+    return rc < 0 ? rc
+                  : (int)MAX(percent_used(available, now->used + available), now->inodes_percent);
 }
 
 /* A last group that is too small is not part of the file system, and EINVAL answers for it. */

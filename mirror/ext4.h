@@ -95,8 +95,9 @@ struct ext4_state ext4_examine(const char *target);
 
 /* Lets the files grow by only `len` bytes beyond what `now` has found. Programs then see that as the free
  * space, and get ENOSPC beyond it. Does no I/O either. Returns the share in use, as df(1) would count it, or
- * that of the inodes if it is higher. Without a writable /sys there is no limit. */
-unsigned ext4_limit_free_space(const char *target, const struct ext4_state *now, uint64_t len);
+ * that of the inodes if it is higher. Returns an error if the kernel refuses the limit, as without a
+ * writable /sys. */
+int ext4_limit_free_space(const char *target, const struct ext4_state *now, uint64_t len);
 
 /* Discards the free blocks in a range of the device. Returns how many bytes they have, or an error. */
 NODISCARD int64_t ext4_trim(const char *target, uint64_t offset, uint64_t len);

@@ -20,6 +20,12 @@ uint64_t space_margin(const struct space_facts *f)
     return MIN(wanted, f->margin + above(f->disk_free, f->disk_reserve));
 }
 
+/* The margin is adjusted in whole MiB. */
+bool space_lacks_reservation(const struct space_facts *f)
+{
+    return above(f->reserved, f->held + f->margin) > MIB;
+}
+
 /* A file that a program has allocated but not written takes no space yet, and must find it later. */
 uint64_t space_allowance(const struct space_facts *f)
 {

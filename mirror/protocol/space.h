@@ -26,6 +26,9 @@ static inline uint64_t space_floor(uint64_t disk_reserve)
 /* Returns the length that the margin should have now. It grows only from space above the reserve. */
 uint64_t space_margin(const struct space_facts *f);
 
+/* Returns whether the image and its margin hold less than is reserved for them. */
+bool space_lacks_reservation(const struct space_facts *f);
+
 /* Returns how much the volume's files may grow. */
 uint64_t space_allowance(const struct space_facts *f);
 

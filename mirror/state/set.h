@@ -150,52 +150,55 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
 FIELDS_STRUCT(spare_status, SPARE_STATUS_FIELDS);
 
 /* What a node says of its copy. It owns no memory either. */
-#define MIRROR_STATUS_FIELDS(X, S)                                                                 \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL) /* the newest that it has seen */             \
-    X(S, 2, FIXED, SIZE(MIRROR_KEY_LEN), key, NULL, OPTIONAL)                                      \
-    X(S, 3, ENUM, mirror_wish, wish, NULL, OPTIONAL)                                               \
-    X(S, 4, BOOL, ANY, is_serving, NULL, OPTIONAL) /* it takes writes, as the holder */            \
-    X(S, 5, BOOL, ANY, is_connected, NULL, OPTIONAL)                                               \
-    X(S, 6, BOOL, ANY, is_partial, NULL, OPTIONAL)   /* it has begun to catch up */                \
-    X(S, 7, I32, ANY, disk_error, NULL, OPTIONAL)    /* a negative errno */                        \
-    X(S, 8, U64, ANY, remaining, NULL, OPTIONAL)     /* bytes to compare */                        \
-    X(S, 9, U64, ANY, comparison, NULL, OPTIONAL)    /* the last one that has ended */             \
-    X(S, 10, U64, ANY, mended, NULL, OPTIONAL)       /* bytes that differed in it */               \
-    X(S, 11, BOOL, ANY, is_attached, NULL, OPTIONAL) /* the kernel has it as a block device */     \
-    X(S, 12, BOOL, ANY, is_mounted, NULL, OPTIONAL)                                                \
-    X(S, 13, U64, ANY, room, NULL, OPTIONAL) /* bytes that are allocated */                        \
-    X(S, 14, I32, ANY, dial_error, NULL, OPTIONAL)                                                 \
-    X(S, 15, BOOL, ANY, is_lost, NULL, OPTIONAL)    /* the copy is missing or damaged */           \
-    X(S, 16, BOOL, ANY, is_removed, NULL, OPTIONAL) /* a user has removed the volume */            \
-    X(S, 17, U32, ANY, protocol, NULL,                                                             \
-      OPTIONAL) /* the process's highest version; 0 for the first */                               \
-    X(S, 18, U64, ANY, generation, NULL, OPTIONAL) /* grows as the copy changes */                 \
-    X(S, 19, BOOL, ANY, is_behind, NULL, OPTIONAL) /* it may lack writes, whatever the set says */ \
-    X(S, 20, BOOL, ANY, went_back, NULL, OPTIONAL) /* as the holder, it has met a newer mirror */  \
-    X(S, 21, BOOL, ANY, has_refused_holder, NULL, OPTIONAL) /* which may have gone back in time */ \
-    X(S, 22, U64, ANY, repaired, NULL,                                                             \
-      OPTIONAL) /* bytes from the mirror, since a comparison began */                              \
-    X(S, 23, STRUCT, mirror_losses, losses, NULL, OPTIONAL)                                        \
-    X(S, 24, FIXED, SIZE(MIRROR_LOST_FILES_LEN), lost_files, NULL,                                 \
-      OPTIONAL)                                          /* text, then zeros */                    \
-    X(S, 25, BOOL, ANY, was_not_flushed, NULL, OPTIONAL) /* when its machine last shut down */     \
-    X(S, 26, U64, ANY, undecided, NULL, OPTIONAL)        /* of `mended`, as in mirror_scrub */     \
-    X(S, 27, BOOL, ANY, has_grown, NULL, OPTIONAL)       /* the file system has the set's size */  \
-    X(S, 28, BOOL, ANY, cannot_grow_mounted, NULL, OPTIONAL)                                       \
-    X(S, 29, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                              \
-    X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
-    X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
-    X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
-    /* Bytes on the holder's disk that were damaged, and stayed damaged after being rewritten. */  \
-    X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL)                                                 \
-    X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                          \
-    /* The two copies have no direct connection, so the daemons relay their traffic. */            \
-    X(S, 52, BOOL, ANY, is_relayed, NULL, OPTIONAL)                                                \
-    /* Its image is thin, and a write has found no space on the disk. */                           \
-    X(S, 54, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                \
-    X(S, 55, U64, ANY, held, NULL, OPTIONAL) /* the space that a thin image takes; else 0 */       \
-    X(S, 53, STRUCT, spare_status, spare, NULL, OPTIONAL)                                          \
-    X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                        \
+#define MIRROR_STATUS_FIELDS(X, S)                                                                            \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL) /* the newest that it has seen */                        \
+    X(S, 2, FIXED, SIZE(MIRROR_KEY_LEN), key, NULL, OPTIONAL)                                                 \
+    X(S, 3, ENUM, mirror_wish, wish, NULL, OPTIONAL)                                                          \
+    X(S, 4, BOOL, ANY, is_serving, NULL, OPTIONAL) /* it takes writes, as the holder */                       \
+    X(S, 5, BOOL, ANY, is_connected, NULL, OPTIONAL)                                                          \
+    X(S, 6, BOOL, ANY, is_partial, NULL, OPTIONAL)   /* it has begun to catch up */                           \
+    X(S, 7, I32, ANY, disk_error, NULL, OPTIONAL)    /* a negative errno */                                   \
+    X(S, 8, U64, ANY, remaining, NULL, OPTIONAL)     /* bytes to compare */                                   \
+    X(S, 9, U64, ANY, comparison, NULL, OPTIONAL)    /* the last one that has ended */                        \
+    X(S, 10, U64, ANY, mended, NULL, OPTIONAL)       /* bytes that differed in it */                          \
+    X(S, 11, BOOL, ANY, is_attached, NULL, OPTIONAL) /* the kernel has it as a block device */                \
+    X(S, 12, BOOL, ANY, is_mounted, NULL, OPTIONAL)                                                           \
+    X(S, 13, U64, ANY, room, NULL, OPTIONAL) /* bytes that are allocated */                                   \
+    X(S, 14, I32, ANY, dial_error, NULL, OPTIONAL)                                                            \
+    X(S, 15, BOOL, ANY, is_lost, NULL, OPTIONAL)    /* the copy is missing or damaged */                      \
+    X(S, 16, BOOL, ANY, is_removed, NULL, OPTIONAL) /* a user has removed the volume */                       \
+    X(S, 17, U32, ANY, protocol, NULL,                                                                        \
+      OPTIONAL) /* the process's highest version; 0 for the first */                                          \
+    X(S, 18, U64, ANY, generation, NULL, OPTIONAL) /* grows as the copy changes */                            \
+    X(S, 19, BOOL, ANY, is_behind, NULL, OPTIONAL) /* it may lack writes, whatever the set says */            \
+    X(S, 20, BOOL, ANY, went_back, NULL, OPTIONAL) /* as the holder, it has met a newer mirror */             \
+    X(S, 21, BOOL, ANY, has_refused_holder, NULL, OPTIONAL) /* which may have gone back in time */            \
+    X(S, 22, U64, ANY, repaired, NULL,                                                                        \
+      OPTIONAL) /* bytes from the mirror, since a comparison began */                                         \
+    X(S, 23, STRUCT, mirror_losses, losses, NULL, OPTIONAL)                                                   \
+    X(S, 24, FIXED, SIZE(MIRROR_LOST_FILES_LEN), lost_files, NULL,                                            \
+      OPTIONAL)                                          /* text, then zeros */                               \
+    X(S, 25, BOOL, ANY, was_not_flushed, NULL, OPTIONAL) /* when its machine last shut down */                \
+    X(S, 26, U64, ANY, undecided, NULL, OPTIONAL)        /* of `mended`, as in mirror_scrub */                \
+    X(S, 27, BOOL, ANY, has_grown, NULL, OPTIONAL)       /* the file system has the set's size */             \
+    X(S, 28, BOOL, ANY, cannot_grow_mounted, NULL, OPTIONAL)                                                  \
+    X(S, 29, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                                         \
+    X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                                       \
+    X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */                  \
+    X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                                         \
+    /* Bytes on the holder's disk that were damaged, and stayed damaged after being rewritten. */             \
+    X(S, 50, U64, ANY, unrepaired, NULL, OPTIONAL)                                                            \
+    X(S, 51, U64, ANY, unmended, NULL, OPTIONAL) /* as in mirror_scrub */                                     \
+    /* The two copies have no direct connection, so the daemons relay their traffic. */                       \
+    X(S, 52, BOOL, ANY, is_relayed, NULL, OPTIONAL)                                                           \
+    /* Its image is thin, and a write has found no space on the disk. */                                      \
+    X(S, 54, BOOL, ANY, lacks_room, NULL, OPTIONAL)                                                           \
+    X(S, 55, U64, ANY, held, NULL, OPTIONAL) /* the space that a thin image takes; else 0 */                  \
+    /* Of a thin image: a part of its reservation is missing; its file system's free space is not limited. */ \
+    X(S, 56, BOOL, ANY, lacks_reservation, NULL, OPTIONAL)                                                    \
+    X(S, 57, BOOL, ANY, lacks_limit, NULL, OPTIONAL)                                                          \
+    X(S, 53, STRUCT, spare_status, spare, NULL, OPTIONAL)                                                     \
+    X(S, 34, STRUCT, points_status, points, NULL, OPTIONAL)                                                   \
     X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
 

@@ -373,6 +373,12 @@
     F(FINDING_MIRROR_CRAMPED, "volume_mirror", SEVERITY_WARNING, \
       "A mirrored volume cannot grow, because the disk of one of its nodes is too small.", \
       "free some space on {NODE}, or add a node with a larger disk") \
+    F(FINDING_MIRROR_UNRESERVED, "volume_mirror", SEVERITY_WARNING, \
+      "A node has reserved only a part of the size that was set for a thin volume.", \
+      "free some space on {NODE}; it then reserves the rest") \
+    F(FINDING_MIRROR_UNLIMITED, "volume_mirror", SEVERITY_WARNING, \
+      "A node cannot limit the free space that a thin volume shows, so a full disk makes its writes wait instead of refusing them.", \
+      "let the daemon on {NODE} write to /sys/fs/ext4") \
     F(FINDING_MIRROR_UNBALANCED, "volume_balance", SEVERITY_NOTE, \
       "Swapping the holder and mirror of some volumes would improve their placement. " \
       "This is common after a failover.", \

@@ -144,6 +144,9 @@ TEST(test_what_is_meant_for_a_volume_that_is_gone_does_not_reach_the_disk_below)
     assert_true(before.is_mounted && before.available > 0);
     (void)ext4_limit_free_space(root.text, &before, 0);
     assert_int_equal(ext4_examine(root.text).available, 0);
+
+    before.free *= 1024; /* the kernel refuses to keep more than it has */
+    assert_true(ext4_limit_free_space(root.text, &before, 0) < 0);
 }
 
 int main(void)

@@ -115,6 +115,25 @@ static void check_thin_space(const struct volume *v, const struct node *cramped,
                          v->name, v->mirror->used_percent, v->node_name);
 }
 
+static void check_promises(const struct store *s, const struct volume *v,
+                           struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+    const char *node =
+        name_of(s, m->of_holder.lacks_reservation ? &v->node_id : &m->set.mirror.node_id);
+
+    if (m->of_holder.lacks_reservation || m->of_mirror.lacks_reservation)
+        finding_add_with(out, FINDING_MIRROR_UNRESERVED, &v->id, PARTICULARS(node),
+                         "volume %s is to have %.0f MiB reserved, but node %s has too little free "
+                         "disk space for that",
+                         v->name, (double)m->reserved / MIB, node);
+    if (m->of_holder.lacks_limit)
+        finding_add_with(out, FINDING_MIRROR_UNLIMITED, &v->id, PARTICULARS(v->node_name),
+                         "volume %s may show more free space than it has, because the kernel of "
+                         "node %s refuses to limit it",
+                         v->name, v->node_name);
+}
+
 /* A holder of 0.13.1 reports no percentage, only the size of the files. */
 static void check_space(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
@@ -249,6 +268,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
             out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
             v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
     check_space(s, v, out);
+    check_promises(s, v, out);
     check_points(s, v, out);
     check_points_aside(v, out);
     check_quorum(s, v, out);

@@ -788,6 +788,8 @@ void mirror_follow_view(const struct volume_mirror *m, struct mirror_view *view,
     view->room = MIN(s->room, MAX(m->size, m->set.size));
     view->size = s->set.size;
     view->cannot_mount = s->cannot_mount;
+    view->lacks_reservation = s->lacks_reservation;
+    view->lacks_limit = s->lacks_limit;
     view->has_checksums = s->protocol >= 2;
     view->has_old_mount = s->is_mounted && s->protocol < 4;
     view->lacks_points_before =

@@ -70,7 +70,10 @@ void mirror_follow_space(struct copy *c, const char *target, const struct ext4_s
     f = measure(c, fs);
     s->held = rounded_up(f.held);
     if (s->is_mounted && fs->is_mounted) {
-        s->used_percent = ext4_limit_free_space(target, fs, space_allowance(&f));
+        const int percent = ext4_limit_free_space(target, fs, space_allowance(&f));
+
+        s->lacks_limit = percent < 0;
+        s->used_percent = percent < 0 ? fs->used_percent : (unsigned)percent;
         f.keeps_points = points->keep != 0;
         f.points_used = s->points.used;
         f.points_budget = c->points_budget;
@@ -81,6 +84,8 @@ void mirror_follow_space(struct copy *c, const char *target, const struct ext4_s
             process_child_poll(&c->trimmer, &(struct errmsg){ "" })); /* it ends with the mount */
     }
     margin = space_margin(&f);
-    if (margin / MIB != f.margin / MIB)
-        IGNORE(thin_files_set_margin(dir.text, margin)); /* the next round tries again */
+    /* After a failure, the next round tries again. */
+    if (margin / MIB != f.margin / MIB && thin_files_set_margin(dir.text, margin) == 0)
+        f.margin = margin;
+    s->lacks_reservation = space_lacks_reservation(&f);
 }

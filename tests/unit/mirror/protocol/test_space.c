@@ -120,6 +120,17 @@ TEST(test_without_points_a_little_is_trimmed_well_before_the_reserve)
     assert_int_equal(trimming_begin(&(struct trimming){ 0 }, &ample, 1), 0);
 }
 
+TEST(test_a_reservation_is_met_by_the_image_and_its_margin_together)
+{
+    struct space_facts f = facts(0, 100, 64, 50);
+
+    assert_false(space_lacks_reservation(&f));
+    f.reserved = 165 * MIB;
+    assert_false(space_lacks_reservation(&f));
+    f.reserved = 166 * MIB;
+    assert_true(space_lacks_reservation(&f));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -129,6 +140,7 @@ int main(void)
         cmocka_unit_test(test_trimming_spares_the_points_unless_the_disk_is_short),
         cmocka_unit_test(test_a_trim_is_repeated_only_for_what_it_may_have_missed),
         cmocka_unit_test(test_without_points_a_little_is_trimmed_well_before_the_reserve),
+        cmocka_unit_test(test_a_reservation_is_met_by_the_image_and_its_margin_together),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -215,7 +215,7 @@ host_kill 2
 expect_within 60 db_is_on 1
 expect_prints $'before\nafter\nunsynced' cat "$(mounted_on 1)"/{plain,mirrored,unsynced}
 
-say "-- a thin volume: space that is allocated, limited and trimmed"
+say "-- a thin volume: space that is allocated, limited, trimmed and filled again by a rewind"
 expect_exit 0 create --name thin --label shoal.survive=true --stop-signal KILL --mount type=volume,source=thin,target=/data web:1 sleep 1d
 thin=$(dirname "$(grep -lx thin "$(volumes_of 1)"/.mirrors/*/volume)")
 in_thin() { shoal 1 exec thin.1 sh -c "$1"; }
@@ -223,8 +223,14 @@ takes_under() { [ "$(stat -c %b "$thin/image")" -lt $(($1 * 2048)) ]; } # MIB
 expect_exit 0 grep -qvx 4096 "/sys/fs/ext4/$(basename "$(realpath "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on 1 | sed 's|/data/|/thin/|')")")")/reserved_clusters"
 expect_exit 0 in_thin 'dd if=/dev/zero of=/data/large bs=1M count=72 conv=fsync'
 takes_under 72 && fail "the image has no space for its data"
+expect_exit 0 in_thin 'echo kept | dd of=/data/large bs=1M seek=71 conv=notrunc,fsync'
+expect_exit 0 shoal 1 volume rewind --yes --to 0s thin # its undo point has the file
+expect_within 60 in_thin true
+with_file=$(date -u +%FT%T.%NZ)
 expect_exit 0 in_thin 'busybox rm /data/large'
 expect_within 60 takes_under 40
+expect_exit 0 shoal 1 volume rewind --yes --to "$with_file" thin
+expect_match_within 60 '^kept$' in_thin 'dd if=/data/large bs=1 skip=74448896 count=5 2>/dev/null'
 
 say "-- doctor names a module that the kernel lacks, and a node that cannot mount a mirror"
 modprobe -r nf_conntrack_netlink

@@ -310,6 +310,15 @@ static bool make_plan(struct import *m)
     return true;
 }
 
+static bool will_be_mirrored(const struct import *m)
+{
+    EACH_FIELD (s, at(m->stack, "services")) {
+        if (strcmp(stack_label(s.value, LABEL_SURVIVE), "true") == 0)
+            return true;
+    }
+    return false;
+}
+
 static bool check_plan(struct import *m)
 {
     drop_shared_copies(m);
@@ -317,7 +326,9 @@ static bool check_plan(struct import *m)
     return check_managers(m) && check_names(m) &&
            import_files_check_owners(at(m->plan, "Uncopied"), at(m->project, "Owners")) &&
            import_is_acceptable(m, stack_check_quietly) &&
-           import_files_measure(spec_at(m->plan, "Copies"), text_at(m->info, "DockerRootDir"));
+           import_files_measure(spec_at(m->plan, "Copies"), text_at(m->info, "DockerRootDir")) &&
+           (!will_be_mirrored(m) ||
+            import_files_check_mirroring(at(m->plan, "Copies"), text_at(m->info, "DockerRootDir")));
 }
 
 static void print_plan(const struct import *m)

@@ -137,10 +137,21 @@ static struct path identity_of(const json_t *copy)
                          (unsigned long long)st.st_ino, count_mounts_below(text_at(copy, "From")));
 }
 
+static bool check_room(uint64_t bytes, const char *dir, const char *reason)
+{
+    struct statvfs disk;
+
+    if (statvfs(dir, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < bytes + SPARE_BYTES)
+        return stack_report(
+            "the copies need %.1f GB%s, but the disk of %s has only %.1f GB free; make room there",
+            (double)(bytes + SPARE_BYTES) / 1e9, reason, dir,
+            (double)disk.f_bavail * (double)disk.f_frsize / 1e9);
+    return true;
+}
+
 bool import_files_measure(json_t *copies, const char *dir)
 {
     struct errmsg output;
-    struct statvfs disk;
     uint64_t total = 0;
 
     if (json_array_size(copies) > 0 &&
@@ -161,12 +172,19 @@ bool import_files_measure(json_t *copies, const char *dir)
         spec_put(m.value, "Identity", json_string(identity_of(m.value).text));
         total += bytes;
     }
-    if (statvfs(dir, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < total + SPARE_BYTES)
-        return stack_report(
-            "the copies need %.1f GB, but the disk of %s has only %.1f GB free; make room there",
-            (double)(total + SPARE_BYTES) / 1e9, dir,
-            (double)disk.f_bavail * (double)disk.f_frsize / 1e9);
-    return true;
+    return check_room(total, dir, "");
+}
+
+/* A mirror is made from the plain copy, which goes afterwards. A node makes one at a time. */
+bool import_files_check_mirroring(const json_t *copies, const char *dir)
+{
+    uint64_t total = 0, largest = 0;
+
+    EACH_ITEM (m, copies) {
+        total += (uint64_t)number_at(m.value, "Bytes");
+        largest = MAX(largest, (uint64_t)number_at(m.value, "Bytes"));
+    }
+    return check_room(total + largest, dir, ", since mirroring a volume copies it once more");
 }
 
 /* --- Owners */

@@ -1,5 +1,6 @@
 /* The copy that an import makes ends up equal to its source. */
 #include <stdlib.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
@@ -145,6 +146,18 @@ TEST(test_a_file_seems_written_if_it_is_newer_than_its_container_or_has_another_
     shell(dir, "rm -r \"$0\"");
 }
 
+TEST(test_mirroring_needs_room_for_the_largest_copy_once_more)
+{
+    json_auto_t *copies = parse("[{'Bytes':1},{'Bytes':1}]");
+    struct statvfs disk;
+
+    assert_true(import_files_check_mirroring(copies, "/tmp"));
+    assert_int_equal(statvfs("/tmp", &disk), 0);
+    spec_put(json_array_get(copies, 1), "Bytes",
+             json_integer((json_int_t)(disk.f_bavail * disk.f_frsize / 4 * 3)));
+    assert_false(import_files_check_mirroring(copies, "/tmp"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +167,7 @@ int main(void)
         cmocka_unit_test(test_files_get_the_owners_that_the_containers_have_seen),
         cmocka_unit_test(
             test_a_file_seems_written_if_it_is_newer_than_its_container_or_has_another_owner),
+        cmocka_unit_test(test_mirroring_needs_room_for_the_largest_copy_once_more),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

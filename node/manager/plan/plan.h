@@ -46,6 +46,7 @@ struct plan {
     const struct object **listed_now;         /* .. and each as the plan has it; NULL: removed */
     const struct focus *focus;                /* NULL: the pass is a full one */
     const struct mounters *mounters;          /* storage/claims/mounters.h; NULL: not yet needed */
+    const struct busy_node *busy_nodes;       /* storage/replication/fill_turns.c */
     struct arena arena;                       /* lists that live as long as the pass */
     struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */
     bool alters_stored[OBJECT_KIND_MAX + 1];  /* false: `changed` has only new objects */

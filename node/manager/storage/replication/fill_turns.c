@@ -29,8 +29,23 @@ static unsigned count_fills(const struct plan *p, const struct volume *v, const 
     return count;
 }
 
-static bool is_busy(const struct plan *p, const struct id *node)
+/* A node that is found busy stays so for the pass. A fill that ends meanwhile causes another pass. */
+struct busy_node {
+    const struct busy_node *next;
+    struct id id;
+};
+
+static bool is_known_busy(const struct plan *p, const struct id *node)
 {
+    for (const struct busy_node *b = p->busy_nodes; b != NULL; b = b->next)
+        if (id_equal(&b->id, node))
+            return true;
+    return false;
+}
+
+static bool find_busy(struct plan *p, const struct id *node)
+{
+    struct busy_node *busy;
     struct store_iter it;
     unsigned count = 0;
 
@@ -40,7 +55,17 @@ static bool is_busy(const struct plan *p, const struct id *node)
         if (volume_is_mirrored(v))
             count += count_fills(p, v, node);
     }
+    if (count >= FILLS_MAX && (busy = arena_alloc(&p->arena, 1, sizeof(*busy))) != NULL) {
+        *busy = (struct busy_node){ p->busy_nodes, *node };
+        p->busy_nodes = busy;
+    }
     return count >= FILLS_MAX;
+}
+
+/* Each count of all volumes either finds a busy node or lets a fill begin, so a pass needs few. */
+static bool is_either_busy(struct plan *p, const struct id *a, const struct id *b)
+{
+    return is_known_busy(p, a) || is_known_busy(p, b) || find_busy(p, a) || find_busy(p, b);
 }
 
 /* The group has begun on that node, or writes wait for the copy. A volume without an image has
@@ -51,7 +76,7 @@ static bool cannot_wait(const struct volume_mirror *m, const struct id *node)
            (m->set.needs_both && !m->set.is_in_sync) || !mirror_copy_is_made(&m->set.holder);
 }
 
-static bool may_begin(const struct plan *p, const struct group *g, const struct id *node)
+static bool may_begin(struct plan *p, const struct group *g, const struct id *node)
 {
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
@@ -59,8 +84,7 @@ static bool may_begin(const struct plan *p, const struct group *g, const struct 
         if (volume_is_mirrored(v) && cannot_wait(v->mirror, node))
             return true;
     }
-    return g->count == 0 ||
-           (!is_busy(p, node) && !is_busy(p, &plan_get_volume(p, &g->volumes[0])->node_id));
+    return g->count == 0 || !is_either_busy(p, node, &plan_get_volume(p, &g->volumes[0])->node_id);
 }
 
 static void record_wait(struct plan *p, const struct group *g, bool waits)

@@ -469,6 +469,9 @@
     F(FINDING_STACK_BACKUP_MISSED, "stack_backup", SEVERITY_NOTE, \
       "Only an earlier backup of a stack has the data of a volume without a claim.", \
       TO_GET_EARLIER_DATA) \
+    F(FINDING_STACK_BACKUP_HELD, "stack_backup", SEVERITY_WARNING, \
+      "A restored stack shares a volume that was restored from another stack's older backup.", \
+      "choose the newer or the present data, with one of the two commands") \
     F(FINDING_STACK_BACKUP_RIVAL, "stack_backup", SEVERITY_WARNING, \
       "Two clusters back up one stack to the same repository.", \
       "in the cluster that is a rehearsal or was replaced, remove the stack or change its `repository`") \

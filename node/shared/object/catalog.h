@@ -55,7 +55,9 @@ FIELDS_STRUCT(missing_volume, MISSING_VOLUME_FIELDS);
     X(S, 14, LIST_STR, COUNT(STACK_SERVICES_MAX), completed, "Completed", OPTIONAL)                \
     X(S, 15, LIST, OF(missing_volume, STACK_PARTS_MAX), missing, "Missing", OPTIONAL)              \
     /* The volumes without a claim that the stack has, and that their nodes have not saved. */     \
-    X(S, 16, LIST, OF(saved_volume, STACK_PARTS_MAX), unsaved, NULL, OPTIONAL)
+    X(S, 16, LIST, OF(saved_volume, STACK_PARTS_MAX), unsaved, NULL, OPTIONAL)                     \
+    /* As in stack_fetch. A restore sets it, and no repository has it. */                          \
+    X(S, 17, LIST_STR, COUNT(SAVED_VOLUMES_MAX), outdated, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
 
 /* Decodes a manifest and validates it, including the rules that STACK_MANIFEST_FIELDS cannot

@@ -133,16 +133,21 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     X(S, 15, TIME, ANY, stopped_at, "StoppedAt", OPTIONAL)                                         \
     /* Names the volumes whose data only earlier backups have, and when the last one was found. */ \
     X(S, 16, STR, LEN(BACKUP_ERROR_MAX), missing, "Missing", OPTIONAL)                             \
-    X(S, 17, TIME, ANY, missed_at, NULL, OPTIONAL)
+    X(S, 17, TIME, ANY, missed_at, NULL, OPTIONAL)                                                 \
+    /* As in the fetch of its restore, until the stack has made a backup. */                       \
+    X(S, 18, LIST_STR, COUNT(SAVED_VOLUMES_MAX), outdated, "Outdated", OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 
 /* The volumes that a restore downloads from a backup before it starts any service. */
-#define STACK_FETCH_FIELDS(X, S)                                                     \
-    X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)                          \
-    X(S, 2, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL) \
-    X(S, 3, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))         \
-    X(S, 4, BOOL, ANY, skips_damaged, NULL, OPTIONAL)                                \
-    X(S, 5, LIST_STR, COUNT(SAVED_VOLUMES_MAX), completed, NULL, OPTIONAL) /* as in the manifest */
+#define STACK_FETCH_FIELDS(X, S)                                                            \
+    X(S, 1, OPT, backup_settings, settings, NULL, OPTIONAL)                                 \
+    X(S, 2, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL)        \
+    X(S, 3, STR, LEN(BACKUP_ERROR_MAX), error, "Error", SENSITIVE(OPTIONAL))                \
+    X(S, 4, BOOL, ANY, skips_damaged, NULL, OPTIONAL)                                       \
+    /* As in the manifest. */                                                               \
+    X(S, 5, LIST_STR, COUNT(SAVED_VOLUMES_MAX), completed, NULL, OPTIONAL)                  \
+    /* Volumes that it writes to, which another stack has restored from an older backup. */ \
+    X(S, 6, LIST_STR, COUNT(SAVED_VOLUMES_MAX), outdated, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_fetch, STACK_FETCH_FIELDS);
 
 #endif /* NODE_SHARED_OBJECT_STACK_BACKUPS_H */

@@ -6,16 +6,21 @@
 
 /* Reports problems with the backups of a stack. A backup may upload for hours, so it counts as late
  * only after a day. */
-static void check_stack(const struct stack *st, wall_ns now, struct cluster_health *out)
+static void check_stack(const struct store *s, const struct stack *st, wall_ns now,
+                        struct cluster_health *out)
 {
     const struct stack_backups *b = &st->backups;
     const struct errmsg keys = stack_keys_problem(st);
     const bool is_late = b->next_at != 0 && now > b->next_at + LATE_NS;
     char outline[BACKUP_ERROR_MAX + 1];
+    struct errmsg why;
 
     if (keys.text[0] != '\0')
         finding_add(out, FINDING_STACK_KEYS, &st->id, "%.700s", keys.text);
-    if (!str_is_empty(b->error) || is_late)
+    if (saving_check_outdated(s, st, &why) < 0)
+        finding_add(out, FINDING_STACK_BACKUP_HELD, &st->id,
+                    "the scheduled backups of stack %s wait: %s", st->name, why.text);
+    else if (!str_is_empty(b->error) || is_late)
         finding_add_with(out, FINDING_STACK_BACKUP_FAILS, &st->id, PARTICULARS(st->name),
                          "the backups of stack %s fail: %.640s", st->name,
                          str_or(backup_error_outline(b->error, outline),
@@ -77,7 +82,7 @@ int health_check_stack_backups(const struct store *s, wall_ns now, struct cluste
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
-        check_stack(st, now, out);
+        check_stack(s, st, now, out);
         check_stopped(s, st, now, out);
         if (st->backups.stopped_at != 0)
             check_removed(s, st->name, &st->id, out);

@@ -35,6 +35,9 @@ NODISCARD int settings_end_test(struct backup_pass *b, const char *error);
 /* --- saving.c */
 
 NODISCARD int saving_advance(struct backup_pass *b);
+/* Fails while a scheduled backup would make a shared volume's older data the stack's newest. */
+NODISCARD int saving_check_outdated(const struct store *s, const struct stack *st,
+                                    struct errmsg *why);
 NODISCARD int saving_end(struct backup_pass *b, const char *error, const char *snapshot);
 NODISCARD int saving_drop_content(struct admit *a, const struct stack_saving *saving);
 

@@ -4,6 +4,7 @@
  *
  * Invariant: a restore changes no existing network, secret, config or volume, except those left by
  * a failed restore. replace.c has the restore that a user asks to replace a stack's data. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -76,29 +77,125 @@ static const char *find_sharer(struct plan *p, const char *stack, const char *vo
     return NULL;
 }
 
-static bool is_restored_from_before(const struct stack *st, wall_ns time)
+/* Whether `source` is that name, or a template that begins like it. */
+static bool may_give_name(const char *source, const char *name)
 {
-    const wall_ns from = st == NULL ? 0 : stack_restored_from(st);
+    const char *open = strstr(source, "{{");
 
-    return from != 0 && from < time;
+    return open == NULL ? strcmp(source, name) == 0
+                        : strncmp(source, name, (size_t)(open - source)) == 0;
 }
 
-static int warn_of_shared(const struct store *s, struct restore *r, const char *volume,
-                          const char *sharer)
+/* Returns the spec's mount of the volume, preferring one that writes, or NULL. */
+static const struct mount *find_mount(const struct service_spec *spec, const char *volume)
 {
-    const bool is_older = is_restored_from_before(stack_named(s, sharer), r->manifest->taken_at);
-    char time[TIME_TEXT_MAX];
+    const struct task_container *c = spec->task.container;
+    const struct mount *found = NULL;
+
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (m->type == MOUNT_VOLUME && may_give_name(str_or_empty(m->source), volume) &&
+            (found == NULL || !m->read_only))
+            found = m;
+    }
+    return found;
+}
+
+/* How the services of a manifest use a volume. Global ones do not count, because they take no claim. */
+enum use { USE_NONE, USE_READS, USE_WRITES };
+
+static enum use use_of(const struct stack_manifest *m, const char *volume)
+{
+    enum use use = USE_NONE;
+
+    for (size_t i = 0; use != USE_WRITES && i < m->services.count; i++) {
+        const struct service_spec *spec = m->services.items[i].spec;
+        const struct mount *mount = find_mount(spec, volume);
+
+        if (mount != NULL && !service_is_global(spec))
+            use = mount->read_only ? USE_READS : USE_WRITES;
+    }
+    return use;
+}
+
+/* Returns the repository to which the restored stack will back up, or NULL. */
+static const char *next_repository(const struct stack_manifest *m)
+{
+    const char *place = NULL;
+
+    for (size_t i = 0; place == NULL && i < m->services.count; i++)
+        place = str_map_get(&m->services.items[i].spec->labels, LABEL_BACKUP_REPOSITORY);
+    return place;
+}
+
+/* A replacement stops only the tasks that have a claim, and fails while another uses the volume. */
+static int warn_if_global(struct restore *r, const struct service_spec *spec, const char *volume)
+{
     struct errmsg text;
 
-    time_format(r->manifest->taken_at, time);
+    if (!service_is_global(spec) || find_mount(spec, volume) == NULL)
+        return 0;
     errmsg_set(&text, 0,
-               "volume %s stays as it is, because stack %s uses it%s. To put this backup's data "
-               "into it, stop the services of stack %s that mount it, and run `shoal stack restore "
-               "--replace --at %.19sZ %s`",
-               volume, sharer,
-               is_older ? ". It was restored from an older backup than this one" : "", sharer, time,
-               r->answer->stack);
+               "a global service mounts volume %s. Stop it before that command with `shoal service "
+               "update --constraint-add node.id==none %s`, and start it afterwards with `shoal "
+               "service rollback %s`",
+               volume, spec->name, spec->name);
     return warn(r, &text);
+}
+
+static int warn_of_globals(const struct store *s, struct restore *r, const char *volume)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, each)
+        if (rc == 0)
+            rc = warn_if_global(r, &each->spec, volume);
+    for (size_t i = 0; rc == 0 && i < r->manifest->services.count; i++)
+        rc = warn_if_global(r, r->manifest->services.items[i].spec, volume);
+    return rc;
+}
+
+/* The next backup of a stack that writes to the volume would make older data the newest, so it waits for
+ * the user. A reader's does not: its backup is often newer by seconds, and the writer's has the data. */
+static int warn_of_shared(struct plan *p, struct restore *r, const char *volume, const char *sharer)
+{
+    struct stack_manifest *m = r->manifest;
+    const wall_ns from = volume_named(p, volume)->backup.restored_from;
+    const enum use use = use_of(m, volume);
+    const bool is_older = from != 0 && from < m->taken_at;
+    const bool holds_backups =
+        is_older && use == USE_WRITES &&
+        strcmp(str_or_empty(next_repository(m)), r->request->repository) == 0;
+    const char *age = is_older             ? ". It was restored from an older backup than this one"
+                      : from > m->taken_at ? ". It was restored from a newer backup than this one"
+                                           : "";
+    char time[TIME_TEXT_MAX];
+    struct errmsg text, advice;
+
+    if (holds_backups && str_list_append(&m->outdated, volume) < 0)
+        return -ENOMEM;
+    time_format(m->taken_at, time);
+    if (use == USE_NONE)
+        errmsg_set(&advice, 0,
+                   "`shoal stack restore --as NAME --at %.19sZ %s` makes a copy of the stack with "
+                   "this backup's data",
+                   time, m->stack);
+    else
+        errmsg_set(&advice, 0,
+                   "To put this backup's data into it, run `shoal stack restore --replace --at "
+                   "%.19sZ %s`, which returns all volumes of the stack to that time",
+                   time, m->stack);
+    errmsg_set(&text, 0, "volume %s stays as it is, because stack %s uses it%s%s. %s", volume,
+               sharer, age,
+               holds_backups ? ", so this stack makes no scheduled backup until you replace its "
+                               "data or back it up yourself"
+                             : "",
+               advice.text);
+    if (warn(r, &text) < 0)
+        return -ENOMEM;
+    return use == USE_NONE ? 0 : warn_of_globals(p->store, r, volume);
 }
 
 /* Whether the part was saved without a claim, and the cluster has a volume of its name. Such a
@@ -132,7 +229,7 @@ static int leave_shared_volumes(struct admit *a, struct restore *r)
                    "stack and that volume, and restore again",
                    name);
         if (rc == 0)
-            rc = sharer == NULL ? warn(r, &text) : warn_of_shared(a->store, r, name, sharer);
+            rc = sharer == NULL ? warn(r, &text) : warn_of_shared(&p, r, name, sharer);
         fields_deinit(&saved_volume_type, &all->items[i]);
     }
     all->count = kept;
@@ -185,15 +282,6 @@ static bool is_mounted_on_each_node(const struct store *s, const struct stack_ma
             return false;
     }
     return true;
-}
-
-/* Whether `source` is that name, or a template that begins like it. */
-static bool may_give_name(const char *source, const char *name)
-{
-    const char *open = strstr(source, "{{");
-
-    return open == NULL ? strcmp(source, name) == 0
-                        : strncmp(source, name, (size_t)(open - source)) == 0;
 }
 
 /* Says how to mount a restored volume where it was. Has placeholders if that place is in doubt. */
@@ -407,12 +495,9 @@ static int prefer_given_keys(const struct restore *r, struct service_spec *spec)
 
 static int warn_of_other_repository(struct restore *r)
 {
-    const struct stack_service_list *all = &r->manifest->services;
-    const char *place = NULL;
+    const char *place = next_repository(r->manifest);
     struct errmsg text;
 
-    for (size_t i = 0; place == NULL && i < all->count; i++)
-        place = str_map_get(&all->items[i].spec->labels, LABEL_BACKUP_REPOSITORY);
     if (place == NULL || strcmp(place, r->request->repository) == 0)
         return 0;
     errmsg_set(
@@ -510,6 +595,7 @@ static int begin_deploy(struct admit *a, struct restore *r)
         .fetch = &(struct stack_fetch){ .settings = &keys,
                                         .volumes = r->manifest->volumes,
                                         .completed = r->manifest->completed,
+                                        .outdated = r->manifest->outdated,
                                         .skips_damaged = r->request->skips_damaged },
         .taken_at = r->manifest->taken_at,
         .is_trial = !str_is_empty(r->request->trial_of)

@@ -18,11 +18,13 @@
  *     two stacks could otherwise each wait for a node that the other occupies.
  *   - A backup is complete only once it is in the catalog.
  *   - Scheduled backups begin only after the stack's first successful deploy. Otherwise the newest
- *     backup could hold a broken stack, and a restore uses the newest backup by default. */
+ *     backup could hold a broken stack, and a restore uses the newest backup by default.
+ *   - For the same reason, a scheduled one fails while a shared volume has older data than the last. */
 #include <errno.h>
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/time/time_text.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/storage/backup/backup_jobs.h"
 #include "node/manager/storage/backup/stack_parts.h"
@@ -72,6 +74,7 @@ int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
         all->next_at = MIN(all->next_at, b->a->wall + BACKUP_RETRY_NS);
     } else if (rc == 0) {
         all->good_at = all->saving.taken_at;
+        str_list_clear(&all->outdated);
         rc = str_set(&all->snapshot, snapshot);
         /* Backups are tested by trial restores. If the last test failed, test the new backup at
          * once. */
@@ -82,15 +85,37 @@ int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
     return rc < 0 ? rc : copy_error_set(&all->error, error);
 }
 
+int saving_check_outdated(const struct store *s, const struct stack *st, struct errmsg *why)
+{
+    const struct stack_backups *b = &st->backups;
+    char time[TIME_TEXT_MAX];
+
+    time_format(b->good_at, time);
+    for (size_t i = 0; i < b->outdated.count; i++) {
+        const struct volume *v =
+            object_volume(store_find_name(s, OBJECT_VOLUME, b->outdated.items[i]));
+
+        if (v != NULL && v->backup.restored_from < b->good_at)
+            return errmsg_set(why, ERR_CONFLICT,
+                              "volume %s was restored with older data than the stack's last backup "
+                              "has; `shoal stack restore --replace --at "
+                              "%.19sZ %s` returns all its volumes to that backup, and `shoal stack "
+                              "backup %s` continues with the present data",
+                              v->name, time, st->name, st->name);
+    }
+    return 0;
+}
+
 /* --- The phases. Each returns 1 when it is complete, 0 until then, or an error that `why` explains. */
 
 static int await_volumes(struct backup_pass *b, struct plan *p, struct errmsg *why)
 {
     struct stack_saving *s = &b->st.backups.saving;
-    const int rc = stack_is_busy(&b->st)
-                       ? errmsg_set(why, ERR_UNAVAILABLE, "the stack is being deployed")
-                       : parts_begin(p, &b->st, s, why);
+    int rc = s->is_asked ? 0 : saving_check_outdated(p->store, &b->st, why);
 
+    if (rc == 0)
+        rc = stack_is_busy(&b->st) ? errmsg_set(why, ERR_UNAVAILABLE, "the stack is being deployed")
+                                   : parts_begin(p, &b->st, s, why);
     s->sequence = b->st.sequence;
     if (rc == ERR_UNAVAILABLE && b->a->wall - s->since <= OBSTACLE_NS_MAX)
         return copy_error_set(&s->obstacle, why->text);

@@ -153,14 +153,21 @@ static int forget_repository(struct backup_pass *b)
  * A restored stack waits for its next scheduled time, because the user may have restored an old
  * backup by mistake. An immediate backup would make that old data the newest backup, which the next
  * restore would choose by default. */
-static void plan_first_backup(struct backup_pass *b, const struct backup_settings *wanted)
+static int plan_first_backup(struct backup_pass *b, const struct backup_settings *wanted)
 {
     const struct backup_settings *source = b->st.deploy.data.fetch.settings;
+    const struct str_list *outdated = &b->st.deploy.data.fetch.outdated;
+    int rc = 0;
 
     b->st.backups.next_at =
         source == NULL ? b->a->wall : backup_next_time(wanted->schedule, b->a->wall);
-    if (is_same_repository(source, wanted))
-        b->st.backups.good_at = stack_last(&b->st)->data_at;
+    str_list_clear(&b->st.backups.outdated);
+    if (!is_same_repository(source, wanted))
+        return 0;
+    b->st.backups.good_at = stack_last(&b->st)->data_at;
+    for (size_t i = 0; rc == 0 && i < outdated->count; i++)
+        rc = str_list_append(&b->st.backups.outdated, outdated->items[i]);
+    return rc;
 }
 
 /* Makes `wanted` the stack's settings. `wanted` may point into `new_keys`, which this function
@@ -173,7 +180,8 @@ static int put_in_use(struct backup_pass *b, const struct backup_settings *wante
 
     if (!is_same_repository(all->settings, wanted)) {
         rc = forget_repository(b);
-        plan_first_backup(b, wanted);
+        if (rc == 0)
+            rc = plan_first_backup(b, wanted);
     } else if (strcmp(all->settings->schedule, str_or_empty(wanted->schedule)) != 0) {
         all->next_at = backup_next_time(wanted->schedule, b->a->wall);
     }

@@ -445,10 +445,81 @@ TEST(test_a_volume_that_another_stack_has_brought_back_is_shared)
     edit_manifest(make_second_stack);
     assert_int_equal(restore(NULL), 0);
     assert_non_null(strstr(site.answer.warnings.items[0], "volume s_a stays as it is"));
-    assert_non_null(strstr(site.answer.warnings.items[0], "stop the services of stack"));
     assert_non_null(strstr(site.answer.warnings.items[0], "--replace --at "));
+    assert_null(strstr(site.answer.warnings.items[0], "no scheduled backup"));
     assert_ends("t", OUTCOME_DONE);
     assert_int_equal(site.fetched, 3);
+}
+
+static void make_older_stack(struct stack_manifest *m)
+{
+    make_second_stack(m);
+    m->taken_at -= SECOND;
+    for (size_t i = 0; i < 2; i++) {
+        str_map_clear(&m->services.items[i].spec->labels);
+        assert_int_equal(str_map_set(&m->services.items[i].spec->labels, STACK_LABEL, "t"), 0);
+    }
+}
+
+/* Restores t from an older backup, and then s, whose schedule becomes due. */
+static void restore_after_older_stack(void)
+{
+    struct buf of_s;
+
+    buf_init(&of_s, MANIFEST_LEN_MAX);
+    assert_int_equal(buf_append(&of_s, buf_slice(&site.manifest)), 0);
+    site_replace_cluster(2);
+    edit_manifest(make_older_stack);
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("t", OUTCOME_DONE);
+    buf_deinit(&site.manifest);
+    site.manifest = of_s;
+    assert_int_equal(restore(NULL), 0);
+    assert_non_null(strstr(site.answer.warnings.items[0], "restored from an older backup"));
+    assert_ends("s", OUTCOME_DONE);
+    world_advance(&site.w, 24 * 3600 * SECOND);
+    site_run(20);
+}
+
+static void assert_backups_after_a_day(unsigned count)
+{
+    world_advance(&site.w, 24 * 3600 * SECOND);
+    site_run(20);
+    assert_string_equal(str_or_empty(site_backups()->error), "");
+    assert_int_equal(site.recorded, count);
+}
+
+TEST(test_older_data_of_a_shared_volume_holds_the_schedule_until_it_is_replaced)
+{
+    restore_after_older_stack();
+    assert_int_equal(site.recorded, 1);
+    assert_non_null(strstr(site_backups()->error, "volume s_a was restored with older data"));
+    assert_int_equal(site_restore((struct catalog_request){ .replaces = true }), 0);
+    site_run(60);
+    assert_backups_after_a_day(2);
+}
+
+TEST(test_a_users_backup_accepts_the_older_data_of_a_shared_volume)
+{
+    restore_after_older_stack();
+    assert_int_equal(site.recorded, 1);
+    assert_int_equal(site_ask(STACK_WORK_BACKUP), 0);
+    site_run(20);
+    assert_int_equal(site.recorded, 2);
+    assert_backups_after_a_day(3);
+}
+
+static void mount_read_only(struct stack_manifest *m)
+{
+    for (size_t i = 0; i < 2; i++)
+        m->services.items[i].spec->task.container->mounts.items[0].read_only = true;
+}
+
+TEST(test_older_data_does_not_hold_the_schedule_of_a_stack_that_only_reads_it)
+{
+    edit_manifest(mount_read_only);
+    restore_after_older_stack();
+    assert_int_equal(site.recorded, 2);
 }
 
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
@@ -477,6 +548,9 @@ int main(void)
         CASE(test_without_the_stack_a_replacement_is_a_restore),
         CASE(test_a_trial_gets_no_folder_of_the_host_but_a_copy_does),
         CASE(test_a_volume_that_another_stack_has_brought_back_is_shared),
+        CASE(test_older_data_of_a_shared_volume_holds_the_schedule_until_it_is_replaced),
+        CASE(test_a_users_backup_accepts_the_older_data_of_a_shared_volume),
+        CASE(test_older_data_does_not_hold_the_schedule_of_a_stack_that_only_reads_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -467,7 +467,7 @@ static void restore_after_older_stack(void)
     struct buf of_s;
 
     buf_init(&of_s, MANIFEST_LEN_MAX);
-    assert_int_equal(buf_append(&of_s, buf_slice(&site.manifest)), 0);
+    assert_int_equal(buf_append_slice(&of_s, buf_slice(&site.manifest)), 0);
     site_replace_cluster(2);
     edit_manifest(make_older_stack);
     assert_int_equal(restore(NULL), 0);

@@ -74,16 +74,17 @@ expect_volume 1 shop_data_dir Filled=true
 expect_within 60 prune_all
 
 say "-- a clone, and a stack that is deployed again over its volume, need no image"
-expect_within 60 has_points shop_data_dir
+echo 3 >data/app.conf
+expect_exit 0 shoal 1 stack deploy # it makes a point, and the last one was of the empty volume
 expect_exit 0 shoal 1 stack clone shop trial
 expect_prints 69206016 shoal 1 exec trial_app.1 sh -c 'busybox wc -c </data/photos/all'
 expect_exit 0 shoal 1 stack rm shop
 expect_absent sending shoal 1 stack deploy
-expect_app_has 2
+expect_app_has 3
 
 say "-- without its volume, a removed stack gets the folder again"
 expect_exit 0 shoal 1 stack rm shop
 expect_settled
 expect_within 60 remove_volume
 expect_exit 0 shoal 1 stack deploy
-expect_app_has 2
+expect_app_has 3

@@ -34,7 +34,7 @@ volumes: {data: {}}
 secrets: {password: {file: password}}
 END
 files_on() { echo "/proc/$(cat "$WORK/$1/mounts.pid")/root$(volumes_of "$1")/shop_data/_data"; }
-restore() { shoal 2 stack restore --repository "$WORK/repository" --password-file password "$@"; }
+restore() { shoal 2 stack restore --repository "$WORK/repository" --password-file password; }
 has_nothing() { has_no_images "$1" && has_no_copies "$1"; }
 expect_exit 0 shoal 1 stack deploy -c shop.yaml shop
 tree_fill "$(files_on 1)"

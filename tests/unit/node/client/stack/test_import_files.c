@@ -154,7 +154,7 @@ TEST(test_mirroring_needs_room_for_the_largest_copy_once_more)
     assert_true(import_files_check_mirroring(copies, "/tmp"));
     assert_int_equal(statvfs("/tmp", &disk), 0);
     spec_put(json_array_get(copies, 1), "Bytes",
-             json_integer((json_int_t)(disk.f_bavail * disk.f_frsize / 4 * 3)));
+             json_integer((json_int_t)disk.f_bavail * (json_int_t)disk.f_frsize / 4 * 3));
     assert_false(import_files_check_mirroring(copies, "/tmp"));
 }
 

@@ -217,7 +217,10 @@ FIELDS_STRUCT(restored_copy, RESTORED_COPY_FIELDS);
     /* What the last backup has to say although it has succeeded, in fixed words. */               \
     X(S, 18, STR, LEN(BACKUP_ERROR_MAX), remark, "Remark", OPTIONAL)                               \
     /* The files that the last restore could not read from a damaged backup. */                    \
-    X(S, 19, STR, LEN(BACKUP_ERROR_MAX), skipped, "Skipped", SENSITIVE(OPTIONAL))
+    X(S, 19, STR, LEN(BACKUP_ERROR_MAX), skipped, "Skipped", SENSITIVE(OPTIONAL))                  \
+    /* As `restored_from`, and when that restore ended. They outlast a change of repository. */    \
+    X(S, 20, TIME, ANY, filled_from, NULL, OPTIONAL)                                               \
+    X(S, 21, TIME, ANY, filled_at, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
 
 /* The body of the API's requests. */

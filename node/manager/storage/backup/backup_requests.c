@@ -124,7 +124,9 @@ static void forget_repository(struct volume *v)
 {
     struct volume_backup kept = { .drop_at = v->backup.drop_at,
                                   .expiring = v->backup.expiring,
-                                  .skipped = v->backup.skipped };
+                                  .skipped = v->backup.skipped,
+                                  .filled_from = v->backup.filled_from,
+                                  .filled_at = v->backup.filled_at };
 
     v->backup.skipped = NULL;
     if (volume_is_restored(v)) {

@@ -102,21 +102,39 @@ static const struct mount *find_mount(const struct service_spec *spec, const cha
     return found;
 }
 
-/* How the services of a manifest use a volume. Global ones do not count, because they take no claim. */
-enum use { USE_NONE, USE_READS, USE_WRITES };
+/* How the services of a manifest use a volume. */
+struct use {
+    bool writes;
+    bool follows_claim; /* or --replace leaves the volume as it is */
+};
 
-static enum use use_of(const struct stack_manifest *m, const char *volume)
+static struct use use_of(const struct stack_manifest *m, const struct saved_volume *part)
 {
-    enum use use = USE_NONE;
+    struct use use = { 0 };
 
-    for (size_t i = 0; use != USE_WRITES && i < m->services.count; i++) {
+    for (size_t i = 0; i < m->services.count; i++) {
         const struct service_spec *spec = m->services.items[i].spec;
-        const struct mount *mount = find_mount(spec, volume);
+        const struct mount *mount = find_mount(spec, part->name);
 
-        if (mount != NULL && !service_is_global(spec))
-            use = mount->read_only ? USE_READS : USE_WRITES;
+        if (mount == NULL)
+            continue;
+        use.writes = use.writes || !mount->read_only;
+        if (!service_is_global(spec) && (id_is_none(&part->stand_in) || parts_slots_of(spec) == 1))
+            use.follows_claim = true;
     }
     return use;
+}
+
+/* Returns the time of the backup that has filled the volume. Returns 0 if none has, or if this cluster
+ * has saved `part` since, and so from the present data. */
+static wall_ns filled_from(struct plan *p, const struct stack_manifest *m,
+                           const struct saved_volume *part)
+{
+    const struct volume_backup *b = &volume_named(p, part->name)->backup;
+
+    return b->filled_at < m->taken_at && store_node(p->store, &part->node_id) != NULL
+               ? 0
+               : MAX(b->filled_from, b->restored_from);
 }
 
 /* Returns the repository to which the restored stack will back up, or NULL. */
@@ -159,14 +177,16 @@ static int warn_of_globals(const struct store *s, struct restore *r, const char 
 
 /* The next backup of a stack that writes to the volume would make older data the newest, so it waits for
  * the user. A reader's does not: its backup is often newer by seconds, and the writer's has the data. */
-static int warn_of_shared(struct plan *p, struct restore *r, const char *volume, const char *sharer)
+static int warn_of_shared(struct plan *p, struct restore *r, const struct saved_volume *part,
+                          const char *sharer)
 {
     struct stack_manifest *m = r->manifest;
-    const wall_ns from = volume_named(p, volume)->backup.restored_from;
-    const enum use use = use_of(m, volume);
+    const char *volume = part->name;
+    const wall_ns from = filled_from(p, m, part);
+    const struct use use = use_of(m, part);
     const bool is_older = from != 0 && from < m->taken_at;
     const bool holds_backups =
-        is_older && use == USE_WRITES &&
+        is_older && use.writes &&
         strcmp(str_or_empty(next_repository(m)), r->request->repository) == 0;
     const char *age = is_older             ? ". It was restored from an older backup than this one"
                       : from > m->taken_at ? ". It was restored from a newer backup than this one"
@@ -177,7 +197,7 @@ static int warn_of_shared(struct plan *p, struct restore *r, const char *volume,
     if (holds_backups && str_list_append(&m->outdated, volume) < 0)
         return -ENOMEM;
     time_format(m->taken_at, time);
-    if (use == USE_NONE)
+    if (!use.follows_claim)
         errmsg_set(&advice, 0,
                    "`shoal stack restore --as NAME --at %.19sZ %s` makes a copy of the stack with "
                    "this backup's data",
@@ -195,7 +215,7 @@ static int warn_of_shared(struct plan *p, struct restore *r, const char *volume,
                advice.text);
     if (warn(r, &text) < 0)
         return -ENOMEM;
-    return use == USE_NONE ? 0 : warn_of_globals(p->store, r, volume);
+    return use.follows_claim ? warn_of_globals(p->store, r, volume) : 0;
 }
 
 /* Whether the part was saved without a claim, and the cluster has a volume of its name. Such a
@@ -229,7 +249,7 @@ static int leave_shared_volumes(struct admit *a, struct restore *r)
                    "stack and that volume, and restore again",
                    name);
         if (rc == 0)
-            rc = sharer == NULL ? warn(r, &text) : warn_of_shared(&p, r, name, sharer);
+            rc = sharer == NULL ? warn(r, &text) : warn_of_shared(&p, r, &all->items[i], sharer);
         fields_deinit(&saved_volume_type, &all->items[i]);
     }
     all->count = kept;
@@ -517,13 +537,13 @@ static int adapt(struct admit *a, struct restore *r)
 
     for (size_t i = 0; rc == 0 && i < m->omissions.count; i++)
         rc = str_list_append(&r->answer->warnings, m->omissions.items[i]);
-    for (size_t i = 0; rc == 0 && i < m->volumes.count; i++) {
-        m->volumes.items[i].job = m->volumes.items[i].node_id = (struct id){ "" };
+    for (size_t i = 0; rc == 0 && i < m->volumes.count; i++)
         rc = str_set(&m->volumes.items[i].source, m->volumes.items[i].name);
-    }
     if (rc == 0)
         rc = strcmp(r->answer->stack, m->stack) != 0 ? adapt_to_copy(r, a->err)
                                                      : leave_shared_volumes(a, r);
+    for (size_t i = 0; i < m->volumes.count; i++)
+        m->volumes.items[i].job = m->volumes.items[i].node_id = (struct id){ "" };
     if (rc == 0)
         rc = warn_of_copies(a->store, r);
     if (rc == 0)

@@ -95,13 +95,16 @@ int saving_check_outdated(const struct store *s, const struct stack *st, struct 
         const struct volume *v =
             object_volume(store_find_name(s, OBJECT_VOLUME, b->outdated.items[i]));
 
-        if (v != NULL && v->backup.restored_from < b->good_at)
-            return errmsg_set(why, ERR_CONFLICT,
-                              "volume %s was restored with older data than the stack's last backup "
-                              "has; `shoal stack restore --replace --at "
-                              "%.19sZ %s` returns all its volumes to that backup, and `shoal stack "
-                              "backup %s` continues with the present data",
-                              v->name, time, st->name, st->name);
+        if (v != NULL && v->backup.filled_from < b->good_at)
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "volume %s was restored with older data than the stack's last backup "
+                "has; `shoal stack restore --replace --at "
+                "%.19sZ %s` returns all its volumes with a claim to that backup, and `shoal stack "
+                "backup %s` continues with the present data. For a volume without a claim, remove "
+                "it and "
+                "its stacks, and restore this one first",
+                v->name, time, st->name, st->name);
     }
     return 0;
 }

@@ -122,7 +122,9 @@ static void do_node_job(UNUSED void *ctx, const struct id *node, const struct co
     if (site.stops_before[n] != BARRIER_NONE && (r.has_ended || r.reached >= site.stops_before[n]))
         return;
     if (r.has_ended && r.error == NULL && command->action != COPY_LIST) {
-        r.taken_at = site.w.now.wall;
+        r.taken_at = command->action == COPY_FETCH && backup_is_part(command->backup)
+                         ? command->backup->part.taken_at
+                         : site.w.now.wall;
         r.snapshots = (struct backup_snapshot_list){ &saved, 1 };
         site.fetched += command->action == COPY_FETCH;
     }

@@ -1,4 +1,5 @@
 /* A restore fills the volumes first and opens the ports last. It can be repeated, and replaces nothing unasked. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -469,6 +470,7 @@ static void restore_after_older_stack(void)
     buf_init(&of_s, MANIFEST_LEN_MAX);
     assert_int_equal(buf_append_slice(&of_s, buf_slice(&site.manifest)), 0);
     site_replace_cluster(2);
+    world_advance(&site.w, 3600 * SECOND); /* its clock has begun again */
     edit_manifest(make_older_stack);
     assert_int_equal(restore(NULL), 0);
     assert_ends("t", OUTCOME_DONE);
@@ -522,6 +524,69 @@ TEST(test_older_data_does_not_hold_the_schedule_of_a_stack_that_only_reads_it)
     assert_int_equal(site.recorded, 2);
 }
 
+static void make_global(struct stack_manifest *m)
+{
+    for (size_t i = 0; i < 2; i++) {
+        struct service_mode *mode = &m->services.items[i].spec->mode;
+
+        fields_deinit(&service_mode_type, mode);
+        assert_non_null(mode->global = calloc(1, sizeof(*mode->global)));
+    }
+}
+
+static void make_replicas(struct stack_manifest *m)
+{
+    for (size_t i = 0; i < 2; i++) {
+        *m->services.items[i].spec->mode.replicated->replicas = 2;
+        m->volumes.items[i].stand_in = m->volumes.items[i].job;
+    }
+}
+
+static void assert_held_without_replacement(void (*edit)(struct stack_manifest *m))
+{
+    edit_manifest(edit);
+    restore_after_older_stack();
+    assert_non_null(strstr(site.answer.warnings.items[0], "no scheduled backup"));
+    assert_null(strstr(site.answer.warnings.items[0], "--replace"));
+    assert_non_null(strstr(site_backups()->error, "volume s_a was restored with older data"));
+    assert_int_equal(site.recorded, 1);
+}
+
+TEST(test_older_data_holds_the_schedule_of_a_global_writer)
+{
+    assert_held_without_replacement(make_global);
+}
+
+TEST(test_older_data_holds_the_schedule_of_replicas_that_have_no_claim)
+{
+    assert_held_without_replacement(make_replicas);
+}
+
+TEST(test_a_volume_remembers_the_age_of_its_data_when_it_gets_backup_settings)
+{
+    site_replace_cluster(2);
+    world_advance(&site.w, 3600 * SECOND);
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_DONE);
+    site_run(20);
+    assert_non_null(claim_of(&site.w, "s_a")->backup.settings);
+    edit_manifest(make_older_stack);
+    assert_int_equal(restore(NULL), 0);
+    assert_non_null(strstr(site.answer.warnings.items[0], "restored from a newer backup"));
+}
+
+TEST(test_restored_data_is_not_older_than_a_backup_that_was_made_of_it)
+{
+    site_replace_cluster(2);
+    assert_int_equal(restore(NULL), 0);
+    assert_ends("s", OUTCOME_DONE);
+    assert_backups_after_a_day(2);
+    edit_manifest(make_second_stack);
+    assert_int_equal(restore(NULL), 0);
+    assert_non_null(strstr(site.answer.warnings.items[0], "volume s_a stays as it is"));
+    assert_null(strstr(site.answer.warnings.items[0], "older backup"));
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, site_set_up, site_tear_down)
 
 int main(void)
@@ -551,6 +616,10 @@ int main(void)
         CASE(test_older_data_of_a_shared_volume_holds_the_schedule_until_it_is_replaced),
         CASE(test_a_users_backup_accepts_the_older_data_of_a_shared_volume),
         CASE(test_older_data_does_not_hold_the_schedule_of_a_stack_that_only_reads_it),
+        CASE(test_older_data_holds_the_schedule_of_a_global_writer),
+        CASE(test_older_data_holds_the_schedule_of_replicas_that_have_no_claim),
+        CASE(test_a_volume_remembers_the_age_of_its_data_when_it_gets_backup_settings),
+        CASE(test_restored_data_is_not_older_than_a_backup_that_was_made_of_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

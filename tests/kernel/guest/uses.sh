@@ -232,6 +232,14 @@ expect_within 60 takes_under 40
 expect_exit 0 shoal 1 volume rewind --yes --to "$with_file" thin
 expect_match_within 60 '^kept$' in_thin 'dd if=/data/large bs=1 skip=74448896 count=5 2>/dev/null'
 
+say "-- restic has a host name of its own. A script stands in for it, because its keys take long to derive here"
+printf '#!/bin/sh\nhostname >%s\nexit 1\n' "$WORK/restic-host" >/bin/restic
+chmod +x /bin/restic
+expect_exit 0 shoal 1 secret create word - <<<hidden
+expect_exit 0 shoal 1 volume backup --detach --repository "$WORK" --password-secret word thin
+expect_match_within 30 '^[a-z0-9]{8}-h1$' cat "$WORK/restic-host"
+expect_exit 0 shoal 1 volume backup --off thin
+
 say "-- doctor names a module that the kernel lacks, and a node that cannot mount a mirror"
 modprobe -r nf_conntrack_netlink
 sed -i '/nf_conntrack_netlink.ko:/d' /lib/modules/*/modules.dep

@@ -387,6 +387,25 @@ static void edit_manifest(void (*edit)(struct stack_manifest *m))
     fields_deinit(&stack_manifest_type, &m);
 }
 
+static void grow_beyond_label(struct stack_manifest *m)
+{
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(
+            str_map_set(&m->services.items[i].spec->labels, LABEL_VOLUME_MIRROR, "32M"), 0);
+        m->volumes.items[i].files = 60 * MIB;
+        m->volumes.items[i].size = 128 * MIB;
+    }
+}
+
+TEST(test_a_volume_that_has_outgrown_its_label_gets_its_former_size)
+{
+    edit_manifest(grow_beyond_label);
+    site_replace_cluster(2);
+    assert_int_equal(restore(NULL), 0);
+    site_run(10);
+    assert_int_equal(claim_of(&site.w, "s_a")->mirror->set.size, 128 * MIB);
+}
+
 static void add_binds(struct stack_manifest *m)
 {
     static const char *const paths[] = { "/srv/data", "/etc/localtime" };
@@ -600,6 +619,7 @@ int main(void)
         CASE(test_an_external_secret_that_differs_stays_with_a_warning),
         CASE(test_a_copy_has_its_own_volumes_and_neither_ports_nor_backups),
         CASE(test_a_volume_that_is_to_survive_is_fetched_into_its_image),
+        CASE(test_a_volume_that_has_outgrown_its_label_gets_its_former_size),
         CASE(test_a_node_that_has_fetched_plain_files_keeps_them),
         CASE(test_no_image_is_filled_while_a_manager_could_lose_it),
         CASE(test_a_manifest_cannot_name_another_path_or_an_option),

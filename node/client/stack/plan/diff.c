@@ -87,7 +87,7 @@ static void drop_empty(json_t *value)
 
 /* Adds a "Files" entry to `container` for each path that it mounts from the Compose project.
  * LABEL_FILES lists all those paths in one string. Separate entries let the diff show only the
- * changed paths. */
+ * changed paths. A deploy sends no spec without a difference, so the image for a new volume counts too. */
 static void spell_out_files(json_t *container)
 {
     json_auto_t *entries = json_loads(stack_label(container, LABEL_FILES), 0, NULL);
@@ -99,6 +99,9 @@ static void spell_out_files(json_t *container)
                                   json_sprintf("%s (%s%.*s)", text_at(e.value, "Path"),
                                                text_at(e.value, "Use"), (int)strcspn(tag, "@"),
                                                tag));
+        if (at(e.value, "Whole") != NULL)
+            (void)json_object_set(spec_object(container, "FirstFiles"), text_at(e.value, "Target"),
+                                  spec_at(e.value, "Whole"));
         (void)json_object_del(spec_at(container, "Labels"), LABEL_FILES);
     }
 }

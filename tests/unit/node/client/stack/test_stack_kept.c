@@ -14,6 +14,8 @@
 #define MOUNTS(list)           "'Mounts':[" list "]"
 #define FILES_AT(target) \
     "'Labels':{'" LABEL_FILES "':'[{`Target`:`" target "`,`Path`:`./a`,`Image`:`a`}]'}"
+#define WHOLE(image) \
+    "'Labels':{'" LABEL_FILES "':'[{`Target`:`/t`,`Path`:`./a`,`Whole`:`" image "`}]'}"
 #define SIDECAR(more) \
     "'Labels':{'" LABEL_SIDECARS "':'[{`Name`:`side`,`ContainerSpec`:{`Image`:`i`}" more "}]'}"
 
@@ -405,6 +407,8 @@ TEST(test_a_diff_spells_out_labels_and_omits_what_the_cluster_fills_in)
           TASK("'Labels':{'" LABEL_FILES
                "':'[{`Target`:`/t`,`Path`:`./a`,`Use`:`data`,`Image`:`i:1@d`}]'}"),
           "['+ Files./t: `./a (data:1)`']" },
+        { TASK(WHOLE("i:2@a")), TASK(WHOLE("i:2@b")),
+          "['- FirstFiles./t: `i:2@a`','+ FirstFiles./t: `i:2@b`']" },
         { "{}", TASK(SIDECAR("")),
           "['+ SidecarOrder: [`side`]','+ Sidecars.side.Name: `side`','+ Sidecars.side.Image: "
           "`i`']" },

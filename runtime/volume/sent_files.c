@@ -778,9 +778,20 @@ static int copy_top(struct walk *w, int from_dir, int volume, int before)
     return rc;
 }
 
+/* A client before 0.16.0 drops the name of that image from the spec, but keeps the version. */
+static bool needs_whole(const struct walk *w)
+{
+    return w->s->open_whole != NULL || json_is_true(json_object_get(w->rules, "NeedsWhole"));
+}
+
+static int open_whole(const struct walk *w)
+{
+    return w->s->open_whole == NULL ? -1 : w->s->open_whole(w->s->ctx);
+}
+
 static bool lacks_whole(const struct walk *w)
 {
-    const int dir = w->s->open_whole(w->s->ctx);
+    const int dir = open_whole(w);
 
     fd_close(dir);
     return dir < 0;
@@ -789,7 +800,7 @@ static bool lacks_whole(const struct walk *w)
 /* No container holds that image. If it is removed meanwhile, the copy may lack files. */
 static int copy_whole(struct walk *w, int volume)
 {
-    const int dir = w->s->open_whole(w->s->ctx);
+    const int dir = open_whole(w);
     const int rc = dir < 0 ? 0 : copy_top(w, dir, volume, -1);
 
     fd_close(dir);
@@ -811,7 +822,7 @@ static void report_unsent(const struct walk *w, int volume)
 
 static int copy_version(struct walk *w, int volume, int before)
 {
-    int rc = w->is_first && w->s->open_whole != NULL ? copy_whole(w, volume) : 0;
+    int rc = w->is_first && needs_whole(w) ? copy_whole(w, volume) : 0;
 
     if (rc == 0)
         rc = copy_top(w, w->s->from_dir, volume, before);
@@ -839,7 +850,7 @@ static int apply_folder(struct walk *w, int volume)
     if (!w->is_first && (s->from_dir < 0 || strcmp(had, s->version) == 0))
         return 0;
     /* The volume gets no mark, so files that a restore puts there count as the application's. */
-    if (is_new && s->open_whole != NULL && lacks_whole(w))
+    if (is_new && needs_whole(w) && lacks_whole(w))
         return ERR_NOT_FOUND;
     before = open_before(w, had);
     if (!w->is_first && !wants_update(w, is_unmarked)) {
@@ -884,6 +895,7 @@ int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f
 {
     struct walk w = { .s = s };
     int rc = sent_rules_read(s->from_dir, &w.rules);
+    bool is_unfilled;
 
     /* The rules of a first version only say who has sent it. */
     w.records_digests = s->updates || w.rules != NULL;
@@ -893,10 +905,17 @@ int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f
     }
     if (rc == 0)
         rc = s->to_name[0] == '\0' ? apply_folder(&w, volume_fd) : apply_file(&w, volume_fd);
+    is_unfilled = rc == ERR_NOT_FOUND && w.is_first && needs_whole(&w) && !w.has_whole;
     sent_entries_clear(&w.entries);
     json_decref(w.rules_before);
     json_decref(w.rules);
-    if (rc == ERR_NOT_FOUND && w.is_first && s->open_whole != NULL && !w.has_whole)
+    if (is_unfilled && s->open_whole == NULL)
+        return errmsg_set(f, ERR_INVALID,
+                          "it is empty, and the service no longer names the project's files for "
+                          "it, as after a deploy by a client older than 0.16.0. Run `shoal stack "
+                          "rm`, remove this volume, and deploy from a copy of the project that has "
+                          "the files");
+    if (is_unfilled)
         return errmsg_set(
             f, ERR_INVALID,
             "it is empty, and this node cannot get the project's files for it, which "

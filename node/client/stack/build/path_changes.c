@@ -272,6 +272,7 @@ json_t *path_changes_first(const json_t *local, const char *checkout)
         .sent = sent, .local = local, .checkout = checkout, .caution = SENT_IN_DATA });
 
     (void)json_object_del(spec_at(out, "Rules"), "First");
+    (void)json_object_set_new(spec_at(out, "Rules"), "NeedsWhole", json_true());
     return out;
 }
 
@@ -301,5 +302,7 @@ json_t *path_changes_decide(const struct path_versions *v)
     if (!is_good)
         return NULL;
     follow_folders(&d);
+    if (at(v->sent, "Rules.NeedsWhole") != NULL && at(out, "Rules.Kept") != NULL)
+        spec_put(out, "Rules.NeedsWhole", json_true());
     return json_incref(out);
 }

@@ -443,6 +443,25 @@ TEST(test_only_a_new_volume_needs_the_files_that_a_version_lists)
     run("[ -s v/db ]");
 }
 
+/* A client before 0.16.0 drops the name of that image from the spec. */
+TEST(test_a_new_volume_is_not_filled_from_a_part_alone)
+{
+    static const struct row nameless = { .is_once = true },
+                            named = { .is_once = true, .needs_whole = true };
+    struct path kept = { "" };
+    struct errmsg why = { "" };
+
+    assert_int_equal(dir_clear(dir), 0);
+    run("mkdir v; " LISTED RULES(3, ", \"NeedsWhole\": true" KEPT_DB));
+    assert_true(try_apply(&nameless, "1", &kept, &why) < 0);
+    assert_non_null(strstr(why.text, "shoal stack rm"));
+    run("[ -z \"$(ls -A v)\" ]");
+    apply(&named, "1", &kept);
+    run("echo 2 >files/a.yaml");
+    apply(&nameless, "2", &kept);
+    run("[ -s v/db ]; [ $(cat v/a.yaml) = 2 ]");
+}
+
 TEST(test_an_interrupted_first_copy_is_completed)
 {
     struct path kept = { "" };
@@ -486,6 +505,7 @@ int main(void)
         cmocka_unit_test(test_what_the_application_has_deleted_stays_deleted),
         cmocka_unit_test(test_a_version_with_rules_is_compared_file_by_file),
         cmocka_unit_test(test_only_a_new_volume_needs_the_files_that_a_version_lists),
+        cmocka_unit_test(test_a_new_volume_is_not_filled_from_a_part_alone),
         cmocka_unit_test(test_an_interrupted_first_copy_is_completed),
         cmocka_unit_test(test_a_folder_from_a_failed_update_has_its_owner_and_mode),
     };

@@ -85,10 +85,24 @@ TEST(test_a_version_has_the_users_changes_and_all_else_as_it_was)
     }
 }
 
+TEST(test_each_version_of_a_large_folder_says_that_it_is_only_a_part)
+{
+    json_auto_t *local = entries_of("/a.ini=1 /film=L1"), *first = path_changes_first(local, "me");
+    json_auto_t *sent = json_pack("{s:s, s:o, s:O}", "Version", "v1", "Entries",
+                                  entries_of("/a.ini=0"), "Rules", at(first, "Rules"));
+    json_auto_t *next = path_changes_decide(&(struct path_versions){
+        .sent = sent, .local = local, .checkout = "me", .caution = SENT_IN_DATA });
+
+    assert_true(json_is_true(at(first, "Rules.NeedsWhole")));
+    assert_keys(at(next, "Rules.Kept"), "/film");
+    assert_true(json_is_true(at(next, "Rules.NeedsWhole")));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_version_has_the_users_changes_and_all_else_as_it_was),
+        cmocka_unit_test(test_each_version_of_a_large_folder_says_that_it_is_only_a_part),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

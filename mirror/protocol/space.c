@@ -6,7 +6,9 @@
 /* Trimming looks at all the image's data, so it waits for this much to gain. */
 #define TRIM_MIN       (64 * (int64_t)MIB)
 #define TRIM_MIN_SHORT (4 * (int64_t)MIB)
-#define TRIM_PAUSE_NS  (5 * NS_PER_S)
+/* mirror/program/trim.c checks its limit only between ranges of this length. */
+#define TRIM_OVERRUN  (8 * MIRROR_EXTENT_LEN)
+#define TRIM_PAUSE_NS (5 * NS_PER_S)
 
 static uint64_t above(uint64_t n, uint64_t limit)
 {
@@ -53,12 +55,16 @@ static bool is_disk_short(const struct space_facts *f)
 
 /* Trimmed data moves to the points. Unless the disk needs the space, a rewind must be able to bring it back:
  *   - The points stay within half of their budget. That may be the image's size, which a trim lowers.
- *   - The disk has room to fill the holes again. */
+ *   - The disk has room to fill the holes again.
+ * That room may never grow, so a little is used too, less what the trim may take beyond its limit. */
 static uint64_t most_to_trim(const struct space_facts *f)
 {
     const uint64_t most = MIN(f->points_budget / 3, above(f->disk_free, f->disk_reserve));
+    const uint64_t left = above(most, f->points_used);
 
-    return !f->keeps_points || is_disk_short(f) ? UINT64_MAX : above(most, f->points_used);
+    if (!f->keeps_points || is_disk_short(f))
+        return UINT64_MAX;
+    return left < (uint64_t)TRIM_MIN ? above(left, TRIM_OVERRUN) : left;
 }
 
 uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns now)
@@ -67,7 +73,7 @@ uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns
     const int64_t least = is_disk_short(f) ? TRIM_MIN_SHORT : TRIM_MIN;
 
     t->overhead = MIN(t->overhead, excess);
-    if (now < t->pauses_until || excess - t->overhead < least || most_to_trim(f) < (uint64_t)least)
+    if (now < t->pauses_until || excess - t->overhead < least || most_to_trim(f) == 0)
         return 0;
     t->files_at_start = f->files;
     return most_to_trim(f);

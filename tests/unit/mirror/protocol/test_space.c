@@ -81,6 +81,24 @@ TEST(test_trimming_spares_the_points_unless_the_disk_is_short)
     }
 }
 
+/* A trim may pass its limit by one range of 16 MiB. */
+TEST(test_with_little_room_a_trim_takes_small_steps_that_a_rewind_can_undo)
+{
+    static const struct {
+        uint64_t disk_free, points_used, points_budget, most;
+    } rows[] = { { 1063, 0, 6000, 47 },  { 1017, 0, 6000, 1 },  { 1016, 0, 6000, 0 },
+                 { 1100, 50, 6000, 34 }, { 1063, 47, 6000, 0 }, { 9000, 0, 150, 34 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct space_facts f = facts(rows[i].disk_free, 5000, 64, 100);
+
+        f.keeps_points = true;
+        f.points_used = rows[i].points_used * MIB;
+        f.points_budget = rows[i].points_budget * MIB;
+        assert_int_equal(trimming_begin(&(struct trimming){ 0 }, &f, 1), rows[i].most * MIB);
+    }
+}
+
 static bool begins(struct trimming *t, uint64_t held, uint64_t files, mono_ns seconds)
 {
     const struct space_facts f = facts(9000, held, 64, files);
@@ -138,6 +156,7 @@ int main(void)
         cmocka_unit_test(test_files_get_the_disk_above_its_floor_and_a_part_of_the_margin),
         cmocka_unit_test(test_a_conversion_leaves_room_for_files_that_are_not_on_the_disk_yet),
         cmocka_unit_test(test_trimming_spares_the_points_unless_the_disk_is_short),
+        cmocka_unit_test(test_with_little_room_a_trim_takes_small_steps_that_a_rewind_can_undo),
         cmocka_unit_test(test_a_trim_is_repeated_only_for_what_it_may_have_missed),
         cmocka_unit_test(test_without_points_a_little_is_trimmed_well_before_the_reserve),
         cmocka_unit_test(test_a_reservation_is_met_by_the_image_and_its_margin_together),

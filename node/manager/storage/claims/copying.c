@@ -1,12 +1,11 @@
 /* Records how far a volume's long copy is, and puts that into words. */
 #include "node/manager/storage/claims/copying.h"
 
-#include "base/time/time_text.h"
+#include "node/shared/object/text/pace_words.h"
 
 /* A node measures every few seconds. After this long without news, it or its command is gone. */
 #define OUTDATED_NS (10 * (int64_t)NS_PER_S)
 #define QUEUED_NS   (2 * (int64_t)NS_PER_S)
-#define LEFT_MAX_S  (UINT64_C(10000) * 3600)
 
 const struct copy_pace *copying_pace(const struct volume *v, wall_ns now)
 {
@@ -49,39 +48,12 @@ void copying_reported(struct plan *p, const struct id *volume, const struct copy
         v->copying.advanced_at = p->now.wall;
 }
 
-/* Rounds up, to seconds, or to minutes if it is long. */
-static int64_t time_left(const struct copy_pace *pace)
-{
-    const uint64_t seconds = MIN((pace->total - pace->done - 1) / pace->rate + 1, LEFT_MAX_S);
-
-    return (int64_t)((seconds < 120 ? seconds : (seconds + 59) / 60 * 60) * NS_PER_S);
-}
-
 struct errmsg pace_rate_text(const struct copy_pace *pace)
 {
-    char left[DURATION_TEXT_MAX];
-    struct errmsg text = { "" };
-
-    if (pace == NULL)
-        return text;
-    if (pace->done >= pace->total) {
-        errmsg_set(&text, 0, "%.1f MB/s", (double)pace->rate / 1e6);
-        return text;
-    }
-    duration_format(time_left(pace), left);
-    errmsg_set(&text, 0, "%.1f MB/s, %s left", (double)pace->rate / 1e6, left);
-    return text;
+    return pace == NULL ? (struct errmsg){ "" } : pace_rate_words(pace);
 }
 
 struct errmsg pace_text(const struct copy_pace *pace)
 {
-    struct errmsg text = { "" };
-
-    if (pace != NULL && pace->done <= pace->total)
-        errmsg_set(&text, 0, "%.0f of %.0f MB, %.100s", (double)pace->done / 1e6,
-                   (double)pace->total / 1e6, pace_rate_text(pace).text);
-    else if (pace != NULL)
-        errmsg_set(&text, 0, "%.0f MB, %.100s", (double)pace->done / 1e6,
-                   pace_rate_text(pace).text);
-    return text;
+    return pace == NULL ? (struct errmsg){ "" } : pace_words(pace);
 }

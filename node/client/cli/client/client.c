@@ -14,6 +14,7 @@
 #include "base/web/web_call.h"
 #include "node/client/cli/client/raw.h"
 #include "node/client/cli/client/remote.h"
+#include "node/client/cli/client/upload_watch.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/output/terminal.h"
 #include "node/shared/remote/api_url.h"
@@ -37,6 +38,8 @@ struct client {
     unsigned moves; /* by client_point_at() */
     client_chooser choose;
     void (*announce)(void);
+    upload_watcher watch;
+    void *watch_ctx;
     CURLcode code;     /* of the last transfer */
     bool is_quiet;     /* during client_poll() */
     bool is_printing;  /* during client_follow() */
@@ -188,6 +191,8 @@ static int on_tick(void *ctx, UNUSED curl_off_t to_receive, curl_off_t received,
 {
     struct client *c = ctx;
 
+    if (c->watch != NULL && sent > 0)
+        c->watch(c->watch_ctx, (uint64_t)sent);
     if (MAX(sent, received) >= c->moved + MB) {
         c->moved = MAX(sent, received);
         terminal_status_set("%s %lld MB", sent > received ? "sent" : "received",
@@ -373,6 +378,12 @@ int client_call(struct client *c, const char *method, const char *path, const js
 }
 
 /* --- Uploads */
+
+void client_watch_uploads(struct client *c, upload_watcher watch, void *ctx)
+{
+    c->watch = watch;
+    c->watch_ctx = ctx;
+}
 
 static size_t on_read(char *bytes, size_t size, size_t count, void *ctx)
 {

@@ -17,6 +17,7 @@
 #include "base/sys/process.h"
 #include "node/client/stack/build/path_changes.h"
 #include "node/client/stack/file/stack.h"
+#include "node/client/stack/plan/copy_lines.h"
 
 #define GIT_WAIT_MS 60000
 
@@ -41,9 +42,10 @@ static void hash_part(crypto_hash_sha256_state *state, const char *text)
     (void)crypto_hash_sha256_update(state, (const uint8_t *)text, len);
 }
 
-static int hash_file(const char *name, crypto_hash_sha256_state *state, bool *out_is_binary)
+static int hash_file(const struct file_walk *l, crypto_hash_sha256_state *state,
+                     bool *out_is_binary)
 {
-    const int fd = open(name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    const int fd = open(l->at.text, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     uint8_t piece[16 * KIB];
     ssize_t n = -1;
     int rc;
@@ -53,6 +55,7 @@ static int hash_file(const char *name, crypto_hash_sha256_state *state, bool *ou
         if (is_start)
             *out_is_binary = sent_is_binary(slice_of(piece, MIN((size_t)n, SENT_START_LEN)));
         (void)crypto_hash_sha256_update(state, piece, (size_t)n);
+        copy_lines_add(l->q->lines, (uint64_t)n);
     }
     rc = n < 0 ? err_errno() : 0;
     fd_close(fd);
@@ -88,8 +91,7 @@ static int add_digest(const struct file_walk *l, const struct stat *st, json_t *
     }
     (void)crypto_hash_sha256_init(&state);
     hash_part(&state, path);
-    rc = S_ISLNK(st->st_mode) ? hash_link(l->at.text, &state)
-                              : hash_file(l->at.text, &state, &is_binary);
+    rc = S_ISLNK(st->st_mode) ? hash_link(l->at.text, &state) : hash_file(l, &state, &is_binary);
     (void)crypto_hash_sha256_final(&state, hash);
     (void)sodium_bin2hex(d.text + strlen(d.text), DIGEST_HEX_LEN + 1, hash, sizeof(hash));
     spec_put(entry, "Digest", json_string(d.text));

@@ -14,6 +14,7 @@ struct checkout_query {
     const json_t *sent;   /* the answer of GET /images/NAME/files */
     bool
         is_data; /* .git is listed too, and a large file of the same size and time counts as unchanged */
+    struct copy_lines *lines; /* counts the bytes that are read; may be NULL */
 };
 
 /* Returns the entries at `source` in the form of that answer's "Entries", with "IsOwn" for those of this

@@ -22,6 +22,7 @@
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/client/stack/build/path_changes.h"
+#include "node/client/stack/plan/copy_lines.h"
 #include "node/shared/object/project_files.h"
 #include "runtime/dockerfile/ignore.h"
 #include "runtime/dockerfile/recipe.h"
@@ -273,6 +274,8 @@ static int put_contents(struct walk *w, int fd, off_t size)
         rc = n <= 0 ? unreadable(w, n < 0 ? err_errno() : -ENODATA)
                     : put_bytes(w, w->piece, (size_t)n);
         left -= n;
+        if (rc == 0 && w->bound != NULL)
+            copy_lines_add(w->bound->lines, (uint64_t)n);
     }
     return rc;
 }

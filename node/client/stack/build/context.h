@@ -15,6 +15,8 @@
 
 #define CONTEXT_DOCKERFILE ".shoal.Dockerfile" /* in the archive; COPY does not see it */
 
+struct copy_lines;
+
 struct context {
     const char *dir;       /* borrowed */
     const char *settings;  /* borrowed: all else that decides what the image is */
@@ -53,6 +55,7 @@ struct context_path {
     const json_t *added;
     /* Packed as SENT_RULES_ENTRY. They count for the fingerprint only together with `packed`. */
     const json_t *rules;
+    struct copy_lines *lines; /* counts the bytes of the files */
 };
 
 /* Packs a bind-mounted file or folder as a build context, and writes it to `tar_fd`, which

@@ -4,16 +4,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
 #include "base/text/cluster_registry.h"
+#include "node/client/cli/client/upload_watch.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/stack/build/checkout.h"
 #include "node/client/stack/build/path_changes.h"
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/build/request.h"
 #include "node/client/stack/file/paths.h"
+#include "node/client/stack/plan/copy_lines.h"
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/progress.h"
 
@@ -27,6 +30,66 @@ struct sending {
     struct fingerprint checkout;
     bool is_dry;
 };
+
+/* --- Long copies */
+
+/* The size that the path had when it got its volume; 0 if it has none. */
+static uint64_t first_size(const struct sending *s)
+{
+    return (uint64_t)number_at(s->root, "Bytes");
+}
+
+/* Returns `lines`, or NULL in a dry run, whose output is only the changes. */
+static struct copy_lines *shown(const struct sending *s, struct copy_lines *lines)
+{
+    return s->is_dry ? NULL : lines;
+}
+
+static int read_path(const struct sending *s, struct context_path p, struct copy_lines *lines,
+                     int tar_fd, struct fingerprint *out, struct errmsg *why)
+{
+    p.lines = shown(s, lines);
+    return context_read_path(&p, tar_fd, out, why);
+}
+
+static json_t *list_path(const struct sending *s, const json_t *sent, bool is_data,
+                         struct errmsg *why)
+{
+    /* A later deploy reads an unknown part of the files. */
+    struct copy_lines lines =
+        copy_lines_begin(s->path, "listing", sent == NULL ? first_size(s) : 0);
+
+    return checkout_list(&(struct checkout_query){ s->source, at(s->root, "Hollow"), sent, is_data,
+                                                   shown(s, &lines) },
+                         why);
+}
+
+/* The node does not tell how far it has unpacked the files. */
+static void on_sent(void *ctx, uint64_t sent)
+{
+    struct copy_lines *lines = ctx;
+
+    if (sent >= lines->total) {
+        lines->verb = "the node is unpacking it";
+        lines->done = lines->said_done = lines->total;
+    }
+    copy_lines_add(lines, MAX(MIN(sent, lines->total), lines->done) - lines->done);
+}
+
+static bool upload(const struct sending *s, int fd, const char *name, bool is_used_once)
+{
+    struct copy_lines lines;
+    struct stat st;
+    bool is_good;
+
+    if (fstat(fd, &st) < 0)
+        return stack_report("temporary file: %s", strerror(errno));
+    lines = copy_lines_begin(s->path, "sending", (uint64_t)st.st_size);
+    client_watch_uploads(s->api->client, on_sent, &lines);
+    is_good = build_request_quietly(s->api, fd, name, is_used_once);
+    client_watch_uploads(s->api->client, NULL, NULL);
+    return is_good;
+}
 
 /* --- Images */
 
@@ -48,8 +111,9 @@ FILE *stack_open_scratch_file(void)
 }
 
 static bool build(const struct sending *s, const struct context_path *p, const char *name,
-                  bool is_used_once)
+                  uint64_t bytes, bool is_used_once)
 {
+    struct copy_lines lines = copy_lines_begin(s->path, "packing", bytes);
     FILE *context = stack_open_scratch_file();
     struct fingerprint packed;
     struct errmsg why;
@@ -57,14 +121,14 @@ static bool build(const struct sending *s, const struct context_path *p, const c
 
     if (context == NULL)
         (void)stack_report("cannot create a temporary file: %s", strerror(errno));
-    else if (context_read_path(p, fileno(context), &packed, &why) < 0)
+    else if (read_path(s, *p, &lines, fileno(context), &packed, &why) < 0)
         (void)stack_report("%s", why.text);
     else if (strcmp(packed.text, strrchr(name, ':') + 1) != 0)
         (void)stack_report("bind-mounted path %s has changed during the deploy. Stop the program "
                            "that writes to that path, and deploy again",
                            s->path);
     else
-        is_good = build_request_quietly(s->api, fileno(context), name, is_used_once);
+        is_good = upload(s, fileno(context), name, is_used_once);
     if (context != NULL)
         (void)fclose(context); /* deletes it */
     return is_good;
@@ -80,11 +144,13 @@ static bool report_unreadable(const struct errmsg *why)
 /* Names the image in that `member` of the root. */
 static bool send_image(const struct sending *s, const struct context_path *p, const char *member)
 {
+    struct copy_lines lines =
+        copy_lines_begin(s->path, "reading", p->packed == NULL ? first_size(s) : 0);
     json_auto_t *name = NULL, *digest = NULL;
     struct fingerprint fingerprint;
     struct errmsg why;
 
-    if (context_read_path(p, -1, &fingerprint, &why) < 0)
+    if (read_path(s, *p, &lines, -1, &fingerprint, &why) < 0)
         return report_unreadable(&why);
     name = json_sprintf("%s:%s", s->repository, fingerprint.text);
     /* Reuse the last deploy's image if the files are unchanged. Look the image up by digest,
@@ -96,7 +162,7 @@ static bool send_image(const struct sending *s, const struct context_path *p, co
     digest = stack_api_own_digest(s->api, text_at(name, ""));
     if (digest == NULL && !s->is_dry) {
         stack_say(s->path, "sending");
-        if (!build(s, p, text_at(name, ""), strcmp(member, "Whole") == 0))
+        if (!build(s, p, text_at(name, ""), lines.done, strcmp(member, "Whole") == 0))
             return stack_report(
                 "cannot send bind-mounted path %s to the cluster; no service was changed", s->path);
         if ((digest = stack_api_digest(s->api, text_at(name, ""))) == NULL)
@@ -273,9 +339,7 @@ static bool send_compared(const struct sending *s, const json_t *sent)
                                .is_read_only = at(s->root, "Volume") == NULL };
     struct errmsg why;
     json_auto_t *lacking = NULL, *ignored = NULL, *changes = NULL;
-    json_auto_t *local = checkout_list(
-        &(struct checkout_query){ s->source, at(s->root, "Hollow"), sent, path_is_data(v.caution) },
-        &why);
+    json_auto_t *local = list_path(s, sent, path_is_data(v.caution), &why);
 
     if (local == NULL && json_is_true(at(s->root, "Sends")))
         return report_unreadable(&why);
@@ -305,12 +369,13 @@ static bool send_compared(const struct sending *s, const json_t *sent)
 /* Spares the node from reading all files of the image. */
 static bool is_as_first_sent(const struct sending *s)
 {
+    struct copy_lines lines = copy_lines_begin(s->path, "reading", first_size(s));
     json_auto_t *digest = NULL;
     struct fingerprint now;
 
     if (!json_is_true(at(s->root, "Sends")) ||
-        context_read_path(&(struct context_path){ s->source, .hollow = at(s->root, "Hollow") }, -1,
-                          &now, &(struct errmsg){ "" }) < 0 ||
+        read_path(s, (struct context_path){ s->source, .hollow = at(s->root, "Hollow") }, &lines,
+                  -1, &now, &(struct errmsg){ "" }) < 0 ||
         !stack_is_same_tag(text_at(s->root, "Image"),
                            path_of("%s:%s", s->repository, now.text).text))
         return false;
@@ -340,8 +405,7 @@ static bool send_first(const struct sending *s)
 
     if (!can_fill_once(s))
         return send_whole(s, "Image");
-    local = checkout_list(&(struct checkout_query){ s->source, at(s->root, "Hollow"), NULL, true },
-                          &why);
+    local = list_path(s, NULL, /*is_data=*/true, &why);
     if (local == NULL)
         return report_unreadable(&why);
     if ((changes = path_changes_first(local, s->checkout.text)) == NULL)

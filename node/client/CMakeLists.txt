@@ -15,7 +15,7 @@ shoal_library(node_stack_plan DIR stack/plan USES base base_sys runtime_spec nod
 shoal_library(node_stack_build DIR stack/build USES base base_sys runtime_spec runtime_dockerfile node_object
   node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan LIBS PkgConfig::ARCHIVE PURE_FILES path_changes.c)
 shoal_library(node_stack_import DIR stack/import USES base base_sys base_web node_object node_cli_client node_stack_file
-  node_stack_plan PURE_FILES compare.c group.c host_names.c plan.c proc_text.c sharing.c steps.c)
+  node_stack_plan PURE_FILES compare.c group.c host_names.c plan.c proc_text.c rsync_count.c sharing.c steps.c)
 shoal_library(node_setup DIR setup USES base base_sys base_web node_release node_remote node_cli_output node_cli_client
   LIBS PkgConfig::CURL PURE_FILES checks.c facts.c script.c setup.c)
 shoal_library(node_cli DIR cli FOLDERS cluster containers images networks services stacks system volumes USES base

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,9 +21,12 @@
 #include "base/sys/file.h"
 #include "base/sys/proc_file.h"
 #include "base/sys/process.h"
+#include "base/sys/system.h"
 #include "base/text/parse.h"
 #include "base/text/scan.h"
 #include "node/client/stack/import/proc_text.h"
+#include "node/client/stack/import/rsync_count.h"
+#include "node/client/stack/plan/copy_lines.h"
 
 #define OUTPUT_MAX  2048
 #define RUN_MAX_MS  (24 * 3600 * 1000)
@@ -40,13 +44,14 @@
  *   - $5: the time of the previous run, or "". Files changed since then are copied by force,
  *     because rsync compares only sizes and times, and so can miss a write.
  *   - $6: a `find` condition that restricts this forced copying, or "".
+ *   - $7: more options for rsync, or "".
  *
  * rsync's status 24 (a file vanished) is not an error. If $1 is a symbolic link to a file, the
  * script follows the link, as Docker's bind mount did. */
 static const char round_script[] =
-    "from=$1 to=$2 users=$3 groups=$4\n"
+    "from=$1 to=$2 users=$3 groups=$4 options=$7\n"
     "copy() {\n"
-    "    rsync -aHAXS --numeric-ids --whole-file ${users:+--usermap=$users} "
+    "    rsync -aHAXS --numeric-ids --whole-file $options ${users:+--usermap=$users} "
     "${groups:+--groupmap=$groups} \"$@\" || [ $? = 24 ]\n"
     "}\n"
     "if [ ! -d \"$from\" ]; then\n"
@@ -79,6 +84,55 @@ static bool run(const char *const *argv, struct errmsg *output)
         (void)errmsg_set(output, 0, "%.*s", (int)text.len,
                          text.len == 0 ? "" : (const char *)text.ptr);
     buf_deinit(&text);
+    return rc == 0 && status == 0;
+}
+
+static int count_output(int fd, struct copy_lines *lines)
+{
+    struct rsync_count count = { 0 };
+
+    for (;;) {
+        uint8_t piece[4 * KIB];
+        const int ready = poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, RUN_MAX_MS);
+        const ssize_t n = ready <= 0 ? -1 : read(fd, piece, sizeof(piece));
+
+        if (ready == 0)
+            return -ETIMEDOUT;
+        if (n == 0 || (n < 0 && errno != EINTR))
+            return n == 0 ? 0 : -errno;
+        if (n > 0)
+            copy_lines_add(lines, rsync_count_read(&count, slice_of(piece, (size_t)n)));
+    }
+}
+
+/* As run(), for a program that prints rsync's progress. `output` has only its errors. Unlike with
+ * process_follow(), the program stays in our process group, so that Ctrl-C reaches it. */
+static bool run_counting(const char *const *argv, struct copy_lines *lines, struct errmsg *output)
+{
+    const int errors = system_unnamed_file("errors");
+    int ends[2] = { -1, -1 }, status = 0;
+    int rc = errors < 0 || system_pipe(ends) < 0 ? err_errno() : 0;
+    pid_t pid = 0;
+
+    if (rc == 0)
+        rc = process_spawn(
+            argv, NULL, NULL,
+            (struct process_fds[]){ { STDOUT_FILENO, ends[1] }, { STDERR_FILENO, errors } }, 2,
+            &pid);
+    fd_close(ends[1]);
+    if (rc == 0) {
+        const int counted = count_output(ends[0], lines);
+
+        rc = process_wait(pid, counted < 0 ? 0 : RUN_MAX_MS, &status);
+        rc = counted < 0 ? counted : rc;
+    }
+    *output = (struct errmsg){ "" };
+    if (rc < 0)
+        (void)errmsg_system(output, rc, "cannot run %s", argv[0]);
+    else
+        IGNORE(pread(errors, output->text, sizeof(output->text) - 1, 0));
+    fd_close(ends[0]);
+    fd_close(errors);
     return rc == 0 && status == 0;
 }
 
@@ -351,6 +405,17 @@ static bool patch_large_files(const char *from, const char *to, const char *sinc
 
 /* --- Copying */
 
+/* The last round counts nothing, so that the pause is as short as it can be. How much a round
+ * after the first has to copy is not known. */
+static bool run_script(const json_t *copy, const char *const *argv, bool is_first, bool is_stopped,
+                       struct errmsg *output)
+{
+    struct copy_lines lines = copy_lines_begin(text_at(copy, "What"), "copying",
+                                               is_first ? (uint64_t)number_at(copy, "Bytes") : 0);
+
+    return is_stopped ? run(argv, output) : run_counting(argv, &lines, output);
+}
+
 static bool run_round(const json_t *copy, const char *users, const char *groups, bool is_stopped,
                       const char *since)
 {
@@ -364,9 +429,11 @@ static bool run_round(const json_t *copy, const char *users, const char *groups,
      * makes its pages clean. The last round (`is_stopped`) skips the flush, which would only
      * lengthen the downtime. */
     if ((!is_stopped && !run((const char *const[]){ "sync", "-f", from, NULL }, &output)) ||
-        !run((const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users, groups,
-                                    since, is_patched ? "! -size " LARGE : "", NULL },
-             &output))
+        !run_script(copy,
+                    (const char *const[]){ "sh", "-c", round_script, "sh", from, to.text, users,
+                                           groups, since, is_patched ? "! -size " LARGE : "",
+                                           is_stopped ? "" : RSYNC_COUNT_OPTIONS, NULL },
+                    *since == '\0', is_stopped, &output))
         return stack_report("cannot copy %s: %s", text_at(copy, "What"), output.text);
     /* Check that the source is still the same directory. Doing so after the copy also detects an
      * unmount during the copy. */

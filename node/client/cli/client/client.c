@@ -191,7 +191,7 @@ static int on_tick(void *ctx, UNUSED curl_off_t to_receive, curl_off_t received,
 {
     struct client *c = ctx;
 
-    if (c->watch != NULL && sent > 0)
+    if (c->watch != NULL)
         c->watch(c->watch_ctx, (uint64_t)sent);
     if (MAX(sent, received) >= c->moved + MB) {
         c->moved = MAX(sent, received);

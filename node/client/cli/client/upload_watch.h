@@ -4,7 +4,7 @@
 
 #include "node/client/cli/client/client.h"
 
-/* Called as the body leaves, and about once a second from its first byte until the answer has ended. */
+/* Called as the body leaves, and about once a second until the answer has ended. */
 typedef void (*upload_watcher)(void *ctx, uint64_t sent);
 
 /* For the following requests. NULL: none. */

@@ -91,6 +91,23 @@ static bool upload(const struct sending *s, int fd, const char *name, bool is_us
     return is_good;
 }
 
+static void on_waiting(void *lines, UNUSED uint64_t sent)
+{
+    copy_lines_add(lines, 0);
+}
+
+static bool share(const struct sending *s, const char *name, const json_t *digest, uint64_t bytes)
+{
+    struct copy_lines lines = copy_lines_begin(s->path, "other managers are fetching it", bytes);
+    bool is_good;
+
+    lines.done = lines.said_done = bytes;
+    client_watch_uploads(s->api->client, on_waiting, &lines);
+    is_good = build_share(s->api, name, digest);
+    client_watch_uploads(s->api->client, NULL, NULL);
+    return is_good;
+}
+
 /* --- Images */
 
 /* Opens a temporary file, by default in /var/tmp. Many systems keep /tmp in RAM, which may be too
@@ -174,7 +191,7 @@ static bool send_image(const struct sending *s, const struct context_path *p, co
     spec_put(s->root, member,
              digest == NULL ? json_incref(name)
                             : json_sprintf("%s@%s", text_at(name, ""), text_at(digest, "")));
-    return s->is_dry || build_share(s->api, text_at(name, ""), digest);
+    return s->is_dry || share(s, text_at(name, ""), digest, lines.done);
 }
 
 static bool send_whole(const struct sending *s, const char *member)

@@ -42,7 +42,7 @@ struct errmsg copy_lines_take(struct copy_lines *c, mono_ns now)
     if (now - c->said_at < PERIOD_NS)
         return line;
     if (c->done == c->said_done) {
-        errmsg_set(&line, 0, "%s, %.0f MB after %us", c->verb, (double)c->done / 1e6,
+        errmsg_set(&line, 0, "%s (%.0f MB, %us so far)", c->verb, (double)c->done / 1e6,
                    (unsigned)(ms / 1000));
     } else {
         const struct copy_pace pace = { c->done, c->total, MAX(c->done * 1000 / ms, 1u) };

@@ -14,7 +14,7 @@ TEST(test_only_a_long_copy_has_lines_and_they_are_seconds_apart)
                  { 6, 120, "copying, 120 of 500 MB, 20.0 MB/s, 19s left" },
                  { 10, 200, "" },
                  { 11, 440, "copying, 440 of 500 MB, 40.0 MB/s, 2s left" },
-                 { 16, 440, "copying, 440 MB after 16s" },
+                 { 16, 440, "copying (440 MB, 16s so far)" },
                  { 30, 600, "copying, 600 MB, 20.0 MB/s" } };
     struct copy_lines c = copy_lines_begin("db", "copying", 500 * MB);
 

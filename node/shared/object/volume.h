@@ -58,6 +58,8 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     X(S, 11, STRUCT, keys_test, keys, NULL, OPTIONAL)                                              \
     /* Of the volume's own backups, after their labels were removed. */                            \
     X(S, 13, STRUCT, backup_life, former_life, NULL, OPTIONAL)                                     \
+    /* An import is filling it, and no service has asked for its mirror yet. */                    \
+    X(S, 14, BOOL, ANY, awaits_label, "AwaitsLabel", OPTIONAL)                                     \
     X(S, 12, BOOL, ANY, is_saved_with_stack, "SavedWithStack", OPTIONAL)                           \
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);

@@ -159,16 +159,19 @@ FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 FIELDS_ENUM(write_mode, WRITE_MODE_LIST);
 
 /* The body of POST /volumes/NAME/mirror. What is absent stays as it is. */
-#define MIRROR_REQUEST_FIELDS(X, S)                                               \
-    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)                                \
-    X(S, 2, U64, ANY, size, "Size", OPTIONAL)                                     \
-    X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL)                  \
-    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                                   \
-    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL)         /* only by itself */ \
-    X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)          /* the same */       \
-    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL)         /* with Fsck */      \
-    X(S, 9, BOOL, ANY, frees_points, "FreePoints", OPTIONAL) /* only by itself */ \
-    X(S, 8, ENUM, write_mode, writes, "Writes", OPTIONAL)
+#define MIRROR_REQUEST_FIELDS(X, S)                                                                       \
+    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)                                                        \
+    X(S, 2, U64, ANY, size, "Size", OPTIONAL)                                                             \
+    X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL)                                          \
+    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                                                           \
+    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL)         /* only by itself */                         \
+    X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)          /* the same */                               \
+    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL)         /* with Fsck */                              \
+    X(S, 9, BOOL, ANY, frees_points, "FreePoints", OPTIONAL) /* only by itself */                         \
+    X(S, 8, ENUM, write_mode, writes, "Writes", OPTIONAL)                                                 \
+    /* The node on which a name without a claim becomes a thin volume, and the bytes that are to come. */ \
+    X(S, 10, STR, LEN(256), holder, "Holder", OPTIONAL) /* only with Files */                             \
+    X(S, 11, U64, ANY, files, "Files", OPTIONAL)
 FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 
 /* A format for the volume's name and the kilobytes. */

@@ -48,6 +48,8 @@ bool import_is_acceptable(struct import *m,
                                       const struct stack_status *status));
 /* Returns owned: the stack with its bind mounts replaced, as `stack deploy` would replace them. */
 json_t *import_with_paths(const json_t *read, const json_t *roots);
+/* Whether the disk has room to convert the copies that are not direct. */
+bool import_has_room_to_mirror(const struct import *m);
 /* Creates the external networks that Docker has and the cluster lacks, and sets `created`. */
 bool import_create_networks(struct import *m);
 

@@ -17,6 +17,7 @@
 #include "node/client/stack/import/files.h"
 #include "node/client/stack/import/host_names.h"
 #include "node/client/stack/import/images.h"
+#include "node/client/stack/import/mirrored.h"
 #include "node/client/stack/import/plan.h"
 #include "node/client/stack/import/ports.h"
 #include "node/client/stack/import/sites.h"
@@ -53,6 +54,11 @@ static bool create_volumes(struct import *m)
                                 "left it behind, run `shoal volume rm %s`",
                                 name, name);
         spec_put(c.value, "To", json_string(text_at(made, "Mountpoint")));
+        if (at(c.value, "IsDirect") == NULL)
+            continue;
+        if (!import_mirrored_make(&m->api, c.value, text_at(m->info, "Swarm.NodeID")) ||
+            (at(c.value, "IsDirect") == NULL && !import_has_room_to_mirror(m)))
+            return false;
     }
     return true;
 }
@@ -154,7 +160,7 @@ static bool stop_project(struct import *m)
 static bool copy_last(struct import *m)
 {
     return import_files_copy(at(m->plan, "Copies"), at(m->project, "Owners"), true, &m->round) &&
-           send_paths(m);
+           import_mirrored_check(&m->api, at(m->plan, "Copies")) && send_paths(m);
 }
 
 /* Deploys the stack with its ports closed and all tasks on this node, which has the images and the
@@ -176,7 +182,8 @@ static bool start_stack(struct import *m)
                                     json_sprintf("node.id==%s", text_at(m->info, "Swarm.NodeID")));
     }
     return stack_deploy(&m->api, stack, &m->settings, NULL) &&
-           import_files_flush(at(m->plan, "Copies"));
+           import_files_flush(at(m->plan, "Copies")) &&
+           import_mirrored_check(&m->api, at(m->plan, "Copies"));
 }
 
 static struct import_ports ports_of(struct import *m)
@@ -257,6 +264,10 @@ static bool start_project(struct import *m)
 static bool clean(struct import *m)
 {
     (void)unlink(m->override_path.text); /* it may not have been written */
+    /* Removing a mirrored volume would keep its files. */
+    EACH_ITEM (c, at(m->plan, "Copies"))
+        if (at(c.value, "IsDirect") != NULL && at(c.value, "To") != NULL)
+            import_files_discard(c.value);
     EACH_ITEM (name, m->created)
         (void)stack_api_remove(&m->api, "networks", text_at(name.value, ""));
     return wait_without_id(&(struct waiter){

@@ -12,6 +12,7 @@
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/import/files.h"
 #include "node/client/stack/import/images.h"
+#include "node/client/stack/import/mirrored.h"
 #include "node/client/stack/import/plan.h"
 #include "node/client/stack/import/sharing.h"
 #include "node/client/stack/plan/networks.h"
@@ -310,13 +311,27 @@ static bool make_plan(struct import *m)
     return true;
 }
 
-static bool will_be_mirrored(const struct import *m)
+bool import_has_room_to_mirror(const struct import *m)
 {
     EACH_FIELD (s, at(m->stack, "services")) {
         if (strcmp(stack_label(s.value, LABEL_SURVIVE), "true") == 0)
-            return true;
+            return import_files_check_mirroring(at(m->plan, "Copies"),
+                                                text_at(m->info, "DockerRootDir"));
     }
-    return false;
+    return true;
+}
+
+static bool measure(struct import *m)
+{
+    json_auto_t *stack = import_with_paths(m->stack, at(m->plan, "Roots")), *support = NULL;
+    json_t *copies = spec_at(m->plan, "Copies");
+
+    if (!import_files_measure(copies, text_at(m->info, "DockerRootDir")))
+        return false;
+    if (exit_of(stack_api_try(&m->api, "GET", "stacks", m->name, "", NULL, &support)) == EXIT_OK &&
+        json_is_true(at(support, "FillsOnce")))
+        import_mirrored_choose(copies, stack);
+    return import_has_room_to_mirror(m);
 }
 
 static bool check_plan(struct import *m)
@@ -325,10 +340,7 @@ static bool check_plan(struct import *m)
     /* The managers' warnings have to wait for the copies: so far they would be of empty volumes and missing images. */
     return check_managers(m) && check_names(m) &&
            import_files_check_owners(at(m->plan, "Uncopied"), at(m->project, "Owners")) &&
-           import_is_acceptable(m, stack_check_quietly) &&
-           import_files_measure(spec_at(m->plan, "Copies"), text_at(m->info, "DockerRootDir")) &&
-           (!will_be_mirrored(m) ||
-            import_files_check_mirroring(at(m->plan, "Copies"), text_at(m->info, "DockerRootDir")));
+           import_is_acceptable(m, stack_check_quietly) && measure(m);
 }
 
 static void print_plan(const struct import *m)

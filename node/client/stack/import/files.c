@@ -236,7 +236,8 @@ bool import_files_check_mirroring(const json_t *copies, const char *dir)
 
     EACH_ITEM (m, copies) {
         total += (uint64_t)number_at(m.value, "Bytes");
-        largest = MAX(largest, (uint64_t)number_at(m.value, "Bytes"));
+        if (at(m.value, "IsDirect") == NULL)
+            largest = MAX(largest, (uint64_t)number_at(m.value, "Bytes"));
     }
     return check_room(total + largest, dir, ", since mirroring a volume copies it once more");
 }
@@ -478,4 +479,13 @@ bool import_files_flush(const json_t *copies)
                                 output.text);
     }
     return true;
+}
+
+void import_files_discard(const json_t *copy)
+{
+    struct errmsg output;
+
+    (void)run((const char *const[]){ "find", text_at(copy, "To"), "-xdev", "-mindepth", "1",
+                                     "-delete", NULL },
+              &output);
 }

@@ -34,4 +34,7 @@ bool import_files_copy(const json_t *copies, const json_t *owners, bool is_stopp
 /* Waits until the copies are on disk. */
 bool import_files_flush(const json_t *copies);
 
+/* Deletes the files that were copied, as far as it can. */
+void import_files_discard(const json_t *copy);
+
 #endif /* NODE_CLIENT_STACK_IMPORT_FILES_H */

@@ -394,12 +394,12 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
         follow_mirror_label(p, v, &w->mirror, holder);
 }
 
-/* Returns whether the service label that enabled the mirror has been removed. During a restore, its service may be
- * yet to come. */
+/* Returns whether the service label that enabled the mirror has been removed. During a restore or an
+ * import, its service may be yet to come. */
 static bool has_lost_mirror_label(const struct volume *v, const struct wish *w)
 {
     return w->is_mounted && v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label &&
-           id_is_none(&v->clone.id);
+           id_is_none(&v->clone.id) && !v->protection.awaits_label;
 }
 
 bool protection_chooses_size(struct plan *p, const struct volume *v)
@@ -552,6 +552,8 @@ void protection_reconcile(struct plan *p)
         if (v == NULL)
             continue;
         w = wish_for(p, v);
+        if (w.has_mirror_label || !volume_is_mirrored(v))
+            v->protection.awaits_label = false;
         follow_backups(p, v, &w);
         follow_standby(p, v, &w);
         begin_mirror(p, v, &w);

@@ -1,5 +1,8 @@
 /* Admits requests about mirrors, and services whose labels ask for one. */
+#include <errno.h>
+
 #include "base/err.h"
+#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/replication/rebalance.h"
 #include "node/manager/storage/requests.h"
 #include "node/manager/storage/volumes/impl.h"
@@ -11,8 +14,64 @@ static int ask(struct plan *p, const struct volume *v, const struct node *n, con
     return mirror_request(p, v, n, request, why);
 }
 
+/* Makes the volume as the label shoal.survive will ask for it, so that files need not be converted. */
+static int begin_empty(struct plan *p, const char *name, const struct node *holder, uint64_t files,
+                       struct errmsg *why)
+{
+    const struct wanted_volume w =
+        mirror_size_at_first(p,
+                             &(struct wanted_volume){ .name = name,
+                                                      .first_bytes = files,
+                                                      .is_sized_by_shoal = true,
+                                                      .is_mirrored_by_service = true },
+                             holder);
+    const struct volume *made;
+    struct store_iter it;
+    struct volume *v;
+
+    if (volume_named(p, name) != NULL || !volume_may_be_claimed(p, name))
+        return errmsg_set(why, ERR_CONFLICT, "it has a claim or mount options; leave out Holder");
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (node_copy(n, name) != NULL && !id_equal(&n->id, &holder->id))
+            return errmsg_set(why, ERR_CONFLICT, "node %s has a volume of that name", node_name(n));
+    if (check_converts_to_mirror(holder, why) < 0)
+        return ERR_CONFLICT;
+    /* An older leader would end the mirror at the first deploy, and nothing grows an image without a service. */
+    if (manager_lacking(p->store, CAPABILITY_DIRECT_FILL) != NULL || !w.is_thin ||
+        node_is_down(holder))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "Holder needs version 0.16.0 on all nodes, and a node that is up and has "
+                          "room for a thin volume");
+    volume_follow_label(p, &w, holder);
+    made = volume_named(p, name);
+    if (made == NULL || (v = plan_edit_volume(p, &made->id)) == NULL)
+        return -ENOMEM;
+    v->protection.awaits_label = true;
+    return 0;
+}
+
+static int admit_empty(struct admit *a, const char *name, const struct mirror_request *r)
+{
+    const struct mirror_request alone = { .holder = r->holder, .files = r->files };
+    const struct object *holder = NULL;
+    struct plan p;
+    int rc = check_name_up_to(a, "volume", name, VOLUME_NAME_LEN_MAX);
+
+    if (rc == 0 && (str_is_empty(r->holder) || !fields_equal(&mirror_request_type, r, &alone)))
+        rc = refuse(a, ERR_INVALID, "Files needs Holder, and neither goes with another option");
+    if (rc == 0)
+        rc = admit_resolve(a->store, OBJECT_NODE, r->holder, &holder, a->err);
+    if (rc < 0)
+        return rc;
+    admit_plan_begin(a, &p);
+    rc = begin_empty(&p, name, object_node(holder), r->files, a->err);
+    return admit_plan_end(a, &p, rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : 0);
+}
+
 int admit_volume_mirror(struct admit *a, const char *name, const struct mirror_request *r)
 {
+    if (!str_is_empty(r->holder) || r->files != 0)
+        return admit_empty(a, name, r);
     return admit_on_volume(a, name, r->node, ask, r);
 }
 

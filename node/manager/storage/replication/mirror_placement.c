@@ -378,7 +378,8 @@ static void place_missing(struct plan *p, struct volume *v)
     const struct node *n;
 
     /* The volume is filled before its first services exist, and they say where the mirror may be. */
-    if (g.service_count == 0 && v->services.count == 0 && v->protection.mirror == ORIGIN_LABELS)
+    if (v->protection.awaits_label ||
+        (g.service_count == 0 && v->services.count == 0 && v->protection.mirror == ORIGIN_LABELS))
         return;
     if ((n = mirror_choose_node(p, &g, v, &why)) != NULL) {
         mirror_place_group(p, &g, n->id, SPARE_FOR_FITNESS);

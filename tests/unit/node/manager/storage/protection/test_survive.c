@@ -475,6 +475,51 @@ TEST(test_a_thin_volume_takes_only_its_margin_and_no_old_node_is_told_of_it)
     assert_true(mirror_of("a")->cannot_be_thin);
 }
 
+static int ask_for_empty(const char *name)
+{
+    return ask(name, (struct mirror_request){ .holder = t.l.w.nodes[1].text, .files = 9 * GIB });
+}
+
+TEST(test_an_imported_volume_stays_an_image_and_gets_its_mirror_with_the_label)
+{
+    struct id db, image;
+
+    stack_begin();
+    set_rooms(40 * (uint64_t)GIB);
+    assert_int_equal(ask_for_empty("a"), 0);
+    stack_run(10);
+    assert_true(mirror_is_thin(mirror_of("a")) && mirror_of("a")->is_mounted);
+    image = mirror_of("a")->set.holder.id;
+    db = stack_add((struct part){ .name = "db", NULL, MOUNTS(MOUNT("a")) });
+    assert_int_equal(running_on(&db, 1), 1);
+    assert_true(id_is_none(&mirror_of("a")->set.mirror.node_id));
+    assert_int_equal(update_from(&t.l.w, &db, "'Labels':{'" LABEL_SURVIVE "':'true'}"), 0);
+    stack_run(15);
+    assert_true(works("a"));
+    assert_true(id_equal(&mirror_of("a")->set.holder.id, &image));
+    assert_int_equal(update_from(&t.l.w, &db, "'Labels':{'" LABEL_SURVIVE "':'false'}"), 0);
+    stack_run(15);
+    assert_false(volume_is_mirrored(claim_of(&t.l.w, "a")));
+}
+
+TEST(test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty)
+{
+    stack_begin();
+    set_rooms(40 * (uint64_t)GIB);
+    (void)stack_add((struct part){ .name = "db", NULL, MOUNTS(MOUNT("a")) });
+    assert_int_equal(ask_for_empty("a"), ERR_CONFLICT);
+    assert_int_equal(ask("b", (struct mirror_request){ .files = GIB }), ERR_INVALID);
+    assert_int_equal(
+        ask("b", (struct mirror_request){ .holder = t.l.w.nodes[1].text, .size = GIB }),
+        ERR_INVALID);
+    set_rooms(GIB);
+    assert_int_equal(ask("b", (struct mirror_request){ .holder = t.l.w.nodes[1].text }),
+                     ERR_CONFLICT);
+    set_rooms(40 * (uint64_t)GIB);
+    remove_capability(0, CAPABILITY_DIRECT_FILL);
+    assert_int_equal(ask_for_empty("b"), ERR_CONFLICT);
+}
+
 TEST(test_the_first_size_follows_the_files_and_the_disk)
 {
     static const struct {
@@ -633,6 +678,10 @@ int main(void)
         cmocka_unit_test_teardown(test_the_first_size_follows_the_files_and_the_disk, end),
         cmocka_unit_test_teardown(
             test_a_thin_volume_takes_only_its_margin_and_no_old_node_is_told_of_it, end),
+        cmocka_unit_test_teardown(
+            test_an_imported_volume_stays_an_image_and_gets_its_mirror_with_the_label, end),
+        cmocka_unit_test_teardown(
+            test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty, end),
         cmocka_unit_test_teardown(test_a_volume_grows_ahead_of_its_files, end),
         cmocka_unit_test_teardown(test_only_a_size_that_shoal_has_chosen_grows_by_itself, end),
     };

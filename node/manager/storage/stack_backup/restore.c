@@ -137,6 +137,9 @@ static wall_ns filled_from(struct plan *p, const struct stack_manifest *m,
                : MAX(b->filled_from, b->restored_from);
 }
 
+#define BACKUPS_ARE_HELD \
+    ", so this stack makes no scheduled backup until you replace its data or back it up yourself"
+
 /* Returns the repository to which the restored stack will back up, or NULL. */
 static const char *next_repository(const struct stack_manifest *m)
 {
@@ -145,6 +148,13 @@ static const char *next_repository(const struct stack_manifest *m)
     for (size_t i = 0; place == NULL && i < m->services.count; i++)
         place = str_map_get(&m->services.items[i].spec->labels, LABEL_BACKUP_REPOSITORY);
     return place;
+}
+
+/* Whether the stack's next backup would follow the restored one, with what the stack writes to `part`. */
+static bool would_supersede(const struct restore *r, const struct saved_volume *part)
+{
+    return use_of(r->manifest, part).writes &&
+           strcmp(str_or_empty(next_repository(r->manifest)), r->request->repository) == 0;
 }
 
 /* A replacement stops only the tasks that have a claim, and fails while another uses the volume. */
@@ -185,9 +195,7 @@ static int warn_of_shared(struct plan *p, struct restore *r, const struct saved_
     const wall_ns from = filled_from(p, m, part);
     const struct use use = use_of(m, part);
     const bool is_older = from != 0 && from < m->taken_at;
-    const bool holds_backups =
-        is_older && use.writes &&
-        strcmp(str_or_empty(next_repository(m)), r->request->repository) == 0;
+    const bool holds_backups = is_older && would_supersede(r, part);
     const char *age = is_older             ? ". It was restored from an older backup than this one"
                       : from > m->taken_at ? ". It was restored from a newer backup than this one"
                                            : "";
@@ -208,11 +216,7 @@ static int warn_of_shared(struct plan *p, struct restore *r, const struct saved_
                    "%.19sZ %s`, which returns all volumes of the stack to that time",
                    time, m->stack);
     errmsg_set(&text, 0, "volume %s stays as it is, because stack %s uses it%s%s. %s", volume,
-               sharer, age,
-               holds_backups ? ", so this stack makes no scheduled backup until you replace its "
-                               "data or back it up yourself"
-                             : "",
-               advice.text);
+               sharer, age, holds_backups ? BACKUPS_ARE_HELD : "", advice.text);
     if (warn(r, &text) < 0)
         return -ENOMEM;
     return use.follows_claim ? warn_of_globals(p->store, r, volume) : 0;
@@ -227,6 +231,25 @@ static bool is_here_without_claim(struct plan *p, const char *stack,
            part_check_target(p, part->name, stack, &(struct errmsg){ "" }) < 0;
 }
 
+/* Nothing records what a volume without a claim has. It is the saved one only if its node has saved that. */
+static int warn_of_unclaimed(const struct store *s, struct restore *r,
+                             const struct saved_volume *part)
+{
+    const struct node *n = store_node(s, &part->node_id);
+    const bool holds_backups =
+        (n == NULL || node_copy(n, part->name) == NULL) && would_supersede(r, part);
+    struct errmsg text;
+
+    if (holds_backups && str_list_append(&r->manifest->outdated, part->name) < 0)
+        return -ENOMEM;
+    errmsg_set(&text, 0,
+               "volume %s exists, and stays as it is; to get the backup's data, remove the "
+               "stack and that volume, and restore again%s",
+               part->name,
+               holds_backups ? ". The backup was not made of that volume" BACKUPS_ARE_HELD : "");
+    return warn(r, &text);
+}
+
 /* Takes the volumes out of the manifest that the cluster has already and that are to stay. */
 static int leave_shared_volumes(struct admit *a, struct restore *r)
 {
@@ -238,18 +261,14 @@ static int leave_shared_volumes(struct admit *a, struct restore *r)
     admit_plan_begin(a, &p);
     for (size_t i = 0; i < all->count; i++) {
         const char *name = all->items[i].name, *sharer = find_sharer(&p, r->answer->stack, name);
-        struct errmsg text;
 
         if (sharer == NULL && !is_here_without_claim(&p, r->answer->stack, &all->items[i])) {
             all->items[kept++] = all->items[i];
             continue;
         }
-        errmsg_set(&text, 0,
-                   "volume %s exists, and stays as it is; to get the backup's data, remove the "
-                   "stack and that volume, and restore again",
-                   name);
         if (rc == 0)
-            rc = sharer == NULL ? warn(r, &text) : warn_of_shared(&p, r, &all->items[i], sharer);
+            rc = sharer == NULL ? warn_of_unclaimed(a->store, r, &all->items[i])
+                                : warn_of_shared(&p, r, &all->items[i], sharer);
         fields_deinit(&saved_volume_type, &all->items[i]);
     }
     all->count = kept;

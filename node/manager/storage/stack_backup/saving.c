@@ -95,15 +95,22 @@ int saving_check_outdated(const struct store *s, const struct stack *st, struct 
         const struct volume *v =
             object_volume(store_find_name(s, OBJECT_VOLUME, b->outdated.items[i]));
 
-        if (v != NULL && v->backup.filled_from < b->good_at)
+        if (v == NULL || v->backup.filled_from == 0)
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "volume %s was there before the restore, and may lack the data of the stack's last "
+                "backup; "
+                "to get that data, remove the volume and its stacks, and restore this one first. "
+                "`shoal stack backup %s` continues with the present data",
+                b->outdated.items[i], st->name);
+        if (v->backup.filled_from < b->good_at)
             return errmsg_set(
                 why, ERR_CONFLICT,
                 "volume %s was restored with older data than the stack's last backup "
                 "has; `shoal stack restore --replace --at "
                 "%.19sZ %s` returns all its volumes with a claim to that backup, and `shoal stack "
                 "backup %s` continues with the present data. For a volume without a claim, remove "
-                "it and "
-                "its stacks, and restore this one first",
+                "it and its stacks, and restore this one first",
                 v->name, time, st->name, st->name);
     }
     return 0;

@@ -145,6 +145,30 @@ static bool has_warning(const char *text)
     return false;
 }
 
+TEST(test_a_volume_that_the_backup_was_not_made_of_holds_the_writers_schedule)
+{
+    unsigned recorded;
+
+    put_volume(0, "m");
+    add_service("'Global':{}", "'Source':'m'");
+    (void)back_up(1);
+    site_replace_cluster(2);
+    list_volume(&site.w, &site.w.nodes[1], &(struct node_volume){ .name = unconst("m") });
+    assert_int_equal(site_restore((struct catalog_request){ 0 }), 0);
+    assert_true(has_warning("no scheduled backup"));
+    site_run(30);
+    recorded = site.recorded;
+    world_advance(&site.w, 48 * 3600 * SECOND);
+    site_run(30);
+    assert_int_equal(site.recorded, recorded);
+    assert_non_null(strstr(site_backups()->error, "volume m was there before the restore"));
+    assert_int_equal(site_ask(STACK_WORK_BACKUP), 0);
+    site_run(30);
+    world_advance(&site.w, 48 * 3600 * SECOND);
+    site_run(30);
+    assert_int_equal(site.recorded, recorded + 2);
+}
+
 TEST(test_a_restore_says_how_to_adopt_a_volume_that_is_named_after_another_node)
 {
     put_volume(0, "m-h1");
@@ -167,6 +191,7 @@ int main(void)
         CASE(test_a_cache_that_a_user_has_declared_is_named),
         CASE(test_a_copy_that_fails_is_named_and_costs_no_other_volume),
         CASE(test_a_restore_leaves_a_volume_that_is_there_and_claims_none_of_a_global_service),
+        CASE(test_a_volume_that_the_backup_was_not_made_of_holds_the_writers_schedule),
         CASE(test_a_restore_says_how_to_adopt_a_volume_that_is_named_after_another_node),
     };
 

@@ -131,7 +131,8 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted = (struct mirror_command){ .set = m->set,
                                       .addresses = m->holder_addresses,
                                       .room = m->size,
-                                      .reserved = wanted.reserved,
+                                      .reserved =
+                                          m->cannot_be_thin && !m->is_mirror_thin ? 0 : m->reserved,
                                       .images = m->images,
                                       .points = wanted.points };
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);
@@ -141,6 +142,7 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
         at->each(at->ctx, &m->set.mirror.node_id, &command);
     wanted.set = mirror_set_for_spare(&m->set);
     wanted.knows_of_lost_flush = false;
+    wanted.reserved = m->cannot_be_thin && !m->is_spare_thin ? 0 : m->reserved;
     command.copy_id = m->set.spare.id;
     if (mirror_has_spare(m))
         at->each(at->ctx, &m->set.spare.node_id, &command);

@@ -147,7 +147,10 @@ FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
     /* Not 0 if the images are thin. They then take `held` on the holder, and at least this. */    \
     X(S, 54, U64, RANGE(0, MIRROR_SIZE_MAX), reserved, "Reserved", OPTIONAL)                       \
     X(S, 55, U64, RANGE(0, MIRROR_SIZE_MAX), held, "Held", OPTIONAL)                               \
-    X(S, 56, BOOL, ANY, cannot_be_thin, NULL, OPTIONAL)  /* the node of a copy is too old */       \
+    X(S, 56, BOOL, ANY, cannot_be_thin, NULL, OPTIONAL) /* the node of a copy is too old */        \
+    /* With `cannot_be_thin`: the node of that copy is new enough. */                              \
+    X(S, 58, BOOL, ANY, is_mirror_thin, NULL, OPTIONAL)                                            \
+    X(S, 59, BOOL, ANY, is_spare_thin, NULL, OPTIONAL)                                             \
     X(S, 57, BOOL, ANY, is_limited, "Limited", OPTIONAL) /* to `reserved`, by a label's size */    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);

@@ -531,6 +531,8 @@ static void follow_nodes(struct plan *p, struct volume *v)
     m->cannot_be_thin =
         mirror_is_thin(m) && (lacks_thin(p, &m->set.holder) || lacks_thin(p, &m->set.mirror) ||
                               lacks_thin(p, &m->set.spare));
+    m->is_mirror_thin = m->cannot_be_thin && !lacks_thin(p, &m->set.mirror);
+    m->is_spare_thin = m->cannot_be_thin && !lacks_thin(p, &m->set.spare);
     copy_addresses(p, n, &m->addresses);
     copy_addresses(p, plan_get_node(p, &m->set.spare.node_id), &m->spare.addresses);
     copy_addresses(p, plan_get_node(p, &v->node_id), &m->holder_addresses);

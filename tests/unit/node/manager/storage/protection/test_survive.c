@@ -475,6 +475,26 @@ TEST(test_a_thin_volume_takes_only_its_margin_and_no_old_node_is_told_of_it)
     assert_true(mirror_of("a")->cannot_be_thin);
 }
 
+static void note_reserved(void *sum, UNUSED const struct id *node, const struct copy_command *c)
+{
+    *(uint64_t *)sum += c->mirror->reserved;
+}
+
+TEST(test_the_mirror_of_an_old_holder_is_thin_unless_its_own_node_is_old)
+{
+    uint64_t reserved = 0;
+
+    stack_begin();
+    set_rooms(40 * (uint64_t)GIB);
+    (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+    remove_capability(holder_of("a"), CAPABILITY_THIN);
+    volume_each_command(claim_of(&t.l.w, "a"), note_reserved, &reserved);
+    assert_int_equal(reserved, MIRROR_MARGIN);
+    remove_capability(mirror_node("a"), CAPABILITY_THIN);
+    volume_each_command(claim_of(&t.l.w, "a"), note_reserved, &reserved);
+    assert_int_equal(reserved, MIRROR_MARGIN);
+}
+
 static int ask_for_empty(const char *name)
 {
     return ask(name, (struct mirror_request){ .holder = t.l.w.nodes[1].text, .files = 9 * GIB });
@@ -682,6 +702,8 @@ int main(void)
             test_an_imported_volume_stays_an_image_and_gets_its_mirror_with_the_label, end),
         cmocka_unit_test_teardown(
             test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty, end),
+        cmocka_unit_test_teardown(
+            test_the_mirror_of_an_old_holder_is_thin_unless_its_own_node_is_old, end),
         cmocka_unit_test_teardown(test_a_volume_grows_ahead_of_its_files, end),
         cmocka_unit_test_teardown(test_only_a_size_that_shoal_has_chosen_grows_by_itself, end),
     };

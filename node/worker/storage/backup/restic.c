@@ -406,6 +406,7 @@ static bool has_said_enough(const struct run *run, mono_ns elapsed)
 {
     return (run->is_look && restic_output_is_hopeless(&run->errors, elapsed)) ||
            (run->deletes && run->errors.cannot_delete) ||
+           (run->errors.cannot_lock && run->errors.retry_cause == RESTIC_REFUSED) ||
            /* Another machine will take its lock for dead. */
            (run->deletes && run->errors.cannot_lock && elapsed >= LOCK_RENEWAL_NS) ||
            (strcmp(run->args[0], "check") == 0 && run->errors.damage.is_index_wrong);

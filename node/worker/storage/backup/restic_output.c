@@ -25,6 +25,7 @@ static const struct {
     { "signature we calculated", "", RESTIC_REFUSED },
     { "Access Denied", "", RESTIC_REFUSED },
     { "Permission denied (publickey", "", RESTIC_REFUSED },
+    { "read-only file system", "/locks/", RESTIC_REFUSED },
     { "Bucket name c", "", RESTIC_REFUSED },
     { "x509: ", "", RESTIC_REFUSED },
     { "bucket does not exist", "", RESTIC_NO_REPOSITORY },

@@ -190,6 +190,10 @@ TEST(test_a_lock_cannot_be_written_until_a_retry_succeeds)
     assert_true(o.cannot_lock);
     restic_output_add(&o, slice_of_str("Save(<lock/1>) operation successful after 1 retries\n"));
     assert_false(o.cannot_lock);
+    restic_output_add(&o, slice_of_str("Save(<lock/1>) returned error, retrying after 1s: open "
+                                       "/r/locks/1-tmp-2: read-only file system\n"));
+    assert_true(o.cannot_lock);
+    assert_int_equal(o.retry_cause, RESTIC_REFUSED);
 }
 
 int main(void)

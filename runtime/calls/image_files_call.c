@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/utf8.h"
 #include "runtime/container/job.h"
 #include "runtime/image_files.h"
 #include "runtime/volume/sent_image.h"
@@ -49,7 +50,24 @@ static int read_content(struct files_job *j)
     return rc;
 }
 
-/* JSON cannot hold a path that is not UTF-8, so that is left out. */
+/* JSON cannot hold a path that is not UTF-8. Older clients would misread its hexadecimal form, so that
+ * has a list of its own. Takes `entry`. */
+static void add_entry(struct files_job *j, const char *path, json_t *entry)
+{
+    char hex[2 * sizeof(j->at.text)];
+
+    if (utf8_is_valid(slice_of_str(path))) {
+        (void)json_object_set_new(j->entries, path, entry);
+        return;
+    }
+    if (json_object_get(j->answer, "HexEntries") == NULL)
+        (void)json_object_set_new(j->answer, "HexEntries", json_object());
+    (void)json_object_set_new(json_object_get(j->answer, "HexEntries"),
+                              sodium_bin2hex(hex, sizeof(hex), (const uint8_t *)path, strlen(path)),
+                              entry);
+}
+
+/* A link whose target is not UTF-8 is left out. */
 static int describe(struct files_job *j, int dir_fd, const char *name)
 {
     const char *path = j->at.text + j->top_len;
@@ -61,12 +79,11 @@ static int describe(struct files_job *j, int dir_fd, const char *name)
         return rc;
     if (S_ISLNK(f.st.st_mode) && readlinkat(dir_fd, name, link.text, sizeof(link.text) - 1) < 0)
         return -errno;
-    (void)json_object_set_new(
-        j->entries, path,
-        json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:s}", "Digest", f.digest.text, "Size",
-                  (json_int_t)f.st.st_size, "Mode", (json_int_t)f.st.st_mode, "UID",
-                  (json_int_t)f.st.st_uid, "GID", (json_int_t)f.st.st_gid, "Time",
-                  (json_int_t)f.st.st_mtime, "IsBinary", f.is_binary, "Link", link.text));
+    add_entry(j, path,
+              json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:s}", "Digest", f.digest.text, "Size",
+                        (json_int_t)f.st.st_size, "Mode", (json_int_t)f.st.st_mode, "UID",
+                        (json_int_t)f.st.st_uid, "GID", (json_int_t)f.st.st_gid, "Time",
+                        (json_int_t)f.st.st_mtime, "IsBinary", f.is_binary, "Link", link.text));
     return 0;
 }
 
@@ -82,7 +99,8 @@ static int visit(void *job, int dir_fd, const char *name)
         return -ENAMETOOLONG;
     if (lstat(j->at.text, &st) < 0)
         return -errno;
-    if (json_object_size(j->entries) == IMAGE_FILES_MAX)
+    if (json_object_size(j->entries) + json_object_size(json_object_get(j->answer, "HexEntries")) ==
+        IMAGE_FILES_MAX)
         return ERR_TOO_LARGE;
     if (j->content.text[0] == '\0')
         rc = describe(j, dir_fd, name);

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <sys/types.h>
 
+#include "base/utf8.h"
 #include "node/client/stack/file/stack.h"
 
 struct decision {
@@ -200,10 +201,11 @@ static void spare(const struct decision *d, const char *path)
     (void)json_object_set(d->fetched, path, was);
 }
 
-/* A file that an update has carried is carried again: a volume may have missed that update. */
+/* A file that an update has carried is carried again: a volume may have missed that update. So is
+ * one whose path is not UTF-8, which the rules cannot name. */
 static bool is_worth_resending(const struct decision *d, const char *path, const json_t *now)
 {
-    return !d->is_large ||
+    return !d->is_large || !utf8_is_valid(slice_of_str(path)) ||
            (at(d->v->sent, "Rules.First") != NULL && json_object_get(d->entries, path) != NULL) ||
            (sent_is_hand_written(path) &&
             number_at(now, "Size") <= (json_int_t)PATH_SMALL_FILE_LEN);

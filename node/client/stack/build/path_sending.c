@@ -464,6 +464,18 @@ static bool renew_whole(const struct sending *s)
     return true;
 }
 
+/* Puts the entries whose paths are not UTF-8 among the others. */
+static void merge_hex_entries(json_t *sent)
+{
+    EACH_FIELD (e, at(sent, "HexEntries")) {
+        struct path path = { "" };
+
+        if (sodium_hex2bin((uint8_t *)path.text, sizeof(path.text) - 1, e.key, strlen(e.key), NULL,
+                           NULL, NULL) == 0)
+            (void)json_object_set_nocheck(json_object_get(sent, "Entries"), path.text, e.value);
+    }
+}
+
 static bool send_path(const struct sending *s)
 {
     /* A fresh one does not limit the time, which a large image needs. */
@@ -481,6 +493,7 @@ static bool send_path(const struct sending *s)
     if (is_as_first_sent(s))
         return true;
     status = stack_api_try(&patient, "GET", "images", image, "/files", NULL, &sent);
+    merge_hex_entries(sent);
     return status >= 0 &&
            (exit_of(status) == EXIT_OK ? send_compared(s, sent) : send_uncompared(s, patient.why));
 }

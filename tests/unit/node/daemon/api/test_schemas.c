@@ -138,7 +138,7 @@ static const struct own_route {
     { "GET /images/layers", "The diff ids of this node's layers, as keys; an archive for `/images/load` may lack them",
       .out.more = "" },
     { "GET /images/{id}/files", "The files of a project's path that a deploy has sent in this image",
-      .out.more = "Version:string Entries:object Rules:object Content:string OldNode:string" },
+      .out.more = "Version:string Entries:object HexEntries:object Rules:object Content:string OldNode:string" },
     { "POST /images/{id}/share", "Have up to two other managers that are not drained fetch and tag `shoal.alt/NAME:TAG@DIGEST`; 503 if there are some and none has it",
       .status = "204" },
     { "GET /volumes/{id}/protection", "What the removal of this node's volume would end", .out.more = "Protection SetAsideAs" },

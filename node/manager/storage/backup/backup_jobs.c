@@ -434,10 +434,8 @@ static void hand_over(struct plan *p, struct volume *v)
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     v->backup.restored_from = job->taken_at;
-    if (backup_is_part(&job->command) || v->backup.filled_from != 0) {
-        v->backup.filled_from = job->taken_at;
-        v->backup.filled_at = p->now.wall;
-    }
+    v->backup.filled_from = job->taken_at;
+    v->backup.filled_at = p->now.wall;
     if (backup_is_part(&job->command) && !part_replaces(job))
         v->clone.is_done = true;
     fields_deinit(&restored_copy_type, &v->backup.restored_as);

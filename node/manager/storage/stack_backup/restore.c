@@ -236,8 +236,9 @@ static int warn_of_unclaimed(const struct store *s, struct restore *r,
                              const struct saved_volume *part)
 {
     const struct node *n = store_node(s, &part->node_id);
+    const struct node_volume *copy = n == NULL ? NULL : node_copy(n, part->name);
     const bool holds_backups =
-        (n == NULL || node_copy(n, part->name) == NULL) && would_supersede(r, part);
+        (copy == NULL || copy->made_at > r->manifest->taken_at) && would_supersede(r, part);
     struct errmsg text;
 
     if (holds_backups && str_list_append(&r->manifest->outdated, part->name) < 0)
@@ -246,7 +247,7 @@ static int warn_of_unclaimed(const struct store *s, struct restore *r,
                "volume %s exists, and stays as it is; to get the backup's data, remove the "
                "stack and that volume, and restore again%s",
                part->name,
-               holds_backups ? ". The backup was not made of that volume" BACKUPS_ARE_HELD : "");
+               holds_backups ? ". The backup may be of another volume" BACKUPS_ARE_HELD : "");
     return warn(r, &text);
 }
 

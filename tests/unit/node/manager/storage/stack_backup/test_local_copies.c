@@ -169,6 +169,22 @@ TEST(test_a_volume_that_the_backup_was_not_made_of_holds_the_writers_schedule)
     assert_int_equal(site.recorded, recorded + 2);
 }
 
+TEST(test_on_the_same_node_only_a_volume_that_was_made_again_holds_the_schedule)
+{
+    put_volume(0, "m");
+    add_service("'Global':{}", "'Source':'m'");
+    (void)back_up(1);
+    for (unsigned is_new = 0; is_new < 2; is_new++) {
+        site_replace_cluster(2); /* its nodes have the same IDs */
+        list_volume(
+            &site.w, &site.w.nodes[0],
+            &(struct node_volume){ .name = unconst("m"),
+                                   .made_at = is_new ? site.w.now.wall + 3600 * SECOND : 1 });
+        assert_int_equal(site_restore((struct catalog_request){ 0 }), 0);
+        assert_int_equal(has_warning("no scheduled backup"), is_new);
+    }
+}
+
 TEST(test_a_restore_says_how_to_adopt_a_volume_that_is_named_after_another_node)
 {
     put_volume(0, "m-h1");
@@ -192,6 +208,7 @@ int main(void)
         CASE(test_a_copy_that_fails_is_named_and_costs_no_other_volume),
         CASE(test_a_restore_leaves_a_volume_that_is_there_and_claims_none_of_a_global_service),
         CASE(test_a_volume_that_the_backup_was_not_made_of_holds_the_writers_schedule),
+        CASE(test_on_the_same_node_only_a_volume_that_was_made_again_holds_the_schedule),
         CASE(test_a_restore_says_how_to_adopt_a_volume_that_is_named_after_another_node),
     };
 

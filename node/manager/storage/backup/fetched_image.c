@@ -26,9 +26,10 @@ struct fetched_image fetched_image_choose(struct plan *p, const struct stack_con
 
     if (w.mirror_size == 0 || !is_possible(p, v, n))
         return (struct fetched_image){ 0 };
-    /* A volume may have grown beyond its label. Its former size is known to hold the files. */
+    /* A volume may have grown beyond its label. Its former size is known to hold the files, but may be far too large. */
     if (!w.is_sized_by_shoal && v->clone.files > w.mirror_size / 2)
-        w.mirror_size = MAX(w.mirror_size, MIN(v->clone.size, MIRROR_SIZE_MAX));
+        w.mirror_size =
+            MAX(w.mirror_size, MIN(MIN(v->clone.size, 3 * v->clone.files), MIRROR_SIZE_MAX));
     w = mirror_size_at_first(p, &w, n);
     return (struct fetched_image){ .size = mirror_whole_extents(w.mirror_size),
                                    .is_thin = w.is_thin,

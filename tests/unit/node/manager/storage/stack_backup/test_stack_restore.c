@@ -393,7 +393,8 @@ static void grow_beyond_label(struct stack_manifest *m)
         assert_int_equal(
             str_map_set(&m->services.items[i].spec->labels, LABEL_VOLUME_MIRROR, "32M"), 0);
         m->volumes.items[i].files = 60 * MIB;
-        m->volumes.items[i].size = 128 * MIB;
+        m->volumes.items[i].size =
+            strcmp(m->volumes.items[i].name, "s_a") == 0 ? 128 * MIB : 4 * GIB;
     }
 }
 
@@ -404,6 +405,7 @@ TEST(test_a_volume_that_has_outgrown_its_label_gets_its_former_size)
     assert_int_equal(restore(NULL), 0);
     site_run(10);
     assert_int_equal(claim_of(&site.w, "s_a")->mirror->set.size, 128 * MIB);
+    assert_int_equal(claim_of(&site.w, "s_b")->mirror->set.size, 180 * MIB);
 }
 
 static void add_binds(struct stack_manifest *m)

@@ -327,6 +327,10 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return rc;
     if (!want_size(p, v, r->size))
         return -ENOMEM;
+    if (v->protection.awaits_label) { /* the user has taken over from an unfinished import */
+        v->protection.awaits_label = false;
+        v->protection.mirror = ORIGIN_NONE;
+    }
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
         /* Raise the version, or the nodes would ignore the new value of `needs_both`. */

@@ -522,6 +522,17 @@ TEST(test_an_imported_volume_stays_an_image_and_gets_its_mirror_with_the_label)
     assert_false(volume_is_mirrored(claim_of(&t.l.w, "a")));
 }
 
+TEST(test_a_command_gives_the_volume_of_an_unfinished_import_its_mirror)
+{
+    stack_begin();
+    set_rooms(40 * (uint64_t)GIB);
+    assert_int_equal(ask_for_empty("a"), 0);
+    (void)stack_add((struct part){ .name = "db", NULL, MOUNTS(MOUNT("a")) });
+    assert_int_equal(ask("a", (struct mirror_request){ .min_copies = 2 }), 0);
+    stack_run(15);
+    assert_true(works("a"));
+}
+
 TEST(test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty)
 {
     stack_begin();
@@ -704,6 +715,8 @@ int main(void)
             test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty, end),
         cmocka_unit_test_teardown(
             test_the_mirror_of_an_old_holder_is_thin_unless_its_own_node_is_old, end),
+        cmocka_unit_test_teardown(
+            test_a_command_gives_the_volume_of_an_unfinished_import_its_mirror, end),
         cmocka_unit_test_teardown(test_a_volume_grows_ahead_of_its_files, end),
         cmocka_unit_test_teardown(test_only_a_size_that_shoal_has_chosen_grows_by_itself, end),
     };

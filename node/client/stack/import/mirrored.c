@@ -102,11 +102,14 @@ bool import_mirrored_make(struct stack_api *api, json_t *copy, const char *node)
     const int status =
         ask(api, copy, json_pack("{s:s, s:I}", "Holder", node, "Files", number_at(copy, "Bytes")));
 
-    if (status == HTTP_CONFLICT) {
+    /* The conflict may be with the first attempt, whose answer was lost with the leader. */
+    if (status == HTTP_CONFLICT &&
+        (!api->was_repeated || stack_api_try(api, "GET", "cluster/volumes", text_at(copy, "Volume"),
+                                             "", NULL, NULL) == HTTP_NOT_FOUND)) {
         spec_put(copy, "IsDirect", NULL);
         return true;
     }
-    return stack_api_check(api, status, text_at(copy, "Volume")) &&
+    return (status == HTTP_CONFLICT || stack_api_check(api, status, text_at(copy, "Volume"))) &&
            wait_without_id(&(struct waiter){
                .look = look_for_mount, .ctx = &(struct making){ api, copy, clock_mono() } }) ==
                EXIT_OK;

@@ -329,7 +329,8 @@ static bool measure(struct import *m)
     if (!import_files_measure(copies, text_at(m->info, "DockerRootDir")))
         return false;
     if (exit_of(stack_api_try(&m->api, "GET", "stacks", m->name, "", NULL, &support)) == EXIT_OK &&
-        json_is_true(at(support, "FillsOnce")))
+        json_is_true(at(support, "FillsOnce")) &&
+        import_files_fit_thin(copies, text_at(m->info, "DockerRootDir")))
         import_mirrored_choose(copies, stack);
     return import_has_room_to_mirror(m);
 }

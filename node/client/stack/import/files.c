@@ -31,6 +31,9 @@
 #define OUTPUT_MAX  2048
 #define RUN_MAX_MS  (24 * 3600 * 1000)
 #define SPARE_BYTES (256 * MIB)
+/* A thin volume needs this much above `disk-min-free`, whose default is at most the second. */
+#define THIN_BYTES_MIN (4 * (uint64_t)GIB)
+#define RESERVE_BYTES  GIB
 /* The list of owners is passed to rsync as one argument, which Linux limits to 128 KiB. */
 #define OWNERS_MAX  (64 * KIB)
 #define LARGE       "+4194304c" /* over 4 MiB, as an argument of `find -size` */
@@ -227,6 +230,17 @@ bool import_files_measure(json_t *copies, const char *dir)
         total += bytes;
     }
     return check_room(total, dir, "");
+}
+
+bool import_files_fit_thin(const json_t *copies, const char *dir)
+{
+    uint64_t total = 0;
+    struct statvfs disk;
+
+    EACH_ITEM (m, copies)
+        total += (uint64_t)number_at(m.value, "Bytes");
+    return statvfs(dir, &disk) == 0 &&
+           (uint64_t)disk.f_bavail * disk.f_frsize >= MAX(total, THIN_BYTES_MIN) + RESERVE_BYTES;
 }
 
 /* A mirror is made from the plain copy, which goes afterwards. A node makes one at a time. */

@@ -18,6 +18,8 @@ bool import_files_seem_written(const char *path, const char *since, const char *
  * and a device and inode ("Identity"). Fails if rsync is missing, or if the disk of `dir` has too
  * little room. */
 bool import_files_measure(json_t *copies, const char *dir);
+/* Whether that disk has room for the measured copies in thin volumes. It prints nothing. */
+bool import_files_fit_thin(const json_t *copies, const char *dir);
 /* Fails if that disk has too little room to mirror the measured copies too. */
 bool import_files_check_mirroring(const json_t *copies, const char *dir);
 

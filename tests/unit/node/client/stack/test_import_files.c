@@ -156,6 +156,11 @@ TEST(test_mirroring_needs_room_for_the_largest_copy_once_more)
     spec_put(json_array_get(copies, 1), "Bytes",
              json_integer((json_int_t)disk.f_bavail * (json_int_t)disk.f_frsize / 4 * 3));
     assert_false(import_files_check_mirroring(copies, "/tmp"));
+    spec_put(json_array_get(copies, 1), "IsDirect", json_true());
+    assert_true(import_files_check_mirroring(copies, "/tmp"));
+    spec_put(json_array_get(copies, 0), "Bytes",
+             json_integer((json_int_t)disk.f_bavail * (json_int_t)disk.f_frsize / 2));
+    assert_false(import_files_fit_thin(copies, "/tmp"));
 }
 
 int main(void)

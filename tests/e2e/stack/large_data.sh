@@ -34,7 +34,9 @@ prune_all() { # it fails while a node keeps the large image
     for i in 1 2 3; do shoal $i image prune -a >/dev/null && ! has_large_image $i || return 1; done
 }
 takes_little() { [ "$(du -sm "$WORK/$1/state/runtime/layers" | cut -f 1)" -lt 30 ]; } # the build cache too
-remove_volume() { for i in 1 2 3; do shoal $i container prune; done && shoal 1 volume rm shop_data_dir; }
+remove_volume() { # a former holder keeps the name for a moment after its last container
+    for i in 1 2 3; do shoal $i container prune; done && shoal 1 volume rm --node "h$(holder_of shop_data_dir 1)" shop_data_dir
+}
 
 say "-- the files go straight into the mirrored volume, and then their image can be pruned"
 expect_exit 0 shoal 1 stack deploy

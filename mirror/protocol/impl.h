@@ -156,6 +156,7 @@ struct past_exchange {
     uint64_t asked; /* the ID of this copy's last request */
     /* The peer has paused the transfer that this copy requested, and waits for MESSAGE_MORE. */
     bool is_paused;
+    uint64_t fetched; /* bytes of records */
 
     uint64_t answered; /* the ID of the peer's last request */
     /* How many more bytes this copy may send before it must pause the transfer. */

@@ -87,8 +87,10 @@ static bool receive_record(struct replica *r, struct session *s, const struct me
         record.count > POINT_RECORD_SECTORS - record.sector % POINT_RECORD_SECTORS ||
         (m->data.len != 0 && m->data.len != record.count * r->cfg.sector_len))
         return false;
-    if (is_awaited(r, s, m))
+    if (is_awaited(r, s, m)) {
         point_fetch_add(r->cfg.points, &record);
+        s->past.fetched += m->data.len;
+    }
     return true;
 }
 

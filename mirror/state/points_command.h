@@ -86,7 +86,9 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     X(S, 14, U64, ANY, needed, NULL, OPTIONAL)                                                     \
     /* True if the process that serves this copy is new enough to confirm requests for rewind */   \
     /* points. It can be older than the daemon, because an upgrade does not restart it. */         \
-    X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)
+    X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
+    /* With `lacks_past`: the bytes of points that have arrived on this connection. */             \
+    X(S, 16, U64, ANY, fetched, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 #endif /* MIRROR_STATE_POINTS_COMMAND_H */

@@ -197,6 +197,8 @@ static void measure_pace(struct copy *c)
             MAX(c->report.mirror->held != 0 ? c->report.mirror->held : c->report.mirror->set.size,
                 left);
         done = total - left;
+    } else if (c->is_busy && c->report.mirror != NULL && c->report.mirror->points.fetched != 0) {
+        done = c->report.mirror->points.fetched;
     } else if (c->is_busy && c->report.command.action != COPY_RECEIVE) { /* its sender measures */
         total = c->job.bytes_total;
         done = written != 0 ? written : c->job.bytes_done;

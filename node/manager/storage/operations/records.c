@@ -236,6 +236,13 @@ int operation_add_copies(const struct operation_view *w, const struct node *n, s
                 &text, 0,
                 "waiting for the mirror or standby copy of volume %s to move to another node",
                 v->name);
+        } else if (state == OUTCOME_IN_PROGRESS && copying_pace(v, w->now) != NULL &&
+                   (is_part_of(v->copying.action, OPERATION_MIRROR) ||
+                    is_part_of(v->copying.action, OPERATION_STANDBY))) {
+            const struct errmsg what = text;
+
+            errmsg_set(&text, 0, "%.700s: %.200s", what.text,
+                       pace_text(copying_pace(v, w->now)).text);
         }
         utf8_repair(text.text);
         rc = add_remainder(op, state, text.text);

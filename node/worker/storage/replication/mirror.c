@@ -119,6 +119,7 @@ static bool is_news(const struct mirror_status *told, struct mirror_status now)
         now.spare.remaining = told->spare.remaining;
     now.held = told->held;
     now.points.used = told->points.used;
+    now.points.fetched = told->points.fetched;
     now.points.reach = told->points.reach;
     now.points.needed = told->points.needed;
     return !fields_equal(&mirror_status_type, told, &now);

@@ -238,6 +238,7 @@ TEST(test_more_is_asked_for_once_and_only_when_the_records_are_synced)
     deliver(s, MESSAGE_RECORD, asked, 16, 16 * SECTOR_LEN);
     deliver(s, MESSAGE_ANSWER, asked, POINT_PAUSED, 0);
     assert_int_equal(s->costs.sent[MESSAGE_MORE], 0);
+    assert_int_equal(points_status(MIRROR_REPLICA).fetched, 16 * SECTOR_LEN);
     pair_run(50);
     assert_int_equal(s->costs.sent[MESSAGE_MORE], 1);
     pair_deliver(s, (struct message){ .kind = MESSAGE_ANSWER, .at = asked, .value = POINT_PAUSED });

@@ -70,6 +70,22 @@ static void drain_for_reboot(size_t node, size_t done)
     drain(node);
 }
 
+TEST(test_a_drain_shows_the_pace_of_the_copy_that_it_waits_for)
+{
+    struct volume v;
+
+    begin(2);
+    t.is_cut[1] = true;
+    drain(t.mirror);
+    run(10);
+    v = *claim_of(&t.l.w, "b");
+    v.copying.action = COPY_MIRROR;
+    v.copying.pace = (struct copy_pace){ .done = 30000000, .rate = 2000000 };
+    v.copying.advanced_at = t.l.w.now.wall;
+    store_as(OBJECT_VOLUME, volume_object(&v));
+    assert_drain(t.mirror, OUTCOME_IN_PROGRESS, "mirror of volume b: 30 MB, 2.0 MB/s");
+}
+
 TEST(test_a_drain_replaces_a_mirror_and_waits_until_the_new_one_is_in_sync)
 {
     begin(2);
@@ -212,6 +228,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(
             test_a_drain_replaces_a_mirror_and_waits_until_the_new_one_is_in_sync, end),
+        cmocka_unit_test_teardown(test_a_drain_shows_the_pace_of_the_copy_that_it_waits_for, end),
         cmocka_unit_test_teardown(test_a_drained_holder_does_not_stay_as_the_mirror, end),
         cmocka_unit_test_teardown(test_a_mirror_stays_until_another_node_suits, end),
         cmocka_unit_test_teardown(test_a_mirror_in_sync_is_never_given_up_for_a_node_without_room,

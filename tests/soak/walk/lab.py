@@ -4,7 +4,6 @@ import http.client
 import json
 import logging
 import os
-import select
 import socket
 import subprocess
 import time
@@ -13,9 +12,6 @@ from dataclasses import dataclass
 NODES = ("h1", "h2", "h3")
 PUBLIC_ADDRESS = "10.99.0.200"  # free in the lab's network
 COMMAND_LIMIT_S = 240
-# The points grow with each step, so over a slow link a long walk exceeds any fixed time. A copy may go on while it advances.
-STALL_LIMIT_S = 60
-COPY_LIMIT_S = 900
 TIMED_OUT = 124  # the status of timeout(1)
 CLONE_NEWNET = 0x40000000
 
@@ -75,24 +71,11 @@ class Lab:
 
     def shoal(self, *words, folder=None, limit=COMMAND_LIMIT_S):
         logging.info("%s$ shoal %s", self.manager, " ".join(words))
-        output, deadline = b"", time.monotonic() + limit
-        with subprocess.Popen(["timeout", str(COPY_LIMIT_S), self.program, "--socket", self._sockets[self.manager], *words],
-                              cwd=folder, env={**os.environ, "TZ": "UTC"},
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as command:
-            while select.select([command.stdout], [], [], max(0, deadline - time.monotonic()))[0]:
-                more = os.read(command.stdout.fileno(), 65536)
-                if not more:
-                    status = command.wait()
-                    break
-                output += more
-                if b"MB/s" in more:
-                    deadline = max(deadline, time.monotonic() + STALL_LIMIT_S)
-            else:
-                command.terminate()
-                status = TIMED_OUT
-        result = Result(status, output.decode(errors="replace"))
-        logging.info("status %d\n%s", result.status, result.output)
-        return result
+        done = subprocess.run(["timeout", str(limit), self.program, "--socket", self._sockets[self.manager], *words],
+                              cwd=folder, env={**os.environ, "TZ": "UTC"}, text=True, check=False,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        logging.info("status %d\n%s", done.returncode, done.stdout)
+        return Result(done.returncode, done.stdout)
 
     def get(self, path):
         """Returns the API's answer, or None."""

@@ -447,8 +447,10 @@ static bool renew_whole(const struct sending *s)
     status = stack_api_try(s->api, "GET", "cluster/volumes", name, "", NULL, &volume);
     if (status != HTTP_NOT_FOUND && !stack_api_check(s->api, status, name))
         return false;
-    if (json_is_true(at(volume, "Filled")) ||
-        (digest = stack_api_own_digest(s->api, text_at(s->root, "Whole"))) != NULL)
+    if (json_is_true(at(volume, "Filled")))
+        return true;
+    digest = stack_api_own_digest(s->api, text_at(s->root, "Whole"));
+    if (digest != NULL)
         return true;
     facts = stack_path_examine(s->source, NULL);
     /* A checkout from Git may have only the few files of the folder that are not ignored. */

@@ -226,10 +226,9 @@ takes_under 72 && fail "the image has no space for its data"
 expect_exit 0 in_thin 'echo kept | dd of=/data/large bs=1M seek=71 conv=notrunc,fsync'
 expect_exit 0 shoal 1 volume rewind --yes --to 0s thin # its undo point has the file
 expect_within 60 in_thin true
-with_file=$(date -u +%FT%T.%NZ)
-expect_exit 0 in_thin 'busybox rm /data/large'
+expect_exit 0 in_thin 'busybox rm -f /data/large' # the last point may have had it too
 expect_within 60 takes_under 40
-expect_exit 0 shoal 1 volume rewind --yes --to "$with_file" thin
+expect_exit 0 shoal 1 volume rewind --yes --undo thin
 expect_match_within 60 '^kept$' in_thin 'dd if=/data/large bs=1 skip=74448896 count=5 2>/dev/null'
 
 say "-- restic has a host name of its own. A script stands in for it, because its keys take long to derive here"

@@ -46,12 +46,13 @@ fallocate -l 4G "$FILMS/blank" # it counts as data
 expect_success 'volume media_films' import --dry-run
 truncate -s 260M "$FILMS/blank"
 
-say "-- a move that fails leaves no volume"
+say "-- a move that fails leaves no files, and frees the name"
 touch "$FILMS/refuse"
 expect_error 'media has not moved to Shoal; it runs under Docker' import --timeout 5s
 expect_match 'starting the project again'
-expect_within 90 prints_no media shoal 1 volume ls --cluster
-expect_within 90 prints_no media shoal 1 volume ls
+expect_match_within 90 'media_films.removed-' shoal 1 volume ls
+expect_prints '' find "$(volumes_of 1)"/media_films.removed-*/_data -mindepth 1
+expect_within 90 prints_no 'media_films ' shoal 1 volume ls --cluster
 
 say "-- the move"
 rm "$FILMS/refuse"

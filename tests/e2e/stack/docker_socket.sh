@@ -139,6 +139,33 @@ expect_match_within 60 'die.* start' actions_of storefront
 expect_match_within 60 'die.* start' actions_of shop-near-1
 expect_success "\"ID\":\"$web\"" shoal 1 exec edge_proxy.1 cat /tmp/events
 
+say "-- a container that starts between a proxy's list and its request for events is not missed"
+starts() { # [QUERY]: the containers whose starts a new stream has, before a volume marks its end
+    local mark=mark$RANDOM$RANDOM
+    expect_exit 0 shoal 1 exec -d edge_proxy.1 sh -c "${CURL[*]} -Nv -o /tmp/$mark 'http://docker/events?${1:-}' 2>/tmp/$mark.head"
+    expect_match_within 30 "200 OK" shoal 1 exec edge_proxy.1 cat /tmp/$mark.head
+    expect_exit 0 shoal 2 volume create $mark
+    expect_match_within 30 "\"ID\":\"$mark\"" shoal 1 exec edge_proxy.1 cat /tmp/$mark
+    shoal 1 exec edge_proxy.1 cat /tmp/$mark | jq -r 'select(.Action == "start").Actor.Attributes.name' | sort | xargs
+}
+running_id() { from "$1" "/containers/$2/json" | jq -r 'select(.State.Running).Id'; } # SERVICE CONTAINER
+is_new() { local now; now=$(running_id "$1" "$2") && [ -n "$now" ] && [ "$now" != "$3" ]; } # SERVICE CONTAINER ID
+began=$(date +%s.%N)
+expect_success /storefront names proxy
+behind=$(running_id proxy shop-behind-1)
+for name in storefront shop-near-1; do
+    old=$(running_id proxy $name)
+    expect_prints 204 status_of granted /containers/$name/restart -X POST
+    expect_within 60 is_new proxy $name "$old"
+done
+expect_within 60 is_new proxy shop-behind-1 "$behind"
+expect_prints 'shop-behind-1 shop-near-1 storefront' starts
+expect_prints '' starts
+expect_prints 'shop-behind-1 shop-near-1 storefront' starts "since=$began"
+expect_absent storefront docker_on 2 events --since "$began" --until "$(date +%s.%N)"
+expect_success /storefront names proxy
+expect_prints '' starts
+
 say "-- a stack that gets the key later is shown without a restart"
 deploy plain <<END
   far: {$(on 3), command: [sleep, 1d]}
@@ -151,12 +178,10 @@ expect_success 'copy of a task of service shop_web' from granted /containers/cre
     -d "$(from granted /containers/storefront/json | jq -c .Config)"
 
 say "-- a container that Watchtower has killed and removed before that comes back"
-id_of() { from granted "/containers/$1/json" | jq -r 'select(.State.Running).Id'; }
-own=$(id_of edge-own-1)
+own=$(running_id granted edge-own-1)
 expect_prints 204 status_of granted "/containers/$own/kill?signal=SIGKILL" -X POST
 expect_success '^(204|404)$' status_of granted "/containers/$own?force=1" -X DELETE
-is_replaced() { local now; now=$(id_of edge-own-1) && [ -n "$now" ] && [ "$now" != "$own" ]; }
-expect_within 60 is_replaced
+expect_within 60 is_new granted edge-own-1 "$own"
 
 say "-- without a manager, the last view stays"
 daemon_stop 1

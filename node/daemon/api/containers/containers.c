@@ -292,6 +292,8 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
     }
     l.all = l.all || limit > 0;
     list = summaries(&l, limit > 0 ? (size_t)limit : SIZE_MAX);
+    if (viewer_view(r) != NULL)
+        events_note_list(&r->api->events, &r->viewer, l.now);
     filters_deinit(&l.filters);
     reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, list));
 }

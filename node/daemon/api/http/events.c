@@ -2,7 +2,10 @@
  * this host's containers.
  *
  * The last API_EVENTS_KEPT are kept for "since", fewer if they are large. A listener that does not read is cut off by
- * its stream's limit instead of growing. */
+ * its stream's limit instead of growing.
+ *
+ * Proxies list the containers first, and ask for events afterwards. At a failover their sites start in between,
+ * so a viewer's stream begins at its last list. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,6 +24,8 @@
 
 #define REPOSITORY_MAX 512
 #define KEPT_BYTES_MAX (STREAM_BUFFER_MAX - STREAM_HIGH_WATER) /* "since" queues them at once */
+#define LIST_AGE_MAX   ((wall_ns)(60 * NS_PER_S))              /* at which a stream still begins */
+#define VIEWER_FIELD   "viewer" /* of a kept event that only one viewer gets */
 
 struct listener {
     struct filters filters;
@@ -31,6 +36,7 @@ struct listener {
 void events_deinit(struct events *e)
 {
     past_events_deinit(&e->past);
+    json_decref(e->listed_at);
 }
 
 /* Without memory it is not kept. */
@@ -180,10 +186,14 @@ static void replay_event(void *replay, const char *text)
 {
     const struct replay *p = replay;
     json_auto_t *event = json_loads(text, JSON_ALLOW_NUL, NULL);
+    const char *viewer = json_field_text(event, VIEWER_FIELD);
 
-    if (event != NULL && event_time(event) >= p->since &&
-        (p->until == 0 || event_time(event) <= p->until))
-        send_event(p->request, event);
+    if (event == NULL || event_time(event) < p->since ||
+        (p->until != 0 && event_time(event) > p->until) ||
+        (viewer[0] != '\0' && strcmp(viewer, p->request->viewer.text) != 0))
+        return;
+    (void)json_object_del(event, VIEWER_FIELD); /* if it has one */
+    send_event(p->request, event);
 }
 
 /* Takes `attributes`. Returns owned; NULL: no memory. */
@@ -240,8 +250,11 @@ void api_on_view(struct api *api, const struct id *viewer, const char *action,
     if (strcmp(action, "die") == 0)
         (void)json_object_set_new(attributes, "exitCode", json_sprintf("%d", c->exit_code));
     event = event_json("container", action, c->long_id, "local", attributes);
-    if (event != NULL)
-        send_to(api, viewer, event);
+    if (event == NULL)
+        return;
+    send_to(api, viewer, event);
+    if (json_object_set_new(event, VIEWER_FIELD, json_string(viewer->text)) == 0)
+        keep(&api->events, event);
 }
 
 /* --- Publishing --------------------------------------------------------------- */
@@ -561,6 +574,30 @@ static int start_until(struct request *r, struct listener *l)
     return uv_timer_start(l->timer, on_until, wait_ms, 0);
 }
 
+/* Without memory the viewer's stream begins when it is opened. */
+void events_note_list(struct events *e, const struct id *viewer, wall_ns now)
+{
+    const char *key;
+    json_t *at;
+    void *next;
+
+    if (e->listed_at == NULL)
+        e->listed_at = json_object();
+    json_object_foreach_safe (e->listed_at, next, key, at)
+        if (now - json_integer_value(at) > LIST_AGE_MAX)
+            (void)json_object_del(e->listed_at, key); /* it exists */
+    (void)json_object_set_new(e->listed_at, viewer->text, json_integer(now));
+}
+
+/* Only one stream begins at a list. 0: the client has made none lately. */
+static wall_ns take_list_time(struct events *e, const struct id *viewer)
+{
+    const wall_ns at = json_integer_value(json_object_get(e->listed_at, viewer->text));
+
+    (void)json_object_del(e->listed_at, viewer->text); /* if it exists */
+    return clock_wall() - at > LIST_AGE_MAX ? 0 : at;
+}
+
 size_t events_listener_count(const struct api *api)
 {
     size_t count = 0;
@@ -612,7 +649,9 @@ void handle_events(struct request *r)
         let_go(r);
         return;
     }
-    if (wants_past)
+    if (!wants_past)
+        since = take_list_time(e, &r->viewer);
+    if (wants_past || since != 0)
         past_events_each(&e->past, replay_event, &(struct replay){ r, since, until });
     if (until > 0 && start_until(r, l) < 0)
         stream_end(r, -ENOMEM);

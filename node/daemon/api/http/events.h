@@ -15,11 +15,14 @@ struct store_change;
 
 struct events {
     struct past_events past;
+    json_t *listed_at; /* a viewer's ID -> when it last listed the containers; may be NULL */
     uint64_t failed_tasks, oom_kills, restarts; /* in the cluster, since this daemon started */
 };
 
 void events_deinit(struct events *e);
 size_t events_listener_count(const struct api *api);
+/* The viewer has listed the containers, so its next stream begins at `now`. */
+void events_note_list(struct events *e, const struct id *viewer, wall_ns now);
 
 /* Of an object of the cluster, unless Docker has no event for this change. */
 void events_object(struct api *api, const struct store_change *c);

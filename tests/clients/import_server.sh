@@ -124,7 +124,8 @@ for lost in 1 2 3; do
     expect_prints $((++rows)) get notes 'cgi-bin/rows?add'
     began=$(milliseconds)
     host_unplug "$lost"
-    expect_match_within 120 "^$rows new new tunnel\$" answers
+    (expect_match_within 120 "^$rows new new tunnel\$" answers) ||
+        fail "$(answers), with these tasks: $(for stack in edge notes fetcher player tunnel; do shoal "$at" stack ps "$stack"; done 2>&1)"
     say "all sites answer after $(($(milliseconds) - began)) ms"
     [ "$lost" = 3 ] || { host_boot "$lost"; expect_ready "$at" "$lost"; }
 done

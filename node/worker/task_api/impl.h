@@ -41,6 +41,7 @@ struct task_socket {
     size_t arrival_count;
     uint64_t opened_ms;
     struct compose_view view;
+    bool was_seen;                /* a request has had the view, so its changes are events */
     uint64_t questions, answered; /* the numbers of the last one asked and answered; 0: none */
     uint64_t needed;              /* the first question that was asked after the last order */
     size_t order_count;           /* connections that carry one */

@@ -140,6 +140,7 @@ static void look(struct arrival *a)
         request_line_read(slice_of(start, n > 0 ? (size_t)n : 0), name);
 
     if (subject != SUBJECT_UNDECIDED && has_current_view(a, now)) {
+        s->was_seen = true;
         route(s, release(a), subject, name);
     } else if (n == 0 || (n < 0 && errno != EAGAIN) || now >= a->since_ms + SILENCE_MS) {
         (void)close(release(a)); /* nothing was written */

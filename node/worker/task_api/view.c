@@ -172,7 +172,8 @@ static void on_view(void *owner, UNUSED const struct id *node, int err, void *an
         return;
     s->view = *new;
     *new = (struct compose_view){ 0 };
-    report_changes(s, &old);
+    if (s->was_seen)
+        report_changes(s, &old);
     fields_deinit(&compose_view_type, &old);
 }
 

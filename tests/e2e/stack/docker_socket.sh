@@ -47,6 +47,18 @@ run_in() { # SERVICE CONTAINER COMMAND
     from "$1" "/exec/$id/start" "${json[@]}" -d '{"Tty": true}' | tr -d '\r'
     from "$1" "/exec/$id/json" | jq .ExitCode
 }
+starts() { # [QUERY]: the containers whose starts a new stream has, before a volume marks its end
+    local mark=mark$RANDOM$RANDOM
+    expect_exit 0 shoal 1 exec -d edge_proxy.1 sh -c "${CURL[*]} -Nv -o /tmp/$mark 'http://docker/events?${1:-}' 2>/tmp/$mark.head"
+    expect_match_within 30 "200 OK" shoal 1 exec edge_proxy.1 cat /tmp/$mark.head
+    expect_exit 0 shoal 2 volume create $mark
+    expect_match_within 30 "\"ID\":\"$mark\"" shoal 1 exec edge_proxy.1 cat /tmp/$mark
+    shoal 1 exec edge_proxy.1 cat /tmp/$mark | jq -r 'select(.Action == "start").Actor.Attributes.name' | sort | xargs
+}
+
+say "-- a container of another node that ran before the proxy has no event, which would displace the node's own"
+expect_success shop-near-1 starts since=1
+expect_absent storefront starts since=1
 
 say "-- it lists the surviving stacks of all nodes, and what else its own node has"
 expect_match_within 30 '^/edge-central-1 /edge-granted-1 /edge-own-1 /edge-proxy-1 /shop-behind-1 /shop-near-1 /solo /storefront$' names proxy
@@ -140,14 +152,6 @@ expect_match_within 60 'die.* start' actions_of shop-near-1
 expect_success "\"ID\":\"$web\"" shoal 1 exec edge_proxy.1 cat /tmp/events
 
 say "-- a container that starts between a proxy's list and its request for events is not missed"
-starts() { # [QUERY]: the containers whose starts a new stream has, before a volume marks its end
-    local mark=mark$RANDOM$RANDOM
-    expect_exit 0 shoal 1 exec -d edge_proxy.1 sh -c "${CURL[*]} -Nv -o /tmp/$mark 'http://docker/events?${1:-}' 2>/tmp/$mark.head"
-    expect_match_within 30 "200 OK" shoal 1 exec edge_proxy.1 cat /tmp/$mark.head
-    expect_exit 0 shoal 2 volume create $mark
-    expect_match_within 30 "\"ID\":\"$mark\"" shoal 1 exec edge_proxy.1 cat /tmp/$mark
-    shoal 1 exec edge_proxy.1 cat /tmp/$mark | jq -r 'select(.Action == "start").Actor.Attributes.name' | sort | xargs
-}
 running_id() { from "$1" "/containers/$2/json" | jq -r 'select(.State.Running).Id'; } # SERVICE CONTAINER
 is_new() { local now; now=$(running_id "$1" "$2") && [ -n "$now" ] && [ "$now" != "$3" ]; } # SERVICE CONTAINER ID
 began=$(date +%s.%N)

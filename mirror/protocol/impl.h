@@ -161,7 +161,8 @@ struct past_exchange {
     uint64_t answered; /* the ID of the peer's last request */
     /* How many more bytes this copy may send before it must pause the transfer. */
     size_t credit;
-    bool is_sending;
+    size_t lead; /* how much credit is left when the peer is told to ask for more */
+    bool is_sending, awaits_more;
     bool is_displaced; /* the mirror has taken the only sender from the spare */
     mono_ns granted_at;
     unsigned doublings;  /* of a portion */

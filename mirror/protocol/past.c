@@ -8,6 +8,8 @@
  *   - The sender replies with one portion: some RECORD messages, and then an ANSWER.
  *   - If the ANSWER says "paused", the receiver requests the next portion with MORE.
  *
+ * Between distant nodes that ANSWER comes early in the portion, so that the link is not idle until MORE arrives.
+ *
  * A spare asks the holder too, which asks only its mirror. The holder sends one point at a time, and the mirror
  * comes first. */
 #include "base/byte_order.h"
@@ -125,7 +127,7 @@ static void answer(struct replica *r, struct session *s, enum point_answer how)
 
     (void)be_put(be_put(at, x->sent.epoch, 8), point_flags(&x->sent), 4);
     x->is_sending = how == POINT_PAUSED;
-    x->credit = 0;
+    x->awaits_more = x->awaits_more || how == POINT_PAUSED;
     session_send(r, s,
                  (struct message){ MESSAGE_ANSWER, x->answered, how,
                                    slice_of(data, how == POINT_SENT ? sizeof(data) : 0) });
@@ -157,9 +159,13 @@ static void adapt_portion(const struct replica *r, struct session *s)
 
 static void grant_portion(struct replica *r, struct session *s)
 {
-    s->past.credit = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max
-                     << s->past.doublings;
-    s->past.granted_at = r->now;
+    struct past_exchange *x = &s->past;
+    const size_t plain = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
+
+    x->credit = plain << x->doublings;
+    x->lead = x->credit - plain;
+    x->granted_at = r->now;
+    x->awaits_more = false;
 }
 
 /* Returns whether `s` gets the sender. A receiver that gives up a fetch does not say so, so a transfer that
@@ -189,6 +195,7 @@ static bool receive_request(struct replica *r, struct session *s, const struct m
     if (m->data.len != REQUEST_LEN)
         return false;
     s->past.answered = m->at;
+    s->past.awaits_more = false;
     if (!take_sender(r, s)) {
         answer(r, s, POINT_FAILED);
         return true;
@@ -206,6 +213,16 @@ static bool receive_request(struct replica *r, struct session *s, const struct m
         grant_portion(r, s);
     else
         answer(r, s, how);
+    return true;
+}
+
+/* The point may have ended since the receiver was told to ask. The round is measured all the same. */
+static bool receive_more(struct replica *r, struct session *s, const struct message *m)
+{
+    if (m->at != s->past.answered || !s->past.awaits_more)
+        return false;
+    adapt_portion(r, s);
+    grant_portion(r, s);
     return true;
 }
 
@@ -240,7 +257,7 @@ static void send_portion(struct replica *r, struct session *s)
 
         if (how == POINT_PAUSED)
             send_record(r, s, &record);
-        if (how != POINT_PAUSED || x->credit == 0)
+        if (how != POINT_PAUSED || (x->credit <= x->lead && !x->awaits_more))
             answer(r, s, how);
     }
 }
@@ -342,9 +359,7 @@ bool past_receive(struct replica *r, struct session *s, const struct message *m)
     case MESSAGE_DEPLOYED:
         return s->protocol >= 5 && receive_deploy(r, m);
     case MESSAGE_MORE:
-        adapt_portion(r, s);
-        grant_portion(r, s);
-        return m->at == x->answered && x->is_sending;
+        return receive_more(r, s, m);
     default:
         x->damaged_at_mirror = (uint32_t)MIN(m->value, UINT16_MAX);
         return x->check++ == CHECK_RUNNING;

@@ -164,6 +164,34 @@ TEST(test_portions_grow_while_distance_and_not_their_size_sets_the_time_of_a_rou
     assert_int_equal(portion_after(200), usual);
 }
 
+TEST(test_a_distant_receiver_asks_for_more_while_a_portion_is_under_way)
+{
+    begin(128);
+    (void)pair_write(0, 24, 2);
+    take();
+    HOLDER_REPLICA->cfg.write_len_max = SECTOR_LEN;
+    pair_run(1000);
+    ask_holder();
+    assert_int_equal(portion_after(100), 4);
+    pair_run(100);
+    pair.is_cut = false;
+    deliver(&pair.holder, MESSAGE_MORE, 7, 0, 0);
+    assert_int_equal(pair.mirror.inbox_count, 9);
+    for (size_t i = 0; i < pair.mirror.inbox_count; i++)
+        assert_int_equal(pair.mirror.inbox[i].bytes[0], i == 4 ? MESSAGE_ANSWER : MESSAGE_RECORD);
+    pair.mirror.inbox_count = 0;
+    pair.is_cut = true;
+
+    /* The point ends within the next portion. Its one request for more may still arrive. */
+    assert_int_equal(portion_after(100), 8);
+    assert_int_equal(pair.holder.costs.sent[MESSAGE_ANSWER], 2);
+    assert_int_equal(pair.holder.last_sent[MESSAGE_ANSWER].value, POINT_SENT);
+    assert_int_equal(portion_after(100), 0);
+    assert_true(pair.holder.is_connected);
+    deliver(&pair.holder, MESSAGE_MORE, 7, 0, 0);
+    assert_false(pair.holder.is_connected);
+}
+
 static size_t spare_portion_after(unsigned ms, struct message m)
 {
     uint8_t bytes[REPLICA_HEAD_LEN + 48];
@@ -759,6 +787,8 @@ int main(void)
         cmocka_unit_test_teardown(
             test_portions_grow_while_distance_and_not_their_size_sets_the_time_of_a_round,
             pair_end),
+        cmocka_unit_test_teardown(
+            test_a_distant_receiver_asks_for_more_while_a_portion_is_under_way, pair_end),
         cmocka_unit_test_teardown(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds,
                                   pair_end),
         cmocka_unit_test_teardown(

@@ -81,9 +81,9 @@ enum message_kind {
      *
      * Either node can fetch a missing rewind point from the other with ASK, RECORD, ANSWER and MORE
      * (see past.c). In these four messages, `at` is the ID of the request. */
-    MESSAGE_ASK = 16, /* requests a point; `data` is a point_request */
+    MESSAGE_ASK = 16, /* requests a point; `data` is a point_request, and `value` has flags */
     /* Carries sectors of the requested point. `value`: first sector * 256 + sector count. `data`:
-     * their content, or empty if they are zeros. */
+     * their content, which is packed if it is shorter, or empty if they are zeros. */
     MESSAGE_RECORD = 17,
     /* Ends or pauses the transfer of a rewind point. `value`: the outcome (enum point_answer).
      * `data`: a description of the rewind point if it was sent in full, and otherwise empty. */
@@ -163,6 +163,7 @@ struct past_exchange {
     size_t credit;
     size_t lead; /* how much credit is left when the peer is told to ask for more */
     bool is_sending, awaits_more;
+    bool packs;        /* the peer takes packed records */
     bool is_displaced; /* the mirror has taken the only sender from the spare */
     mono_ns granted_at;
     unsigned doublings;  /* of a portion */

@@ -12,14 +12,19 @@
  *
  * A spare asks the holder too, which asks only its mirror. The holder sends one point at a time, and the mirror
  * comes first. */
+#include <string.h>
+
 #include "base/byte_order.h"
 #include "mirror/points/transfer.h"
+#include "mirror/points/zero_runs.h"
 #include "mirror/protocol/impl.h"
 
 #define NAME_LEN    16
 #define REQUEST_LEN (3 * NAME_LEN)
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
+
+#define ASK_TAKES_PACKED 1
 /* A rewind point is sent to the peer in portions, each as large as this many writes of the maximum
  * length. While the application uses the volume, a portion is only as large as one such write, so
  * that it does not delay the application's flushes. */
@@ -71,7 +76,8 @@ static void ask(struct replica *r)
         return;
     (void)put_name(put_name(put_name(data, q.before), q.shared), q.after);
     x->is_paused = false;
-    replica_send(r, (struct message){ MESSAGE_ASK, ++x->asked, 0, slice_of(data, sizeof(data)) });
+    replica_send(r, (struct message){ MESSAGE_ASK, ++x->asked, ASK_TAKES_PACKED,
+                                      slice_of(data, sizeof(data)) });
 }
 
 static bool is_awaited(const struct replica *r, const struct session *s, const struct message *m)
@@ -79,19 +85,30 @@ static bool is_awaited(const struct replica *r, const struct session *s, const s
     return s == &r->session && m->at == s->past.asked && point_fetch_is_open(r->cfg.points);
 }
 
+/* Returns the `len` bytes that `data` stands for, or NULL if it is malformed. */
+static const uint8_t *unpack(struct replica *r, struct slice data, size_t len)
+{
+    if (data.len == len)
+        return data.ptr;
+    if (data.len > len || len > block_len(r))
+        return NULL;
+    memcpy(r->block, data.ptr, data.len);
+    return zero_runs_unpack(r->block, data.len, len) ? r->block : NULL;
+}
+
 static bool receive_record(struct replica *r, struct session *s, const struct message *m)
 {
-    const struct point_record record = { .sector = m->value >> COUNT_BITS,
-                                         .count = m->value % (1u << COUNT_BITS),
-                                         .data = m->data.len == 0 ? NULL : m->data.ptr };
+    struct point_record record = { .sector = m->value >> COUNT_BITS,
+                                   .count = m->value % (1u << COUNT_BITS) };
+    const size_t len = m->data.len == 0 ? 0 : record.count * r->cfg.sector_len;
 
     if (record.count == 0 ||
         record.count > POINT_RECORD_SECTORS - record.sector % POINT_RECORD_SECTORS ||
-        (m->data.len != 0 && m->data.len != record.count * r->cfg.sector_len))
+        (len != 0 && (record.data = unpack(r, m->data, len)) == NULL))
         return false;
     if (is_awaited(r, s, m)) {
         point_fetch_add(r->cfg.points, &record);
-        s->past.fetched += m->data.len;
+        s->past.fetched += len;
     }
     return true;
 }
@@ -196,6 +213,7 @@ static bool receive_request(struct replica *r, struct session *s, const struct m
         return false;
     s->past.answered = m->at;
     s->past.awaits_more = false;
+    s->past.packs = (m->value & ASK_TAKES_PACKED) != 0;
     if (!take_sender(r, s)) {
         answer(r, s, POINT_FAILED);
         return true;
@@ -226,13 +244,19 @@ static bool receive_more(struct replica *r, struct session *s, const struct mess
     return true;
 }
 
+static struct slice pack(struct replica *r, const struct session *s, struct slice data)
+{
+    const size_t packed_len = s->past.packs ? zero_runs_pack(data, r->block) : 0;
+
+    return packed_len == 0 ? data : slice_of(r->block, packed_len);
+}
+
 static void send_record(struct replica *r, struct session *s, const struct point_record *record)
 {
     struct past_exchange *x = &s->past;
     const size_t len = r->cfg.sector_len;
-    const size_t most = record->data == NULL
-                            ? record->count
-                            : MIN(r->cfg.write_len_max, REPLICA_DATA_LEN_MAX) / len;
+    const size_t most =
+        record->data == NULL ? record->count : MIN(r->cfg.write_len_max, block_len(r)) / len;
 
     for (size_t i = 0; i < record->count; i += most) {
         const size_t count = MIN(record->count - i, most);
@@ -240,8 +264,9 @@ static void send_record(struct replica *r, struct session *s, const struct point
         session_send(r, s,
                      (struct message){
                          MESSAGE_RECORD, x->answered, (record->sector + i) << COUNT_BITS | count,
-                         record->data == NULL ? slice_of(NULL, 0)
-                                              : slice_of(record->data + i * len, count * len) });
+                         record->data == NULL
+                             ? slice_of(NULL, 0)
+                             : pack(r, s, slice_of(record->data + i * len, count * len)) });
     }
     x->credit -= MIN(x->credit, (record->data == NULL ? 1 : record->count) * len);
 }

@@ -60,6 +60,7 @@ TEST(test_a_malformed_message_about_the_past_ends_the_connection)
         { MESSAGE_RECORD, 63 * 256 + 1, SECTOR_LEN, true },
         { MESSAGE_RECORD, 63 * 256 + 2, 0, false },
         { MESSAGE_RECORD, 2, SECTOR_LEN, false },
+        { MESSAGE_RECORD, 1, 2 * SECTOR_LEN, false },
         { MESSAGE_ANSWER, POINT_PAUSED, 0, true },
         { MESSAGE_ANSWER, POINT_PAUSED + 1, 0, false },
         { MESSAGE_ANSWER, POINT_NONE, 0, true },
@@ -89,15 +90,21 @@ TEST(test_a_malformed_message_about_the_past_ends_the_connection)
 }
 
 /* Request 7 asks the holder for the point before its newest. */
-static void ask_holder(void)
+static void ask_holder_with(uint64_t flags)
 {
     const uint64_t since = (uint64_t)newest_point(pair.holder.log)->since;
     uint8_t data[48] = { 0 };
 
     (void)be_put(be_put(be_put(be_put(data, since, 8), 1, 8), since, 8), 1, 8);
     pair.is_cut = true;
-    pair_deliver(&pair.holder, (struct message){ MESSAGE_ASK, 7, 0, slice_of(data, sizeof(data)) });
+    pair_deliver(&pair.holder,
+                 (struct message){ MESSAGE_ASK, 7, flags, slice_of(data, sizeof(data)) });
     pair_settle(&pair.holder);
+}
+
+static void ask_holder(void)
+{
+    ask_holder_with(0);
 }
 
 static void assert_has_sent(size_t records, uint64_t last_sector, size_t count,
@@ -134,6 +141,43 @@ TEST(test_a_point_is_sent_in_portions_that_are_small_while_the_volume_is_in_use)
     assert_has_sent(2, 32, 32, POINT_PAUSED);
     deliver(&pair.holder, MESSAGE_MORE, 6, 0, 0);
     assert_false(pair.holder.is_connected);
+}
+
+TEST(test_records_are_packed_only_for_a_receiver_that_says_so)
+{
+    const uint8_t block[BLOCK_LEN] = { 1, 2, 3, [SECTOR_LEN] = 4 };
+
+    for (uint64_t takes_packed = 0; takes_packed <= 1; takes_packed++) {
+        begin(1);
+        assert_true(points_note_write(HOLDER_REPLICA, wall_now()));
+        assert_int_equal(point_log_save(pair.holder.log, 0, 3, block), 0);
+        take();
+        ask_holder_with(takes_packed);
+        assert_int_equal(pair.holder.last_sent[MESSAGE_RECORD].data.len,
+                         takes_packed ? 3 + 4 + 1 + 4 : BLOCK_LEN);
+        assert_has_sent(1, 0, 2, POINT_SENT);
+    }
+}
+
+TEST(test_a_packed_record_is_stored_as_its_sectors_and_fills_at_most_a_block)
+{
+    for (size_t count = 2; count <= 3; count++) {
+        const uint8_t packed[] = { 9, 0, 1, 0, (uint8_t)(count * SECTOR_LEN - 1) };
+        const uint8_t plain[BLOCK_LEN] = { 9 };
+        struct side *s = &pair.mirror;
+
+        begin(1);
+        pair.is_cut = true;
+        deliver(s, MESSAGE_CHECK, 0, 0, 0);
+        pair_run(50);
+        s->log->job.draft.is_packed = false;
+        pair_deliver(s, (struct message){ MESSAGE_RECORD, s->last_sent[MESSAGE_ASK].at, count,
+                                          slice_of(packed, sizeof(packed)) });
+        assert_int_equal(s->is_connected, count == 2);
+        if (s->is_connected)
+            assert_memory_equal(s->files[GAP_LEN].bytes + POINT_HEADER_LEN + POINT_RECORD_HEAD_LEN,
+                                plain, sizeof(plain));
+    }
 }
 
 /* Returns the number of records in the portion that follows a round of `ms`. */
@@ -258,7 +302,7 @@ TEST(test_more_is_asked_for_once_and_only_when_the_records_are_synced)
     deliver(s, MESSAGE_CHECK, 0, 0, 0);
     pair_run(50);
     asked = s->last_sent[MESSAGE_ASK].at;
-    assert_int_equal(s->last_sent[MESSAGE_ASK].value, 0);
+    assert_int_equal(s->last_sent[MESSAGE_ASK].value, 1);
     deliver(s, MESSAGE_RECORD, asked - 1, 1, 0);
     deliver(s, MESSAGE_ANSWER, asked - 1, POINT_PAUSED, 0);
     deliver(s, MESSAGE_ANSWER, asked - 1, POINT_NONE, 0);
@@ -789,6 +833,10 @@ int main(void)
             pair_end),
         cmocka_unit_test_teardown(
             test_a_distant_receiver_asks_for_more_while_a_portion_is_under_way, pair_end),
+        cmocka_unit_test_teardown(test_records_are_packed_only_for_a_receiver_that_says_so,
+                                  pair_end),
+        cmocka_unit_test_teardown(
+            test_a_packed_record_is_stored_as_its_sectors_and_fills_at_most_a_block, pair_end),
         cmocka_unit_test_teardown(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds,
                                   pair_end),
         cmocka_unit_test_teardown(

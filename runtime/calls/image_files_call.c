@@ -167,7 +167,9 @@ void runtime_image_files(struct runtime *rt, const char *name, const char *top, 
 
     /* A longer name or path is not found. */
     (void)snprintf(j->name, sizeof(j->name), "%s", name);
-    (void)snprintf(j->content.text, sizeof(j->content.text), "%s", content);
+    if (content[0] != 'x' || sodium_hex2bin((uint8_t *)j->content.text, sizeof(j->content.text) - 1,
+                                            content + 1, strlen(content + 1), NULL, NULL, NULL) < 0)
+        (void)snprintf(j->content.text, sizeof(j->content.text), "%s", content);
     j->top = top;
     j->done = done;
     j->owner = owner;

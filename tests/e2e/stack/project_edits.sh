@@ -27,6 +27,7 @@ YAML
 printf '%s\n' 'password' 'keys' 'history.db*' /data >.gitignore
 echo 1 | tee config/{app,old}.yaml conf/{app.conf,keys/a} site/{index.html,old.html} >site/password
 printf 'first\0' | tee config/history.db >config/history.db-wal
+echo 1 >"conf/keys/$(printf 'cl\xe9')"
 commit() { git add -A && git -c user.name=a -c user.email=a@example.com commit -qm "$1"; }
 git init -q .
 commit first
@@ -86,6 +87,7 @@ for version in 2 3; do
 done
 expect_has '3 3 3 1 1 cluster index.html password' \
     'cat /site/index.html /conf/app.conf /config/app.yaml /site/password /conf/keys/a /config/history.db; busybox ls /site'
+expect_has 1 'cat /conf/keys/cl*'
 
 say "-- the checkout that has sent such a file deletes it"
 cd "$WORK/first/home"

@@ -254,7 +254,7 @@ json_t *checkout_ignored(const char *source, const json_t *paths)
 
         at += is_next ? len : 0;
         if (is_next || !has_answer)
-            (void)json_object_set_new(ignored, asked.text + 1, json_true());
+            (void)json_object_set_new_nocheck(ignored, asked.text + 1, json_true());
     }
     buf_deinit(&said);
     return ignored;

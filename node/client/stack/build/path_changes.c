@@ -1,7 +1,9 @@
 /* Turns the verdicts of sent_compare() into the contents and rules of a path's next image. */
 #include "node/client/stack/build/path_changes.h"
 
+#include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -15,6 +17,21 @@ struct decision {
     bool is_large;
     json_t *out, *packed, *fetched;
 };
+
+json_t *path_as_text(const char *path)
+{
+    const struct slice bytes = slice_of_str(path);
+    json_t *text;
+    char *hex;
+
+    if (utf8_is_valid(bytes))
+        return json_string(path);
+    if ((hex = malloc(2 * bytes.len + 1)) == NULL)
+        return NULL;
+    text = json_sprintf("x%s", sodium_bin2hex(hex, 2 * bytes.len + 1, bytes.ptr, bytes.len));
+    free(hex);
+    return text;
+}
 
 static bool is_folder(const json_t *entry)
 {
@@ -52,7 +69,8 @@ static const json_t *sent_file(const struct path_versions *v, const char *path)
 
 static const char *sender_of(const struct path_versions *v, const char *path)
 {
-    const json_t *other = json_object_get(at(v->sent, "Rules.Senders"), path);
+    json_auto_t *key = path_as_text(path);
+    const json_t *other = json_object_get(at(v->sent, "Rules.Senders"), text_at(key, ""));
 
     return other != NULL ? text_at(other, "") : text_at(v->sent, "Rules.Sender");
 }
@@ -78,7 +96,7 @@ json_t *path_changes_lacking(const struct path_versions *v)
         EACH_FIELD (e, lists[i]) {
             if (sent_file(v, e.key) != NULL && has_room_for(v, e.key) &&
                 strcmp(sender_of(v, e.key), v->checkout) != 0)
-                (void)json_array_append_new(lacking, json_string(e.key));
+                (void)json_array_append_new(lacking, json_string_nocheck(e.key));
         }
     return lacking;
 }
@@ -152,16 +170,25 @@ static void carry_folders_above(const struct decision *d, const char *path)
         if (json_object_getn(d->v->local, path, len) != NULL)
             (void)json_object_setn_new_nocheck(d->packed, path, len, json_true());
         else
-            (void)json_object_setn(d->fetched, path, len, json_object_getn(d->entries, path, len));
+            (void)json_object_setn_nocheck(d->fetched, path, len,
+                                           json_object_getn(d->entries, path, len));
     }
 }
 
-/* The version has the file as it was, but its image does not carry it. */
+static void fetch(const struct decision *d, const char *path)
+{
+    carry_folders_above(d, path);
+    (void)json_object_set_nocheck(d->fetched, path, json_object_get(d->entries, path));
+}
+
+/* The version has the file as it was. Its image carries it only if the rules cannot name it. */
 static void keep(const struct decision *d, const char *path)
 {
     const json_t *was = sent_file(d->v, path);
 
-    if (was != NULL)
+    if (was != NULL && !utf8_is_valid(slice_of_str(path)))
+        fetch(d, path);
+    else if (was != NULL)
         (void)json_object_set_new(spec_object(d->out, "Rules.Kept"), path,
                                   json_pack("{s:s, s:I, s:I, s:b}", "Digest",
                                             text_at(was, "Digest"), "Size", number_at(was, "Size"),
@@ -188,17 +215,16 @@ static bool has_other_rights(const struct decision *d, const json_t *was, const 
 static void spare(const struct decision *d, const char *path)
 {
     json_t *was = json_object_get(d->entries, path);
+    json_auto_t *key = path_as_text(path);
 
     name_in(d, "Spared", path);
-    (void)json_object_set_new(spec_object(d->out, "Rules.Senders"), path,
+    (void)json_object_set_new(spec_object(d->out, "Rules.Senders"), text_at(key, ""),
                               json_string(sender_of(d->v, path)));
     if (!d->v->is_read_only && (was == NULL || path_is_data(d->v->caution) ||
-                                number_at(was, "Size") > (json_int_t)PATH_SMALL_FILE_LEN)) {
+                                number_at(was, "Size") > (json_int_t)PATH_SMALL_FILE_LEN))
         keep(d, path);
-        return;
-    }
-    carry_folders_above(d, path);
-    (void)json_object_set(d->fetched, path, was);
+    else
+        fetch(d, path);
 }
 
 /* A file that an update has carried is carried again: a volume may have missed that update. So is

@@ -29,6 +29,10 @@ struct path_versions {
     bool is_read_only;
 };
 
+/* Returns the path as an owned string that JSON and queries can hold: itself, or "x" and its bytes in
+ * hexadecimal if it is not UTF-8. */
+json_t *path_as_text(const char *path);
+
 /* Returns an owned array of the sent files that the project lacks, and that came from another checkout. */
 json_t *path_changes_lacking(const struct path_versions *v);
 

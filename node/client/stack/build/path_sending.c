@@ -207,11 +207,11 @@ static bool send_whole(const struct sending *s, const char *member)
 /* Adds the "Bytes" of a file of the earlier image to its entry. */
 static bool fetch_file(const struct sending *s, const char *file, json_t *entry)
 {
-    char *escaped = client_escape(s->api->client, file), *bytes = NULL;
-    json_auto_t *answer = NULL;
+    json_auto_t *name = path_as_text(path_of(".%s", file).text), *answer = NULL;
+    char *escaped = client_escape(s->api->client, text_at(name, "")), *bytes = NULL;
     const bool is_read =
         escaped != NULL && exit_of(stack_api_try(s->api, "GET", "images", text_at(s->root, "Image"),
-                                                 path_of("/files?content=.%.4000s", escaped).text,
+                                                 path_of("/files?content=%.4000s", escaped).text,
                                                  NULL, &answer)) == EXIT_OK;
     const char *text = text_at(answer, "Content");
     size_t len = 0;

@@ -14,7 +14,7 @@ static json_t *entries_of(const char *words)
     char path[32], digest[8];
 
     for (int len; sscanf(words, " %31[^=]=%7s%n", path, digest, &len) == 2; words += len)
-        (void)json_object_set_new(
+        (void)json_object_set_new_nocheck(
             entries, path,
             json_pack("{s:s, s:i, s:I, s:b}", "Digest", digest + (*digest == 'x'), "Mode",
                       *digest == 'd' ? S_IFDIR : S_IFREG | (*digest == 'x' ? S_IXUSR : 0), "Size",
@@ -56,6 +56,10 @@ TEST(test_a_version_has_the_users_changes_and_all_else_as_it_was)
           .is_update = true, .packed = "/film" },
         { "another checkout's ignored file", "/f=d /f/key=1", "", .is_read_only = true,
           .ignores = true, .fetched = "/f/f/key" },
+        { "also if its name is not UTF-8", "/\xe9=d /\xe9/k=1", "", .caution = SENT_NEAR_DATA,
+          .ignores = true, .fetched = "/\xe9/\xe9/k" },
+        { "a file in doubt with such a name", "/\xe9=B1", "/\xe9=B2", .caution = SENT_PLAIN,
+          .fetched = "/\xe9" },
         { "this one's", "/key=1", "", .sender = "me", .ignores = true, .differs = true },
         { "one whose folder has become a file", "/f=d /f/key=1", "/f=1", .ignores = true,
           .packed = "/f", .differs = true },
@@ -75,7 +79,7 @@ TEST(test_a_version_has_the_users_changes_and_all_else_as_it_was)
 
         print_message("  %s\n", rows[i].why);
         EACH_ITEM (path, rows[i].ignores ? lacking : NULL)
-            (void)json_object_set_new(ignored, text_at(path.value, ""), json_true());
+            (void)json_object_set_new_nocheck(ignored, text_at(path.value, ""), json_true());
         changes = path_changes_decide(&v);
         assert_int_equal(at(changes, "Differs") != NULL, rows[i].differs);
         assert_keys(at(changes, "Packed"), rows[i].packed);

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from client import Unanswered
-from lab import TIMED_OUT
+from lab import COMMAND_LIMIT_S, TIMED_OUT
 from model import ANY_RELEASE, STORES, Broken, Moment, Promise
 from project import STACK, VOLUMES
 
@@ -50,13 +50,14 @@ class Owner:
         self.roles = {}  # the node that is the database's "holder", its "mirror", and "spare"
         self.loses_manager = False  # in this step, so a command that fails may yet be carried out
         self.has_fault = False  # in this step
+        self.copy_seconds = 0  # that this step's link needs for a volume and its points
         self.statuses = []  # of this step's commands
         self.misses = []  # why this step's verb or fault has done nothing
         self.before_deploy = None  # the Promise of a rollback, if the last change of the stack was a plain deploy
         self.last_replacement = None  # the Moment of the last rewind or restore
 
-    def run(self, *words, folder=None):
-        result = self.lab.shoal(*words, folder=folder)
+    def run(self, *words, folder=None, limit=COMMAND_LIMIT_S):
+        result = self.lab.shoal(*words, folder=folder, limit=limit)
         self.statuses.append(result.status)
         if result.status == TIMED_OUT:
             raise Broken("ends", f"`shoal {' '.join(words)}` does not end")
@@ -64,6 +65,10 @@ class Owner:
 
     def run_harmless(self, *words):
         self.run(*words)
+        return Promise()
+
+    def run_copying(self, *words):
+        self.run(*words, limit=COMMAND_LIMIT_S + self.copy_seconds)
         return Promise()
 
     def promise(self, result, named):
@@ -225,17 +230,17 @@ def restore(owner):
 
 @verb(weight=2, seconds=3)
 def drain_holder(owner):
-    return owner.run_harmless("node", "update", "--availability", "drain", "--wait", owner.roles["holder"])
+    return owner.run_copying("node", "update", "--availability", "drain", "--wait", owner.roles["holder"])
 
 
 @verb(weight=3, seconds=2)
 def drain_mirror(owner):
-    return owner.run_harmless("node", "update", "--availability", "drain", "--wait", owner.roles["mirror"])
+    return owner.run_copying("node", "update", "--availability", "drain", "--wait", owner.roles["mirror"])
 
 
 @verb(weight=3, seconds=3)
 def move(owner):
-    return owner.run_harmless("volume", "move", VOLUMES["rows"], owner.roles["spare"])
+    return owner.run_copying("volume", "move", VOLUMES["rows"], owner.roles["spare"])
 
 
 @verb(weight=1, seconds=2)

@@ -14,6 +14,7 @@ class Fault:
     weight: int
     seconds: float = None  # None: until the application is served without the victim
     outlasts_verb: bool = False
+    bytes_per_s: float = None  # that one connection carries during the fault
 
 
 FAULTS = {
@@ -22,7 +23,7 @@ FAULTS = {
     "power": Fault("power {}", weight=4, seconds=2),
     "kill": Fault("kill {}", weight=2, seconds=3),
     "kill-mirror": Fault("kill-mirror {}", weight=2, seconds=0),
-    "lag": Fault("link {} delay=400ms", weight=2, seconds=0, outlasts_verb=True),
+    "lag": Fault("link {} delay=400ms", weight=2, seconds=0, outlasts_verb=True, bytes_per_s=4e6),
     "disk-full": Fault("disk-full {}", weight=1, seconds=8),
 }
 

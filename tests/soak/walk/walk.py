@@ -1,4 +1,5 @@
 """Takes steps on one cluster, and checks the rules after each."""
+import logging
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -36,6 +37,7 @@ class Walk:
         self.owner.statuses, self.owner.misses = [], []
         self.owner.has_fault = step.fault is not None
         self.owner.roles = self._find_roles()
+        self.owner.copy_seconds = self._copy_seconds(FAULTS[step.fault].bytes_per_s) if step.fault else 0
         self.owner.loses_manager = step.victim == "all"
         promise = self._act_with_fault(step) if step.fault else VERBS[step.verb].run(self.owner)
         self._recover()
@@ -65,6 +67,18 @@ class Walk:
         return {"holder": holder, "mirror": mirror, "spare": min(set(NODES) - {holder, mirror})}
 
     # --- Faults
+
+    def _stored_bytes(self, volume):
+        mirror = self._get(f"/cluster/volumes/{volume}")["Mirror"]
+        return mirror.get("Held", mirror["Set"]["Size"]) + self._get(f"/cluster/volumes/{volume}/points")["Size"]
+
+    def _copy_seconds(self, bytes_per_s):
+        """Each volume has its own connection, so the largest counts."""
+        if bytes_per_s is None:
+            return 0
+        most = max(map(self._stored_bytes, VOLUMES.values()))
+        logging.info("the largest volume has %d MB with its points", most / 1e6)
+        return round(most / bytes_per_s)
 
     def _act_with_fault(self, step):
         fault = FAULTS[step.fault]

@@ -15,7 +15,7 @@ typedef void (*runtime_files_done)(void *owner, int err, const char *message, js
 
 /* Describes the entry `top` of the image's root, and what is below it; `top` is borrowed until `done`.
  * If `content` is a path such as "./a/b" or ".", the answer has only that file's content instead.
- * After an "x", the path is in hexadecimal.
+ * It is written as in spec/sent_text.h.
  *   ERR_NOT_FOUND, ERR_INVALID (several layers), ERR_TOO_LARGE */
 void runtime_image_files(struct runtime *rt, const char *name, const char *top, const char *content,
                          runtime_files_done done, void *owner);

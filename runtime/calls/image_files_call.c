@@ -12,6 +12,7 @@
 #include "base/utf8.h"
 #include "runtime/container/job.h"
 #include "runtime/image_files.h"
+#include "runtime/spec/sent_text.h"
 #include "runtime/volume/sent_image.h"
 
 struct files_job {
@@ -67,7 +68,6 @@ static void add_entry(struct files_job *j, const char *path, json_t *entry)
                               entry);
 }
 
-/* A link whose target is not UTF-8 is left out. */
 static int describe(struct files_job *j, int dir_fd, const char *name)
 {
     const char *path = j->at.text + j->top_len;
@@ -80,10 +80,12 @@ static int describe(struct files_job *j, int dir_fd, const char *name)
     if (S_ISLNK(f.st.st_mode) && readlinkat(dir_fd, name, link.text, sizeof(link.text) - 1) < 0)
         return -errno;
     add_entry(j, path,
-              json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:s}", "Digest", f.digest.text, "Size",
+              json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:b, s:o}", "Digest", f.digest.text, "Size",
                         (json_int_t)f.st.st_size, "Mode", (json_int_t)f.st.st_mode, "UID",
                         (json_int_t)f.st.st_uid, "GID", (json_int_t)f.st.st_gid, "Time",
-                        (json_int_t)f.st.st_mtime, "IsBinary", f.is_binary, "Link", link.text));
+                        (json_int_t)f.st.st_mtime, "IsBinary", f.is_binary,
+                        utf8_is_valid(slice_of_str(link.text)) ? "Link" : "HexLink",
+                        sent_text_of_path(link.text)));
     return 0;
 }
 
@@ -164,12 +166,12 @@ void runtime_image_files(struct runtime *rt, const char *name, const char *top, 
                          runtime_files_done done, void *owner)
 {
     struct files_job *j = job_new(rt, sizeof(*j), run, report);
+    json_auto_t *path = sent_text_to_path(content);
 
     /* A longer name or path is not found. */
     (void)snprintf(j->name, sizeof(j->name), "%s", name);
-    if (content[0] != 'x' || sodium_hex2bin((uint8_t *)j->content.text, sizeof(j->content.text) - 1,
-                                            content + 1, strlen(content + 1), NULL, NULL, NULL) < 0)
-        (void)snprintf(j->content.text, sizeof(j->content.text), "%s", content);
+    (void)snprintf(j->content.text, sizeof(j->content.text), "%s",
+                   str_or(json_string_value(path), content));
     j->top = top;
     j->done = done;
     j->owner = owner;

@@ -32,6 +32,7 @@
 #include "base/units.h"
 #include "runtime/host/tree.h"
 #include "runtime/spec/sent_compare.h"
+#include "runtime/spec/sent_text.h"
 #include "runtime/volume/sent_image.h"
 #include "runtime/volume/sent_names.h"
 
@@ -156,6 +157,14 @@ static bool is_same_in(const struct walk *w, int dir, int other_dir, const char 
     return sent_file_read(dir, name, w->path, &one) == 0 &&
            sent_file_read(other_dir, name, w->path, &other) == 0 &&
            is_same(&one.digest, &other.digest);
+}
+
+static int read_rules(int dir, json_t **out)
+{
+    const int rc = sent_rules_read(dir, out);
+
+    sent_text_decode_keys(json_object_get(*out, "Kept"));
+    return rc;
 }
 
 /* Describes the visited file if that version has it, but its image does not carry it. Else NULL. */
@@ -734,8 +743,7 @@ static int start_empty(struct walk *w, int volume)
 static int open_before(struct walk *w, const char *version)
 {
     const int dir = w->is_first ? -1 : w->s->open_version(w->s->ctx, version);
-    const int before =
-        sent_rules_read(dir, &w->rules_before) < 0 ? -1 : open_dir(dir, w->s->from_name);
+    const int before = read_rules(dir, &w->rules_before) < 0 ? -1 : open_dir(dir, w->s->from_name);
     const char *first = json_field_text(w->rules, "First");
 
     fd_close(dir);
@@ -894,7 +902,7 @@ static int apply_file(struct walk *w, int volume)
 int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f)
 {
     struct walk w = { .s = s };
-    int rc = sent_rules_read(s->from_dir, &w.rules);
+    int rc = read_rules(s->from_dir, &w.rules);
     bool is_unfilled;
 
     /* The rules of a first version only say who has sent it. */

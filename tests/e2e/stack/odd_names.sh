@@ -45,3 +45,22 @@ deploy_edit 4
 echo 2 >"data/$latin/$latin.txt"
 deploy_edit 5
 expect_app_has 5 2
+
+say "-- such a link and such a file stay while they are in doubt, and so does a file beside them"
+mkdir -p "$WORK/menu/etc/"{at,de}
+cd "$WORK/menu"
+sed 's|./data:|./etc:|' ../shop/compose.yaml >compose.yaml
+echo 1 >etc/app.conf
+echo wien >"etc/at/$latin.txt"
+echo berlin >"etc/de/$latin.txt"
+ln -s "at/$latin.txt" etc/current
+expect_exit 0 shoal 1 stack deploy
+rm -r etc/de
+ln -s at etc/de
+printf 'laptop\0' >etc/state.db
+for version in 2 3; do
+    echo $version >etc/app.conf
+    expect_success 'not sent, .*: \./etc/de, ' shoal 1 stack deploy
+    # shellcheck disable=SC2016 # the container expands
+    expect_match_within 90 "^$version wien berlin wien\$" shoal 1 exec menu_app.1 sh -c 'cd /data; echo $(cat app.conf at/* de/* current)'
+done

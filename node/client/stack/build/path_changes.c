@@ -1,15 +1,14 @@
 /* Turns the verdicts of sent_compare() into the contents and rules of a path's next image. */
 #include "node/client/stack/build/path_changes.h"
 
-#include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/types.h>
 
 #include "base/utf8.h"
 #include "node/client/stack/file/stack.h"
+#include "runtime/spec/sent_text.h"
 
 struct decision {
     const struct path_versions *v;
@@ -17,21 +16,6 @@ struct decision {
     bool is_large;
     json_t *out, *packed, *fetched;
 };
-
-json_t *path_as_text(const char *path)
-{
-    const struct slice bytes = slice_of_str(path);
-    json_t *text;
-    char *hex;
-
-    if (utf8_is_valid(bytes))
-        return json_string(path);
-    if ((hex = malloc(2 * bytes.len + 1)) == NULL)
-        return NULL;
-    text = json_sprintf("x%s", sodium_bin2hex(hex, 2 * bytes.len + 1, bytes.ptr, bytes.len));
-    free(hex);
-    return text;
-}
 
 static bool is_folder(const json_t *entry)
 {
@@ -69,8 +53,7 @@ static const json_t *sent_file(const struct path_versions *v, const char *path)
 
 static const char *sender_of(const struct path_versions *v, const char *path)
 {
-    json_auto_t *key = path_as_text(path);
-    const json_t *other = json_object_get(at(v->sent, "Rules.Senders"), text_at(key, ""));
+    const json_t *other = json_object_get(at(v->sent, "Rules.Senders"), path);
 
     return other != NULL ? text_at(other, "") : text_at(v->sent, "Rules.Sender");
 }
@@ -175,21 +158,14 @@ static void carry_folders_above(const struct decision *d, const char *path)
     }
 }
 
-static void fetch(const struct decision *d, const char *path)
-{
-    carry_folders_above(d, path);
-    (void)json_object_set_nocheck(d->fetched, path, json_object_get(d->entries, path));
-}
-
-/* The version has the file as it was. Its image carries it only if the rules cannot name it. */
+/* The version has the file as it was, but its image does not carry it. */
 static void keep(const struct decision *d, const char *path)
 {
     const json_t *was = sent_file(d->v, path);
+    json_auto_t *key = sent_text_of_path(path);
 
-    if (was != NULL && !utf8_is_valid(slice_of_str(path)))
-        fetch(d, path);
-    else if (was != NULL)
-        (void)json_object_set_new(spec_object(d->out, "Rules.Kept"), path,
+    if (was != NULL)
+        (void)json_object_set_new(spec_object(d->out, "Rules.Kept"), json_string_value(key),
                                   json_pack("{s:s, s:I, s:I, s:b}", "Digest",
                                             text_at(was, "Digest"), "Size", number_at(was, "Size"),
                                             "Time", number_at(was, "Time"), "IsBinary",
@@ -215,20 +191,22 @@ static bool has_other_rights(const struct decision *d, const json_t *was, const 
 static void spare(const struct decision *d, const char *path)
 {
     json_t *was = json_object_get(d->entries, path);
-    json_auto_t *key = path_as_text(path);
+    json_auto_t *key = sent_text_of_path(path);
 
     name_in(d, "Spared", path);
-    (void)json_object_set_new(spec_object(d->out, "Rules.Senders"), text_at(key, ""),
+    (void)json_object_set_new(spec_object(d->out, "Rules.Senders"), json_string_value(key),
                               json_string(sender_of(d->v, path)));
     if (!d->v->is_read_only && (was == NULL || path_is_data(d->v->caution) ||
-                                number_at(was, "Size") > (json_int_t)PATH_SMALL_FILE_LEN))
+                                number_at(was, "Size") > (json_int_t)PATH_SMALL_FILE_LEN)) {
         keep(d, path);
-    else
-        fetch(d, path);
+        return;
+    }
+    carry_folders_above(d, path);
+    (void)json_object_set_nocheck(d->fetched, path, was);
 }
 
 /* A file that an update has carried is carried again: a volume may have missed that update. So is
- * one whose path is not UTF-8, which the rules cannot name. */
+ * one whose path is not UTF-8, which some nodes do not find in the rules. */
 static bool is_worth_resending(const struct decision *d, const char *path, const json_t *now)
 {
     return !d->is_large || !utf8_is_valid(slice_of_str(path)) ||

@@ -20,7 +20,8 @@
 #define PATH_SENDER_NODE "node"
 
 struct path_versions {
-    const json_t *sent;  /* the answer of GET /images/NAME/files; empty if nothing was sent */
+    const json_t
+        *sent; /* the answer of GET /images/NAME/files, decoded; empty if nothing was sent */
     const json_t *local; /* the project's files, in the form of its "Entries" */
     /* The keys are those of path_changes_lacking() that this checkout may never have had. */
     const json_t *ignored;
@@ -28,10 +29,6 @@ struct path_versions {
     enum sent_caution caution;
     bool is_read_only;
 };
-
-/* Returns the path as an owned string that JSON and queries can hold: itself, or "x" and its bytes in
- * hexadecimal if it is not UTF-8. */
-json_t *path_as_text(const char *path);
 
 /* Returns an owned array of the sent files that the project lacks, and that came from another checkout. */
 json_t *path_changes_lacking(const struct path_versions *v);

@@ -19,6 +19,7 @@
 #include "node/client/stack/plan/copy_lines.h"
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/progress.h"
+#include "runtime/spec/sent_text.h"
 
 #define NAMED_FILES_MAX 20 /* in one list; all deleted files are named */
 
@@ -207,7 +208,7 @@ static bool send_whole(const struct sending *s, const char *member)
 /* Adds the "Bytes" of a file of the earlier image to its entry. */
 static bool fetch_file(const struct sending *s, const char *file, json_t *entry)
 {
-    json_auto_t *name = path_as_text(path_of(".%s", file).text), *answer = NULL;
+    json_auto_t *name = sent_text_of_path(path_of(".%s", file).text), *answer = NULL;
     char *escaped = client_escape(s->api->client, text_at(name, "")), *bytes = NULL;
     const bool is_read =
         escaped != NULL && exit_of(stack_api_try(s->api, "GET", "images", text_at(s->root, "Image"),
@@ -466,15 +467,22 @@ static bool renew_whole(const struct sending *s)
     return true;
 }
 
-/* Puts the entries whose paths are not UTF-8 among the others. */
-static void merge_hex_entries(json_t *sent)
+/* Puts the paths and targets that are not UTF-8 among the others. */
+static void decode_paths(json_t *sent)
 {
+    sent_text_decode_keys(spec_at(sent, "Rules.Kept"));
+    sent_text_decode_keys(spec_at(sent, "Rules.Senders"));
     EACH_FIELD (e, at(sent, "HexEntries")) {
         struct path path = { "" };
 
         if (sodium_hex2bin((uint8_t *)path.text, sizeof(path.text) - 1, e.key, strlen(e.key), NULL,
                            NULL, NULL) == 0)
             (void)json_object_set_nocheck(json_object_get(sent, "Entries"), path.text, e.value);
+    }
+    EACH_FIELD (e, at(sent, "Entries")) {
+        if (at(e.value, "HexLink") != NULL)
+            (void)json_object_set_new(e.value, "Link",
+                                      sent_text_to_path(text_at(e.value, "HexLink")));
     }
 }
 
@@ -495,7 +503,7 @@ static bool send_path(const struct sending *s)
     if (is_as_first_sent(s))
         return true;
     status = stack_api_try(&patient, "GET", "images", image, "/files", NULL, &sent);
-    merge_hex_entries(sent);
+    decode_paths(sent);
     return status >= 0 &&
            (exit_of(status) == EXIT_OK ? send_compared(s, sent) : send_uncompared(s, patient.why));
 }

@@ -123,6 +123,11 @@ bool point_fetch_is_open(const struct point_log *l)
     return l->job.kind == JOB_FETCH && l->job.stage == STAGE_COPYING;
 }
 
+bool point_fetch_is_storing(const struct point_log *l)
+{
+    return l->job.kind == JOB_FETCH && l->job.stage != STAGE_COPYING;
+}
+
 bool point_fetch_wants_more(const struct point_log *l)
 {
     return !l->job.is_syncing && !job_wants_sync(l);

@@ -57,6 +57,7 @@ bool point_fetch_begin(struct point_log *l, struct point_request *out);
 /* Returns whether the fetch still accepts records. If the fetch has been abandoned, the caller
  * must ignore the remaining records and the final answer. */
 bool point_fetch_is_open(const struct point_log *l);
+bool point_fetch_is_storing(const struct point_log *l); /* it has ended, and is being synced */
 bool point_fetch_wants_more(const struct point_log *l);
 void point_fetch_add(struct point_log *l, const struct point_record *r);
 void point_fetch_end(struct point_log *l, enum point_answer answer, const struct point *sent);

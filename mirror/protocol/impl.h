@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "mirror/points/clock.h"
+#include "mirror/points/transfer.h"
 #include "mirror/protocol/queue.h"
 
 #define SILENCE_NS (2 * NS_PER_S) /* a peer that is silent for this long is disconnected */
@@ -156,14 +157,19 @@ struct past_exchange {
     uint64_t asked; /* the ID of this copy's last request */
     /* The peer has paused the transfer that this copy requested, and waits for MESSAGE_MORE. */
     bool is_paused;
-    uint64_t fetched; /* bytes of records */
+    uint64_t fetched;             /* bytes of records */
+    struct point_request request; /* the open one, or that which the following point answers */
+    bool next_follows;            /* its messages are still unread */
 
     uint64_t answered; /* the ID of the peer's last request */
     /* How many more bytes this copy may send before it must pause the transfer. */
     size_t credit;
-    size_t lead; /* how much credit is left when the peer is told to ask for more */
+    size_t plain_len; /* of a portion without doublings */
+    size_t lead;      /* how much credit is left when the peer is told to ask for more */
     bool is_sending, awaits_more;
-    bool packs;        /* the peer takes packed records */
+    bool packs, sends_next; /* as the request allows */
+    bool ask_ends_round;    /* no MESSAGE_MORE will */
+    struct point_request served;
     bool is_displaced; /* the mirror has taken the only sender from the spare */
     mono_ns granted_at;
     unsigned doublings;  /* of a portion */
@@ -674,6 +680,7 @@ bool points_save(struct replica *r, const struct entry *e);
 
 /* past.c */
 bool past_is_exchanged(const struct replica *r, const struct session *s);
+bool past_can_receive(const struct replica *r);
 bool past_is_message(const struct replica *r, const struct message *m);
 bool past_receive(struct replica *r, struct session *s, const struct message *m);
 void past_send_deploys(struct replica *r, struct session *s);

@@ -9,6 +9,8 @@
  *   - If the ANSWER says "paused", the receiver requests the next portion with MORE.
  *
  * Between distant nodes that ANSWER comes early in the portion, so that the link is not idle until MORE arrives.
+ * And if a point ends within a portion, the sender goes on with the point before it. A mirror takes that one only
+ * if its own next request is the same; it reads no message until it has stored the former point, and knows.
  *
  * A spare asks the holder too, which asks only its mirror. The holder sends one point at a time, and the mirror
  * comes first. */
@@ -24,7 +26,8 @@
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
 
-#define ASK_TAKES_PACKED 1
+enum { ASK_TAKES_PACKED = 1, ASK_TAKES_NEXT = 2 };
+#define SENT_AND_NEXT (POINT_PAUSED + 1) /* as POINT_SENT, and the next point follows unasked */
 /* A rewind point is sent to the peer in portions, each as large as this many writes of the maximum
  * length. While the application uses the volume, a portion is only as large as one such write, so
  * that it does not delay the application's flushes. */
@@ -56,28 +59,67 @@ bool past_is_lacking(const struct replica *r)
 
 /* --- Asking */
 
+static bool may_ask(const struct replica *r)
+{
+    return r->disk_error == 0 && !r->is_closing && past_is_exchanged(r, &r->session) &&
+           r->session.stage == STAGE_CAUGHT_UP && are_both_whole(r);
+}
+
 static uint8_t *put_name(uint8_t *out, struct point_name name)
 {
     return be_put(be_put(out, (uint64_t)name.since, 8), name.epoch, 8);
 }
 
+static void put_request(uint8_t out[REQUEST_LEN], const struct point_request *q)
+{
+    (void)put_name(put_name(put_name(out, q->before), q->shared), q->after);
+}
+
+static struct point_request request_after(const struct point_request *q, const struct point *sent)
+{
+    const struct point_name name = { sent->since, sent->epoch };
+
+    return (struct point_request){ name, name, q->after };
+}
+
+static void begin_fetch(struct replica *r, bool next_follows)
+{
+    struct past_exchange *x = &r->session.past;
+    uint8_t data[REQUEST_LEN], following[REQUEST_LEN];
+
+    put_request(following, &x->request);
+    if (!point_fetch_begin(r->cfg.points, &x->request))
+        return;
+    put_request(data, &x->request);
+    if (next_follows && memcmp(data, following, sizeof(data)) == 0)
+        return;
+    x->is_paused = false;
+    /* A holder must always read its mirror's answers. */
+    replica_send(r,
+                 (struct message){ MESSAGE_ASK, ++x->asked,
+                                   ASK_TAKES_PACKED | (replica_is_holder(r) ? 0 : ASK_TAKES_NEXT),
+                                   slice_of(data, sizeof(data)) });
+}
+
 static void ask(struct replica *r)
 {
     struct past_exchange *x = &r->session.past;
-    struct point_request q;
-    uint8_t data[REQUEST_LEN];
+    const bool next_follows = x->next_follows;
 
+    if (point_fetch_is_storing(r->cfg.points))
+        return;
+    x->next_follows = false;
+    begin_fetch(r, next_follows);
     if (x->is_paused && point_fetch_is_open(r->cfg.points) &&
         point_fetch_wants_more(r->cfg.points)) {
         x->is_paused = false;
         replica_send(r, (struct message){ .kind = MESSAGE_MORE, .at = x->asked });
     }
-    if (!point_fetch_begin(r->cfg.points, &q))
-        return;
-    (void)put_name(put_name(put_name(data, q.before), q.shared), q.after);
-    x->is_paused = false;
-    replica_send(r, (struct message){ MESSAGE_ASK, ++x->asked, ASK_TAKES_PACKED,
-                                      slice_of(data, sizeof(data)) });
+}
+
+bool past_can_receive(const struct replica *r)
+{
+    return !r->session.past.next_follows || !may_ask(r);
 }
 
 static bool is_awaited(const struct replica *r, const struct session *s, const struct message *m)
@@ -115,11 +157,13 @@ static bool receive_record(struct replica *r, struct session *s, const struct me
 
 static bool receive_answer(struct replica *r, struct session *s, const struct message *m)
 {
+    const bool next_follows = m->value == SENT_AND_NEXT && !replica_is_holder(r);
+    const uint64_t how = next_follows ? POINT_SENT : m->value;
     struct point sent = { 0 };
 
-    if (m->value > POINT_PAUSED || m->data.len != (m->value == POINT_SENT ? ANSWER_LEN : 0))
+    if (how > POINT_PAUSED || m->data.len != (how == POINT_SENT ? ANSWER_LEN : 0))
         return false;
-    if (m->value == POINT_SENT) {
+    if (how == POINT_SENT) {
         sent.since = (wall_ns)be_get(m->data.ptr, 8);
         sent.until = (wall_ns)be_get(m->data.ptr + 8, 8);
         sent.epoch = be_get(m->data.ptr + 16, 8);
@@ -127,27 +171,34 @@ static bool receive_answer(struct replica *r, struct session *s, const struct me
         if (sent.since <= 0)
             return false;
     }
-    if (is_awaited(r, s, m) && m->value == POINT_PAUSED)
+    if (!is_awaited(r, s, m))
+        return true;
+    if (how == POINT_PAUSED) {
         s->past.is_paused = true;
-    else if (is_awaited(r, s, m))
-        point_fetch_end(r->cfg.points, (enum point_answer)m->value, &sent);
+        return true;
+    }
+    point_fetch_end(r->cfg.points, (enum point_answer)how, &sent);
+    s->past.request = request_after(&s->past.request, &sent);
+    s->past.next_follows = next_follows;
     return true;
 }
 
 /* --- Answering */
 
-static void answer(struct replica *r, struct session *s, enum point_answer how)
+static void answer(struct replica *r, struct session *s, unsigned how)
 {
+    const bool is_sent = how == POINT_SENT || how == SENT_AND_NEXT;
     struct past_exchange *x = &s->past;
     uint8_t data[ANSWER_LEN];
     uint8_t *at = be_put(be_put(data, (uint64_t)x->sent.since, 8), (uint64_t)x->sent.until, 8);
 
     (void)be_put(be_put(at, x->sent.epoch, 8), point_flags(&x->sent), 4);
-    x->is_sending = how == POINT_PAUSED;
+    x->is_sending = how == POINT_PAUSED || how == SENT_AND_NEXT;
+    x->ask_ends_round = how == POINT_SENT && x->sends_next && !x->awaits_more;
     x->awaits_more = x->awaits_more || how == POINT_PAUSED;
     session_send(r, s,
                  (struct message){ MESSAGE_ANSWER, x->answered, how,
-                                   slice_of(data, how == POINT_SENT ? sizeof(data) : 0) });
+                                   slice_of(data, is_sent ? sizeof(data) : 0) });
 }
 
 /* Returns how long a round may take if the next portion is to be larger. The mirror's rounds must stay below
@@ -177,10 +228,10 @@ static void adapt_portion(const struct replica *r, struct session *s)
 static void grant_portion(struct replica *r, struct session *s)
 {
     struct past_exchange *x = &s->past;
-    const size_t plain = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
 
-    x->credit = plain << x->doublings;
-    x->lead = x->credit - plain;
+    x->plain_len = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
+    x->credit = x->plain_len << x->doublings;
+    x->lead = x->credit - x->plain_len;
     x->granted_at = r->now;
     x->awaits_more = false;
 }
@@ -211,17 +262,19 @@ static bool receive_request(struct replica *r, struct session *s, const struct m
 
     if (m->data.len != REQUEST_LEN)
         return false;
+    if (s->past.ask_ends_round)
+        adapt_portion(r, s);
+    s->past.ask_ends_round = false;
     s->past.answered = m->at;
+    s->past.served = (struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) };
+    s->past.sends_next = (m->value & ASK_TAKES_NEXT) != 0;
     s->past.awaits_more = false;
     s->past.packs = (m->value & ASK_TAKES_PACKED) != 0;
     if (!take_sender(r, s)) {
         answer(r, s, POINT_FAILED);
         return true;
     }
-    how = point_send_begin(
-        r->cfg.points,
-        &(struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) },
-        &s->past.sent);
+    how = point_send_begin(r->cfg.points, &s->past.served, &s->past.sent);
     /* The holder may yet get such a point from its mirror, so the spare must ask again. */
     if (how == POINT_NONE && s != &r->session && holder_has_whole_mirror(r) &&
         point_log_lacks_past(r->cfg.points))
@@ -271,17 +324,35 @@ static void send_record(struct replica *r, struct session *s, const struct point
     x->credit -= MIN(x->credit, (record->data == NULL ? 1 : record->count) * len);
 }
 
+/* Each point costs the receiver syncs, for which its flushes wait. So it counts as a plain portion. */
+static bool begin_next(struct replica *r, struct session *s)
+{
+    struct past_exchange *x = &s->past;
+    const struct point_request q = request_after(&x->served, &x->sent);
+    struct point next;
+
+    if (!x->sends_next || x->credit <= x->plain_len ||
+        point_send_begin(r->cfg.points, &q, &next) != POINT_PAUSED)
+        return false;
+    answer(r, s, SENT_AND_NEXT);
+    x->sent = next;
+    x->credit -= x->plain_len;
+    return true;
+}
+
 static void send_portion(struct replica *r, struct session *s)
 {
     struct past_exchange *x = &s->past;
 
     while (x->is_sending && x->credit > 0 && session_can_send(r, s)) {
         struct point_record record;
-        const enum point_answer how =
+        enum point_answer how =
             x->is_displaced ? POINT_FAILED : point_send_next(r->cfg.points, &record);
 
         if (how == POINT_PAUSED)
             send_record(r, s, &record);
+        else if (how == POINT_SENT && begin_next(r, s))
+            how = POINT_PAUSED;
         if (how != POINT_PAUSED || (x->credit <= x->lead && !x->awaits_more))
             answer(r, s, how);
     }
@@ -374,6 +445,9 @@ bool past_receive(struct replica *r, struct session *s, const struct message *m)
         return false;
     if (s->stage == STAGE_LEFT)
         return true;
+    /* A part of the following point that is read too early is lost, so the point must be requested. */
+    if (m->kind == MESSAGE_RECORD || m->kind == MESSAGE_ANSWER)
+        x->next_follows = false;
     switch (m->kind) {
     case MESSAGE_ASK:
         return receive_request(r, s, m);
@@ -402,7 +476,7 @@ void past_step(struct replica *r)
     if (!past_is_exchanged(r, &r->session) || r->session.stage != STAGE_CAUGHT_UP)
         return;
     send_portion(r, &r->session);
-    if (are_both_whole(r))
+    if (may_ask(r))
         ask(r);
     if (!replica_is_holder(r) && x->check == CHECK_RUNNING && has_checked_and_repaired(r)) {
         x->check = CHECK_NONE;

@@ -459,7 +459,7 @@ bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[RE
 
 bool replica_can_receive(const struct replica *r)
 {
-    return replica_is_holder(r) || backlog_has_room(r);
+    return replica_is_holder(r) || (backlog_has_room(r) && past_can_receive(r));
 }
 
 static bool dispatch(struct replica *r, struct session *s, const struct message *m)

@@ -63,6 +63,7 @@ TEST(test_a_malformed_message_about_the_past_ends_the_connection)
         { MESSAGE_RECORD, 1, 2 * SECTOR_LEN, false },
         { MESSAGE_ANSWER, POINT_PAUSED, 0, true },
         { MESSAGE_ANSWER, POINT_PAUSED + 1, 0, false },
+        { MESSAGE_ANSWER, POINT_PAUSED + 2, 28, false },
         { MESSAGE_ANSWER, POINT_NONE, 0, true },
         { MESSAGE_ANSWER, POINT_NONE, 28, false },
         { MESSAGE_ANSWER, POINT_SENT, 0, false },
@@ -236,6 +237,101 @@ TEST(test_a_distant_receiver_asks_for_more_while_a_portion_is_under_way)
     assert_false(pair.holder.is_connected);
 }
 
+static void take_small_points(uint8_t count)
+{
+    for (uint8_t i = 0; i < count; i++) {
+        (void)pair_write(2 * (size_t)i, 1, 2 + i);
+        pair_run(50);
+        take();
+    }
+}
+
+TEST(test_each_round_over_a_distance_doubles_the_points_that_follow_unasked)
+{
+    static const struct {
+        uint64_t flags, round_ms;
+        size_t points[4];
+    } rows[] = { { 2, 100, { 1, 1, 2, 4 } },
+                 { 2, 10, { 1, 1, 1, 1 } },
+                 { 1, 100, { 1, 1, 1, 1 } } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        begin(16);
+        take_small_points(6);
+        pair_run(1000);
+        HOLDER_REPLICA->session.past = (struct past_exchange){ 0 };
+        for (size_t round = 0; round < ARRAY_LEN(rows[i].points); round++) {
+            const bool asks_for_more = HOLDER_REPLICA->session.past.awaits_more;
+
+            pair_run(rows[i].round_ms);
+            if (asks_for_more)
+                deliver(&pair.holder, MESSAGE_MORE, 7, 0, 0);
+            pair_forget_costs();
+            ask_holder_with(rows[i].flags);
+            assert_int_equal(pair.holder.costs.sent[MESSAGE_RECORD], rows[i].points[round]);
+            assert_int_equal(pair.holder.last_sent[MESSAGE_ANSWER].value, POINT_SENT);
+        }
+    }
+}
+
+/* Gives the mirror its messages even while it takes none. */
+static void read_early(struct side *s)
+{
+    for (size_t i = 0; i < s->inbox_count; i++)
+        replica_receive(s->replica, LINK_PEER, slice_of(s->inbox[i].bytes, s->inbox[i].len));
+    s->inbox_count = 0;
+}
+
+static void assert_mirror_has(const struct point *p)
+{
+    const struct point *copy = point_log_find_name(pair.mirror.log, name_of(p));
+
+    assert_non_null(copy);
+    assert_int_equal(copy->len, p->len);
+    assert_memory_equal(pair.mirror.files[copy->number].bytes + POINT_HEADER_LEN + 8,
+                        pair.holder.files[p->number].bytes + POINT_HEADER_LEN + 8,
+                        p->len - POINT_HEADER_LEN - 8); /* after its one record's sum */
+}
+
+TEST(test_a_mirror_takes_following_points_without_a_request_unless_it_has_missed_a_part)
+{
+    for (int reads_early = 0; reads_early <= 1; reads_early++) {
+        const struct point_list *all;
+
+        begin(16);
+        pair_cut();
+        take_small_points(5);
+        pair.is_cut = false;
+        for (int tick = 0; tick < 100; tick++) {
+            HOLDER_REPLICA->session.past.doublings = 6;
+            pair_run(TICK_MS);
+            if (reads_early)
+                read_early(&pair.mirror);
+        }
+        all = point_log_points(pair.holder.log);
+        for (size_t i = all->count - 5; i + 1 < all->count; i++)
+            assert_mirror_has(&all->items[i]);
+        assert_false(MIRROR_STATUS.points.lacks_past);
+        assert_int_equal(pair.mirror.costs.sent[MESSAGE_ASK], reads_early ? 5 : 2);
+    }
+}
+
+TEST(test_a_following_point_is_not_taken_for_another_request)
+{
+    struct side *s = &pair.mirror;
+    uint64_t asked;
+
+    begin(1);
+    pair.is_cut = true;
+    deliver(s, MESSAGE_CHECK, 0, 0, 0);
+    asked = MIRROR_REPLICA->session.past.asked;
+    point_fetch_cancel(s->log);
+    MIRROR_REPLICA->session.past.request.after.since++;
+    MIRROR_REPLICA->session.past.next_follows = true;
+    pair_run(50);
+    assert_int_equal(s->last_sent[MESSAGE_ASK].at, asked + 1);
+}
+
 static size_t spare_portion_after(unsigned ms, struct message m)
 {
     uint8_t bytes[REPLICA_HEAD_LEN + 48];
@@ -302,7 +398,7 @@ TEST(test_more_is_asked_for_once_and_only_when_the_records_are_synced)
     deliver(s, MESSAGE_CHECK, 0, 0, 0);
     pair_run(50);
     asked = s->last_sent[MESSAGE_ASK].at;
-    assert_int_equal(s->last_sent[MESSAGE_ASK].value, 1);
+    assert_int_equal(s->last_sent[MESSAGE_ASK].value, 3);
     deliver(s, MESSAGE_RECORD, asked - 1, 1, 0);
     deliver(s, MESSAGE_ANSWER, asked - 1, POINT_PAUSED, 0);
     deliver(s, MESSAGE_ANSWER, asked - 1, POINT_NONE, 0);
@@ -837,6 +933,13 @@ int main(void)
                                   pair_end),
         cmocka_unit_test_teardown(
             test_a_packed_record_is_stored_as_its_sectors_and_fills_at_most_a_block, pair_end),
+        cmocka_unit_test_teardown(
+            test_each_round_over_a_distance_doubles_the_points_that_follow_unasked, pair_end),
+        cmocka_unit_test_teardown(
+            test_a_mirror_takes_following_points_without_a_request_unless_it_has_missed_a_part,
+            pair_end),
+        cmocka_unit_test_teardown(test_a_following_point_is_not_taken_for_another_request,
+                                  pair_end),
         cmocka_unit_test_teardown(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds,
                                   pair_end),
         cmocka_unit_test_teardown(

@@ -160,6 +160,7 @@ struct point_log {
      * first point_log_step(). */
     mono_ns newest_at;
     bool has_now, has_taken, was_absent;
+    bool leaves_gap; /* before the next point */
     /* The bytes that this process has added to the point files by saving sectors or fetching
      * points. Records copied by a merge do not count. */
     uint64_t recorded;

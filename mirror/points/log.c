@@ -319,11 +319,13 @@ static bool is_measured(const struct point_log *l, const struct point *previous,
 bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns now)
 {
     const struct point_store *s = &l->cfg.store;
-    const struct point p = { .number = l->last_number + 1 + (l->was_absent ? l->cfg.gap_len : 0),
+    const bool has_gap = l->was_absent || l->leaves_gap;
+    const struct point p = { .number = l->last_number + 1 + (has_gap ? l->cfg.gap_len : 0),
                              .since = since,
                              .epoch = epoch,
                              .len = POINT_HEADER_LEN,
                              .is_packed = l->policy.packs,
+                             .is_compared = has_gap && !l->was_absent,
                              .lacks_past = l->was_absent };
     struct point *previous;
     int rc;
@@ -331,7 +333,7 @@ bool point_log_take(struct point_log *l, wall_ns since, uint64_t epoch, mono_ns 
     log_set_time(l, now);
     forgo_end(l);
     l->last_number = p.number;
-    l->was_absent = false;
+    l->was_absent = l->leaves_gap = false;
     if (l->all.count == l->all.cap && log_may_drop_oldest(l))
         log_drop_oldest(l);
     if (l->error < 0 || l->all.count == l->all.cap)

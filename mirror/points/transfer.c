@@ -58,6 +58,11 @@ bool point_log_was_absent(const struct point_log *l)
     return l->was_absent;
 }
 
+void point_log_leave_gap(struct point_log *l)
+{
+    l->leaves_gap = l->all.count > 0;
+}
+
 int point_log_note_deploy(struct point_log *l, struct point_name name)
 {
     const bool has_point = point_log_find_name(l, name) != NULL;

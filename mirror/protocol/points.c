@@ -315,8 +315,10 @@ static void inherit_mark(struct replica *r)
 void points_begin(struct replica *r)
 {
     r->points.is_beginning = true;
-    if (r->cfg.points != NULL)
-        inherit_mark(r);
+    if (r->cfg.points == NULL)
+        return;
+    inherit_mark(r);
+    point_log_leave_gap(r->cfg.points); /* the former holder's last points may not have arrived */
 }
 
 static wall_ns next_full_interval(const struct replica *r, wall_ns time)

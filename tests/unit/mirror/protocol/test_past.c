@@ -523,6 +523,25 @@ TEST(test_a_new_holder_confirms_the_mark_that_the_former_one_has_taken)
             ->is_marked);
 }
 
+TEST(test_a_new_epoch_leaves_room_for_a_deploy_that_the_holder_has_missed)
+{
+    const struct point *before;
+
+    begin(1);
+    before = newest_point(pair.holder.log);
+    pair_run(50);
+    new_epoch();
+    pair_run(100);
+    (void)pair_write(0, 1, 2);
+    take();
+    pair.is_cut = true;
+    pair_deliver(
+        &pair.holder,
+        (struct message){ MESSAGE_DEPLOYED, (uint64_t)before->since + 1, before->epoch, { 0 } });
+    pair_run(50);
+    assert_int_equal(pair.holder.costs.sent[MESSAGE_ASK], 1);
+}
+
 TEST(test_a_new_process_serves_only_a_request_of_the_last_minute)
 {
     for (int64_t less = 0; less <= 1; less++) {
@@ -954,6 +973,8 @@ int main(void)
         cmocka_unit_test_teardown(test_both_copies_know_the_purpose_of_a_mark, pair_end),
         cmocka_unit_test_teardown(
             test_a_mirror_forgets_a_request_that_a_mark_within_a_second_has_served, pair_end),
+        cmocka_unit_test_teardown(
+            test_a_new_epoch_leaves_room_for_a_deploy_that_the_holder_has_missed, pair_end),
         cmocka_unit_test_teardown(test_a_new_process_serves_only_a_request_of_the_last_minute,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_mark_waits_for_exactly_15_seconds, pair_end),

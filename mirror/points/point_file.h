@@ -89,7 +89,7 @@ struct point {
 struct point_sync {
     uint64_t first, last;
     bool with_names;
-    bool is_background; /* no write waits for this sync */
+    bool is_background; /* no write needs this sync */
 };
 
 /* Access to the files. Errors are negative errnos. A reader needs only the first two calls. */

@@ -170,7 +170,8 @@ struct past_exchange {
     bool packs, sends_next; /* as the request allows */
     bool ask_ends_round;    /* no MESSAGE_MORE will */
     struct point_request served;
-    bool is_displaced; /* the mirror has taken the only sender from the spare */
+    unsigned point_count; /* that have been begun for it */
+    bool is_displaced;    /* the mirror has taken the only sender from the spare */
     mono_ns granted_at;
     unsigned doublings;  /* of a portion */
     mono_ns plain_round; /* how long the last portion without any took */

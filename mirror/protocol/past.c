@@ -36,6 +36,8 @@ enum { ASK_TAKES_PACKED = 1, ASK_TAKES_NEXT = 2 };
 #define DISTANT_NS         (20 * NS_PER_MS)
 #define DOUBLINGS_MAX      6
 #define SPARE_ROUND_MAX_NS (6 * NS_PER_S)
+/* A flush waits until the receiver has synced each point that is ahead of it. */
+#define POINTS_PER_REQUEST 8
 
 bool past_is_exchanged(const struct replica *r, const struct session *s)
 {
@@ -266,6 +268,7 @@ static bool receive_request(struct replica *r, struct session *s, const struct m
         adapt_portion(r, s);
     s->past.ask_ends_round = false;
     s->past.answered = m->at;
+    s->past.point_count = 1;
     s->past.served = (struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) };
     s->past.sends_next = (m->value & ASK_TAKES_NEXT) != 0;
     s->past.awaits_more = false;
@@ -324,18 +327,19 @@ static void send_record(struct replica *r, struct session *s, const struct point
     x->credit -= MIN(x->credit, (record->data == NULL ? 1 : record->count) * len);
 }
 
-/* Each point costs the receiver syncs, for which its flushes wait. So it counts as a plain portion. */
+/* Each point counts as a plain portion, so none follows unasked between near nodes. */
 static bool begin_next(struct replica *r, struct session *s)
 {
     struct past_exchange *x = &s->past;
     const struct point_request q = request_after(&x->served, &x->sent);
     struct point next;
 
-    if (!x->sends_next || x->credit <= x->plain_len ||
+    if (!x->sends_next || x->point_count == POINTS_PER_REQUEST || x->credit <= x->plain_len ||
         point_send_begin(r->cfg.points, &q, &next) != POINT_PAUSED)
         return false;
     answer(r, s, SENT_AND_NEXT);
     x->sent = next;
+    x->point_count++;
     x->credit -= x->plain_len;
     return true;
 }

@@ -274,6 +274,19 @@ TEST(test_each_round_over_a_distance_doubles_the_points_that_follow_unasked)
     }
 }
 
+TEST(test_one_request_gets_at_most_eight_points_however_large_the_portions_are)
+{
+    begin(32);
+    take_small_points(12);
+    for (int request = 0; request < 2; request++) {
+        HOLDER_REPLICA->session.past.doublings = 6;
+        ask_holder_with(2);
+        assert_int_equal(pair.holder.costs.sent[MESSAGE_RECORD], 8);
+        assert_int_equal(pair.holder.last_sent[MESSAGE_ANSWER].value, POINT_SENT);
+        pair_forget_costs();
+    }
+}
+
 /* Gives the mirror its messages even while it takes none. */
 static void read_early(struct side *s)
 {
@@ -975,6 +988,8 @@ int main(void)
             test_a_mirror_forgets_a_request_that_a_mark_within_a_second_has_served, pair_end),
         cmocka_unit_test_teardown(
             test_a_new_epoch_leaves_room_for_a_deploy_that_the_holder_has_missed, pair_end),
+        cmocka_unit_test_teardown(
+            test_one_request_gets_at_most_eight_points_however_large_the_portions_are, pair_end),
         cmocka_unit_test_teardown(test_a_new_process_serves_only_a_request_of_the_last_minute,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_mark_waits_for_exactly_15_seconds, pair_end),

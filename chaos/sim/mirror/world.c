@@ -8,6 +8,7 @@
 #include "node/shared/object/volume_mirror.h"
 
 #define SETTLE_STEPS 14000
+#define QUIET_STEPS  300
 #define FULL_SIZE    (SECTORS * SECTOR_LEN)
 
 void world_demand(struct mirror_world *w, bool holds, const char *violation)
@@ -484,6 +485,32 @@ static void check_settled_spare(struct mirror_world *w, const struct host *holde
     mirror_set_replace_spare(&w->command.set, &(struct mirror_copy){ 0 });
 }
 
+static bool is_any_fetching(struct mirror_world *w)
+{
+    const struct mirror_copy *copies[] = { &w->command.set.holder, &w->command.set.mirror,
+                                           &w->command.set.spare };
+
+    for (size_t i = 0; i < ARRAY_LEN(copies); i++) {
+        const struct host *h = host_with(w, copies[i]);
+
+        if (h != NULL && h->replica != NULL && replica_status(h->replica).points.lacks_past)
+            return true;
+    }
+    return false;
+}
+
+/* Points age also in an idle volume, and each removal makes a copy ask once. So one moment proves nothing. */
+static void await_quiet(struct mirror_world *w)
+{
+    size_t quiet = 0;
+
+    for (size_t i = 0; i < SETTLE_STEPS / 4 && quiet < QUIET_STEPS; i++) {
+        world_run_steps(w, 1);
+        quiet = is_any_fetching(w) ? 0 : quiet + 1;
+    }
+    world_demand(w, quiet == QUIET_STEPS, "the copies never stop asking for points");
+}
+
 static void check_settled(struct mirror_world *w)
 {
     struct host *holder = host_with(w, &w->command.set.holder),
@@ -547,6 +574,8 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
         memset(w->hosts[i].is_stalled, 0, sizeof(w->hosts[i].is_stalled));
     }
     world_run_steps(w, SETTLE_STEPS);
+    if (w->violation == NULL)
+        await_quiet(w);
     if (w->violation == NULL)
         check_settled(w);
     for (size_t i = 0; i < HOSTS; i++)

@@ -142,11 +142,13 @@ start_ledger() { # HOST NOTES: the folder of the notes, by its path on the hosts
 
 # The file "past" has one text at the time $POINT, and another afterwards.
 write_past() { expect_exit 0 shoal 1 exec ledger.1 sh -c "echo $1 >/data/past; busybox sync /data/past /data"; } # TEXT
-take_point() {
+take_point() { # [MIRROR_HOST]
     is_since_0_14 || return 0
     write_past released
     expect_exit 0 shoal 1 service update --volume-rewind 24h ledger
     expect_match_within 60 'can go back to' shoal 1 volume status ledger
+    # A mirror of 0.14.0 that hears of the setting after its holder begins with the next minute, and fetches no point.
+    [ $# = 0 ] || expect_match_within 90 point- find "$WORK/$1/state/runtime/volumes" -name 'point-*'
     POINT=$(date -u +%Y-%m-%dT%H:%M:%S.%NZ)
     write_past later
 }
@@ -324,7 +326,7 @@ start_mirrored_ledger() {
     start_ledger 4 /var/lib/shoal/notes
     allow_ledger_on 2
     expect_ledger_mirrored_on 2
-    take_point # only now, or the mirror would lack it
+    take_point 2 # only now, or the mirror would lack it
     CONTAINERS=$(sort -u - <(containers 4) <<<"$CONTAINERS")
 }
 

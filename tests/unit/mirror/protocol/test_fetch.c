@@ -21,7 +21,7 @@ TEST(test_a_malformed_message_about_the_past_ends_the_connection)
         { MESSAGE_RECORD, 1, 2 * SECTOR_LEN, false },
         { MESSAGE_ANSWER, POINT_PAUSED, 0, true },
         { MESSAGE_ANSWER, POINT_PAUSED + 1, 0, false },
-        { MESSAGE_ANSWER, POINT_PAUSED + 2, 28, false },
+        { MESSAGE_ANSWER, POINT_PAUSED + 2, 0, false },
         { MESSAGE_ANSWER, POINT_NONE, 0, true },
         { MESSAGE_ANSWER, POINT_NONE, 28, false },
         { MESSAGE_ANSWER, POINT_SENT, 0, false },
@@ -303,6 +303,23 @@ TEST(test_a_following_point_is_not_taken_for_another_request)
     assert_int_equal(s->last_sent[MESSAGE_ASK].at, asked + 1);
 }
 
+TEST(test_a_holder_takes_no_point_unasked)
+{
+    const uint8_t point[28] = { 1 };
+    const struct message answer = { MESSAGE_ANSWER, 0, POINT_PAUSED + 1,
+                                    slice_of(point, sizeof(point)) };
+
+    begin(1);
+    pair.is_cut = true;
+    lacks_compare_anew(pair.holder.log);
+    pair_run(50);
+    assert_int_equal(pair.holder.last_sent[MESSAGE_ASK].value, 1);
+    pair_deliver(&pair.mirror, answer);
+    pair_deliver(&pair.holder, answer);
+    assert_true(pair.mirror.is_connected);
+    assert_false(pair.holder.is_connected);
+}
+
 static size_t spare_portion_after(unsigned ms, struct message m)
 {
     uint8_t bytes[REPLICA_HEAD_LEN + 48];
@@ -518,6 +535,7 @@ int main(void)
             pair_end),
         cmocka_unit_test_teardown(test_a_following_point_is_not_taken_for_another_request,
                                   pair_end),
+        cmocka_unit_test_teardown(test_a_holder_takes_no_point_unasked, pair_end),
         cmocka_unit_test_teardown(test_portions_for_a_spare_grow_also_if_a_round_takes_seconds,
                                   pair_end),
         cmocka_unit_test_teardown(

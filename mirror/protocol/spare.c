@@ -53,6 +53,8 @@ static void exchange(struct replica *r)
     if (r->cfg.points != NULL)
         point_fetch_cancel(r->cfg.points);
     r->session = r->spare.session;
+    /* If this copy was the mirror before, its last sweep says nothing about the writes since. */
+    r->session.sweep_flush = 0;
     r->spare = (struct spare){ .session = of_mirror, .has_left = r->has_mirror_left };
     r->has_mirror_left = false;
     r->cfg.io->exchange_links(r->cfg.ctx);

@@ -275,6 +275,11 @@ static void disconnect(void *side, enum replica_link link)
     s->inbox_count = 0;
 }
 
+/* Both links lead to the same side. */
+static void exchange_links(UNUSED void *side)
+{
+}
+
 static void detach(void *side)
 {
     ((struct side *)side)->detaches++;
@@ -447,21 +452,14 @@ static void stop(struct side *s)
 
 void pair_restart(struct side *s)
 {
-    static const struct replica_io io = { submit,
-                                          has_cached_checksums,
-                                          read_checksums,
-                                          write_checksums,
-                                          save_checksums,
-                                          save_state,
-                                          save_bits,
-                                          keep,
-                                          send_message,
-                                          can_send,
-                                          disconnect,
-                                          detach,
-                                          wall_time,
-                                          release,
-                                          NULL };
+    static const struct replica_io io = { submit,         has_cached_checksums,
+                                          read_checksums, write_checksums,
+                                          save_checksums, save_state,
+                                          save_bits,      keep,
+                                          send_message,   can_send,
+                                          disconnect,     detach,
+                                          wall_time,      release,
+                                          exchange_links };
     const struct point_log_config log = { .store = pair_store(s),
                                           .interval = POINTS_INTERVAL_NS,
                                           .points_max = 16,

@@ -697,6 +697,30 @@ TEST(test_no_bit_is_cleared_while_the_flush_of_its_sweep_is_under_way)
     assert_false(has_bit(pair.holder.saved_bitmaps[BITMAP_DIRTY], 25));
 }
 
+static void exchange_and_sweep(void)
+{
+    struct replica *r = HOLDER_REPLICA;
+    struct mirror_set next = r->cfg.state.set;
+
+    next.mirror = r->cfg.state.set.spare;
+    next.spare = r->cfg.state.set.mirror;
+    assert_true(spare_follow_set(r, &next));
+    r->session.sweep_at = pair.now;
+    pair_settle(&pair.holder);
+}
+
+TEST(test_a_former_mirror_that_returns_clears_no_mark_for_its_former_sweep)
+{
+    begin();
+    pair.is_cut = pair.holder.hangs = true;
+    HOLDER_REPLICA->session.sweep_flush = HOLDER_REPLICA->synced;
+    HOLDER_REPLICA->spare.session = HOLDER_REPLICA->session;
+    (void)pair_write(100, 1, 1);
+    exchange_and_sweep();
+    exchange_and_sweep();
+    assert_true(has_bit(pair.holder.saved_bitmaps[BITMAP_MARKS], 25));
+}
+
 TEST(test_a_flush_of_an_earlier_connection_is_not_awaited)
 {
     begin();
@@ -773,6 +797,8 @@ int main(void)
                                   pair_end),
         cmocka_unit_test_teardown(test_no_bit_is_cleared_while_the_flush_of_its_sweep_is_under_way,
                                   pair_end),
+        cmocka_unit_test_teardown(
+            test_a_former_mirror_that_returns_clears_no_mark_for_its_former_sweep, pair_end),
         cmocka_unit_test_teardown(test_a_flush_of_an_earlier_connection_is_not_awaited, pair_end),
     };
 

@@ -214,6 +214,7 @@ struct point *log_find_number(const struct point_log *l, uint64_t number);
 uint64_t log_used(const struct point_log *l);
 void log_note_change(struct point_log *l);
 void log_set_unmeasured(struct point_log *l, struct point *p);
+void log_set_unmeasured_before(struct point_log *l, const struct point *p);
 void log_set_time(struct point_log *l, mono_ns now);
 void log_insert_before(struct point_log *l, struct point *at, const struct point *p);
 void log_drop_at(struct point_log *l, size_t index);

@@ -106,6 +106,14 @@ void log_set_unmeasured(struct point_log *l, struct point *p)
     IGNORE(point_header_write(&l->cfg.store, p));
 }
 
+/* Flags each time span that ends at `p`: that of its neighbour, and that of any older point that links to it. */
+void log_set_unmeasured_before(struct point_log *l, const struct point *p)
+{
+    for (struct point *older = l->all.items; older < p; older++)
+        if ((older + 1 == p || older->next == p->number) && !older->is_unmeasured)
+            log_set_unmeasured(l, older);
+}
+
 void log_insert_before(struct point_log *l, struct point *at, const struct point *p)
 {
     memmove(at + 1, at, (size_t)(l->all.items + l->all.count++ - at) * sizeof(*at));
@@ -400,8 +408,7 @@ int point_log_redate(struct point_log *l, uint64_t number, int64_t step)
     p->since = redated(p->since, step);
     p->until = p->until == 0 ? 0 : redated(p->until, step);
     p->is_unmeasured = p->is_redated = true;
-    if (p != l->all.items)
-        log_set_unmeasured(l, p - 1);
+    log_set_unmeasured_before(l, p);
     log_rewrite_header(l, p);
     return l->error;
 }

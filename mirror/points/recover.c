@@ -84,8 +84,8 @@ int log_recover(struct point_log *l, bool is_trusted)
     log_note_error(l, rc);
     l->syncs.confirmed = l->syncs.confirmed_on_disk = confirmed;
     for (size_t i = 1; i < l->all.count; i++)
-        if (l->all.items[i].is_redated && !l->all.items[i - 1].is_unmeasured)
-            log_set_unmeasured(l, &l->all.items[i - 1]);
+        if (l->all.items[i].is_redated)
+            log_set_unmeasured_before(l, &l->all.items[i]);
     log_note_change(l);
     point_log_set_absent(l, point_log_current(l) == NULL);
     /* A process that was killed has left its last records and removals only in the page cache. */

@@ -466,6 +466,12 @@ TEST(test_a_corrected_time_stays_a_valid_time)
     start_from("0 1d 2.");
     assert_true(header_of(1).is_unmeasured);
     assert_false(header_of(2).is_unmeasured);
+    for (int restarts = 0; restarts <= 1; restarts++) { /* with a fetched point in between */
+        start_from(restarts ? "0 1>4 2 3d." : "0 1>4 2 3.");
+        assert_int_equal(restarts ? 0 : point_log_redate(copy.log, 4, 7), 0);
+        assert_true(header_of(2).is_unmeasured && header_of(3).is_unmeasured);
+        assert_false(header_of(1).is_unmeasured);
+    }
 }
 
 /* --- Checks */

@@ -83,9 +83,11 @@ struct point *lacks_next(struct point_log *l)
 bool point_log_lacks_past(const struct point_log *l)
 {
     const struct shortage *s = &l->shortage;
+    /* Such a copy can ask only after its next point. */
+    const bool has_lost_all = l->all.count == 0 && l->last_number != 0 && l->cfg.gap_len != 0;
 
-    return l->fetching.lacking != 0 && !l->fetching.shares_none && !s->is_disk_low &&
-           (s->relapses <= AWAITED_RELAPSES || l->now >= s->until);
+    return (l->fetching.lacking != 0 || has_lost_all) && !l->fetching.shares_none &&
+           !s->is_disk_low && (s->relapses <= AWAITED_RELAPSES || l->now >= s->until);
 }
 
 /* Sets or clears p->lacks_past, which means that points are missing just before `p`. The file's

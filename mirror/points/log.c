@@ -175,8 +175,10 @@ void log_drop_oldest(struct point_log *l)
     if (l->error < 0)
         return;
     log_drop_at(l, 0);
-    if (l->all.count == 0)
+    if (l->all.count == 0) {
         l->first_unconfirmed = 0;
+        l->leaves_gap = false; /* or the next point would count as compared */
+    }
     if (!has_successor)
         log_sync_removals(l);
     DCHECK(has_successor || !l->has_unsynced_removals);

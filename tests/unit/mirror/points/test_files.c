@@ -694,7 +694,7 @@ TEST(test_a_point_that_cannot_be_discarded_costs_all_points)
     assert_int_equal(point_log_forgo_after(copy.log, time_of(0)), 0);
     assert_offers("a failed header", "");
     assert_int_equal(log_used(copy.log), 0);
-    assert_false(point_log_lacks_past(copy.log));
+    assert_true(point_log_lacks_past(copy.log)); /* the other copy has them */
 }
 
 int main(void)

@@ -208,6 +208,21 @@ TEST(test_a_point_that_the_copy_has_is_passed_over)
     assert_false(point_log_lacks_past(copy.log));
 }
 
+TEST(test_a_copy_that_has_lost_all_points_lacks_them)
+{
+    start_from("0 1");
+    set_policy(AMPLE);
+    point_log_set_absent(copy.log, false);
+    point_log_leave_gap(copy.log);
+    log_drop_all(copy.log);
+    assert_true(point_log_lacks_past(copy.log));
+    take(5);
+    assert_asks(NONE, 5, 5);
+
+    start_from("");
+    assert_false(point_log_lacks_past(copy.log));
+}
+
 TEST(test_a_refused_request_names_a_later_point_or_waits_twice_as_long)
 {
     int64_t at = SECOND;
@@ -471,6 +486,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_fetched_point_inherits_the_gap_and_adds_no_false_age,
                                   stop),
         cmocka_unit_test_teardown(test_a_point_that_the_copy_has_is_passed_over, stop),
+        cmocka_unit_test_teardown(test_a_copy_that_has_lost_all_points_lacks_them, stop),
         cmocka_unit_test_teardown(test_a_refused_request_names_a_later_point_or_waits_twice_as_long,
                                   stop),
         cmocka_unit_test_teardown(test_a_merged_point_is_not_worth_a_second_request, stop),

@@ -38,12 +38,21 @@ static bool has_name(const struct point *p, struct point_name name)
     return p->since == name.since && p->epoch == name.epoch;
 }
 
+/* Returns whether `p` is confirmed, or will be after the next syncs. Any other point was left incomplete by a crash,
+ * or discarded by a rewind. */
+static bool is_whole(const struct point_log *l, const struct point *p)
+{
+    return p->is_confirmed || (l->first_unconfirmed != 0 && p->number >= l->first_unconfirmed);
+}
+
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name)
 {
-    for (size_t i = 0; i < l->all.count; i++)
-        if (has_name(&l->all.items[i], name))
-            return &l->all.items[i];
-    return NULL;
+    const struct point *found = NULL;
+
+    for (const struct point *p = l->all.items; p < l->all.items + l->all.count; p++)
+        if (has_name(p, name) && (found == NULL || !is_whole(l, found)))
+            found = p;
+    return found;
 }
 
 /* --- The receiver */
@@ -65,12 +74,16 @@ void point_log_leave_gap(struct point_log *l)
 
 int point_log_note_deploy(struct point_log *l, struct point_name name)
 {
-    const bool has_point = point_log_find_name(l, name) != NULL;
+    const struct point *own;
 
-    for (struct point *p = l->all.items; p < l->all.items + l->all.count; p++) {
-        if (has_name(p, name)) {
+    for (struct point *p = l->all.items; p < l->all.items + l->all.count; p++)
+        if (has_name(p, name))
             log_mark(l, p, POINT_FOR_DEPLOY);
-        } else if (!has_point && l->cfg.gap_len != 0 && log_may_be_earlier(l, name, name_of(p))) {
+    own = point_log_find_name(l, name);
+    if (l->cfg.gap_len == 0 || (own != NULL && is_whole(l, own)))
+        return l->error;
+    for (struct point *p = l->all.items; p < l->all.items + l->all.count; p++) {
+        if (own != NULL ? p > own && is_whole(l, p) : log_may_be_earlier(l, name, name_of(p))) {
             log_set_lacks_past(l, p, true);
             break;
         }
@@ -86,6 +99,19 @@ static const struct point *first_confirmed_from(const struct point_log *l, uint6
     return NULL;
 }
 
+/* Returns the lower bound of a request for the points before `lacking`. If that follows incomplete points, the request
+ * includes those of deploys, since the other copy may have them whole. */
+static struct point_name lower_bound(const struct point_log *l, const struct point *lacking)
+{
+    struct point_name name =
+        lacking == l->all.items ? (struct point_name){ 0 } : name_of(lacking - 1);
+
+    for (const struct point *p = lacking; p != l->all.items && !is_whole(l, --p);)
+        if (p->is_marked && p->purpose == POINT_FOR_DEPLOY && p->since > 0)
+            name = (struct point_name){ p->since - 1, p->epoch };
+    return name;
+}
+
 static void postpone(struct point_log *l)
 {
     job_cancel(l);
@@ -96,7 +122,7 @@ static void postpone(struct point_log *l)
 bool point_fetch_begin(struct point_log *l, struct point_request *out)
 {
     struct fetching *f = &l->fetching;
-    const struct point *lacking, *earlier, *shared;
+    const struct point *lacking, *shared;
 
     if (f->lacking == 0 || l->now < f->retry_at || !job_may_begin(l) || !l->has_policy ||
         l->policy.keep == 0)
@@ -104,13 +130,11 @@ bool point_fetch_begin(struct point_log *l, struct point_request *out)
     lacking = lacks_next(l);
     if (lacking == NULL)
         return false;
-    earlier = lacking == l->all.items ? NULL : lacking - 1;
     shared = first_confirmed_from(l, MAX(lacking->number, f->least_shared));
     if (shared == NULL || shared->number > l->syncs.confirmed_on_disk)
         return false;
     *out = (struct point_request){ f->passed.since != 0 ? f->passed : name_of(lacking),
-                                   name_of(shared),
-                                   earlier == NULL ? (struct point_name){ 0 } : name_of(earlier) };
+                                   name_of(shared), lower_bound(l, lacking) };
     job_begin(l, JOB_FETCH, lacking->number);
     l->job.draft = (struct point){ .number = lacking->number - 1,
                                    .next = shared->number,
@@ -195,7 +219,7 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
      * nodes order their points differently. Discard the duplicate. If the request was for a
      * point older than all local ones, ask again for a point older than the duplicate. Otherwise
      * the request was for a gap between two local points; treat that gap as filled. */
-    if (known != NULL) {
+    if (known != NULL && is_whole(l, known)) {
         answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
         l->fetching.passed = name_of(sent);
         l->fetching.least_shared = known->number;
@@ -269,13 +293,11 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
      *   - `shared` is older than `before`, the upper bound of the request.
      *   - A crash happened before `shared` was confirmed to be on disk, so it may lack some
      *     writes. */
-    if ((before != NULL && before > shared) ||
-        (!shared->is_confirmed &&
-         (l->first_unconfirmed == 0 || shared->number < l->first_unconfirmed)))
+    if ((before != NULL && before > shared) || !is_whole(l, shared))
         return POINT_NOT_SHARED;
     for (size_t i = (size_t)((before != NULL ? before : shared) - l->all.items);
          i-- > 0 && p == NULL;)
-        if (l->all.items[i].is_confirmed &&
+        if (is_whole(l, &l->all.items[i]) &&
             (before != NULL || log_may_be_earlier(l, name_of(&l->all.items[i]), request->before)))
             p = &l->all.items[i];
     if (p == NULL ||
@@ -283,8 +305,11 @@ static enum point_answer send_up_to(struct point_log *l, const struct point *sha
         return POINT_NONE;
     if (!leads_to(l, p, shared))
         return POINT_NOT_SHARED;
+    /* An older point in its place would leave the receiver no number for this one. */
+    if (!p->is_confirmed)
+        return POINT_FAILED;
     *out = *p;
-    out->is_unmeasured = p->is_unmeasured || p + 1 != before;
+    out->is_unmeasured = p->is_unmeasured || !has_name(p + 1, request->before);
     l->sending.last = shared->number;
     l->sending.is_outdated = false;
     rc = point_reader_start(&l->sending.reader, p->number);

@@ -16,8 +16,9 @@ struct point_name {
     uint64_t epoch;
 };
 
-/* Returns the first rewind point with this name, or NULL. Two points may have the same name,
- * because a mirror can create a point twice while it catches up with the holder. */
+/* Returns the first rewind point with this name that is not incomplete, or else an incomplete one, or NULL. Two
+ * points may have the same name, because a mirror can create a point twice while it catches up with the holder,
+ * and a copy fetches a point that a crash has left incomplete. */
 const struct point *point_log_find_name(const struct point_log *l, struct point_name name);
 
 /* A request for the newest rewind point between `after` and `before`, both exclusive. The answer
@@ -32,7 +33,7 @@ enum point_answer {
     POINT_NONE = 1, /* the sender has no such point */
     /* The sender cannot use the request's `shared` as a common point. Retry with a later one. */
     POINT_NOT_SHARED = 2,
-    POINT_FAILED = 3, /* the sender's files have changed meanwhile, or cannot be read */
+    POINT_FAILED = 3, /* the point is not on disk yet, has changed, or cannot be read */
     POINT_PAUSED = 4, /* more records follow on request */
 };
 
@@ -50,7 +51,8 @@ void point_log_leave_gap(struct point_log *l);
  * found no point that both copies have. */
 bool point_log_lacks_past(const struct point_log *l);
 
-/* Records that the other copy keeps this point for a deploy. It is marked here too, or fetched if it is missing. */
+/* Records that the other copy keeps this point for a deploy. It is marked here too, or fetched if it is missing
+ * or incomplete. */
 NODISCARD int point_log_note_deploy(struct point_log *l, struct point_name name);
 
 /* Begins to fetch a missing point, if one is due. Returns true if the caller must send the request

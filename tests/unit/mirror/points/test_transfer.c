@@ -208,6 +208,33 @@ TEST(test_a_point_that_the_copy_has_is_passed_over)
     assert_false(point_log_lacks_past(copy.log));
 }
 
+TEST(test_the_point_of_a_deploy_is_fetched_if_a_crash_has_left_it_incomplete)
+{
+    const struct point_name just_before = { time_of(2) - 1, 1 };
+    struct point_request request;
+
+    start_from("0 2u 3u 5#10.");
+    set_policy((struct point_policy){ .keep = FOREVER, .budget = 1 });
+    lacks_review(copy.log);
+    assert_false(point_log_lacks_past(copy.log));
+    assert_int_equal(point_log_note_deploy(copy.log, name_at(2)), 0);
+    assert_true(point_fetch_begin(copy.log, &request));
+    assert_memory_equal(&request.after, &just_before, sizeof(just_before));
+    point_fetch_end(copy.log, POINT_SENT,
+                    &(struct point){ .since = time_of(2), .epoch = 1, .is_marked = true });
+    while (run_syncs())
+        continue;
+    assert_int_equal(point_log_find_name(copy.log, name_at(2))->number, 9);
+    assert_true(asks());
+    point_fetch_end(copy.log, POINT_NONE, NULL);
+    assert_int_equal(point_log_note_deploy(copy.log, name_at(2)), 0);
+    assert_false(point_log_lacks_past(copy.log));
+
+    start_from("0 2u 5#10l.");
+    set_policy(AMPLE);
+    assert_asks(2, 5, 5); /* a rewind may have discarded it */
+}
+
 TEST(test_a_copy_that_has_lost_all_points_lacks_them)
 {
     start_from("0 1");
@@ -378,6 +405,7 @@ TEST(test_the_newest_point_of_the_gap_is_sent)
         { "1 9 5 7.", 1, 5, 7, 9, POINT_PAUSED, false },
         { "4 3 5 7.", 4, 5, 7, 3, POINT_PAUSED, false },
         { "3 5u 5 7.", NONE, 5, 5, 3, POINT_PAUSED, false },
+        { "1u 3u 1 3 7.", NONE, 3, 7, 1, POINT_PAUSED, false },
         { "3 5 5u 7.", NONE, 5, 5, 3, POINT_PAUSED, false },
         { "1 3 5 7.", 3, 5, 7, 0, POINT_NONE, false },
         { "1 3 5 7.", 4, 5, 7, 0, POINT_NONE, false },
@@ -400,6 +428,11 @@ TEST(test_the_newest_point_of_the_gap_is_sent)
     assert_true(take_at(5)); /* unconfirmed, but not by a crash */
     assert_int_equal(begin_sending(NONE, 3, 3, &p), POINT_NOT_SHARED);
     assert_int_equal(begin_sending(NONE, 3, 5, &p), POINT_PAUSED);
+    assert_true(take_at(7));
+    assert_int_equal(begin_sending(NONE, 7, 7, &p), POINT_FAILED);
+    settle(7);
+    assert_int_equal(begin_sending(NONE, 7, 7, &p), POINT_PAUSED);
+    assert_int_equal(p.since, time_of(5));
 }
 
 TEST(test_sending_fails_only_if_one_of_its_files_goes)
@@ -486,6 +519,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_fetched_point_inherits_the_gap_and_adds_no_false_age,
                                   stop),
         cmocka_unit_test_teardown(test_a_point_that_the_copy_has_is_passed_over, stop),
+        cmocka_unit_test_teardown(
+            test_the_point_of_a_deploy_is_fetched_if_a_crash_has_left_it_incomplete, stop),
         cmocka_unit_test_teardown(test_a_copy_that_has_lost_all_points_lacks_them, stop),
         cmocka_unit_test_teardown(test_a_refused_request_names_a_later_point_or_waits_twice_as_long,
                                   stop),

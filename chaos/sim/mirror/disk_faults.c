@@ -124,16 +124,17 @@ static void disturb_points(struct mirror_world *w, struct host *h)
 
 /* A sector is too short here for the marker of a rewind, so the log is told directly. Whatever is written next stands for the
  * rewind's writes, and the other copy is one that has missed the marker. */
-static void forgo_points(struct mirror_world *w, struct host *h)
+static void forgo_points(struct host *h)
 {
     const struct point_list *all = point_log_points(h->log);
     const struct point *target =
-        all->count == 0 ? NULL
-                        : points_find(all, all->items[prng_below(&w->random, all->count)].since);
+        all->count == 0
+            ? NULL
+            : points_find(all, all->items[prng_below(&h->world->random, all->count)].since);
 
     if (target == NULL || point_log_current(h->log) != NULL)
         return;
-    retention_note_forgoing(w, target);
+    retention_note_forgoing(h, target);
     IGNORE(point_log_forgo_after(h->log, target->since)); /* the next step has the error */
 }
 
@@ -150,7 +151,7 @@ static void take_points_away(struct mirror_world *w, struct host *h)
         h->is_disk_low = true;
         w->low_disks++;
     } else if (world_happens(h, o->forgo, "is rewound without an undo")) {
-        forgo_points(w, h);
+        forgo_points(h);
     }
 }
 

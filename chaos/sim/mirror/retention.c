@@ -9,10 +9,8 @@
 /* A copy whose disk runs low more often counts as one without room. */
 #define LOW_DISKS_MAX 2
 
-void retention_note(struct host *h, const struct point *p)
+static struct seen_point *entry_of(struct mirror_world *w, const struct point *p)
 {
-    struct mirror_world *w = h->world;
-    const unsigned bit = 1u << (h - w->hosts);
     const wall_ns since = points_true_time(p->since);
     struct seen_point *s = w->seen;
 
@@ -20,10 +18,20 @@ void retention_note(struct host *h, const struct point *p)
         s++;
     if (s == w->seen + SEEN_MAX) {
         w->has_lacked_room = true;
-        return;
+        return NULL;
     }
     w->seen_count += s == w->seen + w->seen_count;
     s->since = since;
+    return s;
+}
+
+void retention_note(struct host *h, const struct point *p)
+{
+    const unsigned bit = 1u << (h - h->world->hosts);
+    struct seen_point *s = entry_of(h->world, p);
+
+    if (s == NULL)
+        return;
     s->hosts |= bit;
     s->marking_hosts |= p->is_marked && p->purpose == POINT_FOR_DEPLOY ? bit : 0;
 }
@@ -47,9 +55,14 @@ bool retention_allows_loss(struct host *h)
            has_all(h->links[LINK_PEER].peer);
 }
 
-/* The earlier points stay promised. */
-void retention_note_forgoing(struct mirror_world *w, const struct point *target)
+/* The earlier points stay promised. A later one is discarded even if no check has seen it yet. */
+void retention_note_forgoing(struct host *h, const struct point *target)
 {
+    const struct point_list *all = point_log_points(h->log);
+    struct mirror_world *w = h->world;
+
+    for (const struct point *p = target; p < all->items + all->count; p++)
+        (void)entry_of(w, p);
     for (struct seen_point *s = w->seen; s < w->seen + w->seen_count; s++)
         s->is_forgone = s->is_forgone || s->since > points_true_time(target->since);
 }

@@ -301,6 +301,26 @@ static void follow_refusal(struct host *h, const struct mirror_status *s)
         mirror_set_replace(&c->set, peer);
 }
 
+/* A mirror that lacks space may leave just as its holder goes back. The managers then trust neither copy, whether or
+ * not they have swapped the roles, and a user chooses the one that has left. Returns whether that has happened. */
+static bool follow_choice(struct mirror_world *w)
+{
+    struct mirror_command *c = &w->command;
+    struct host *holder = host_with(w, &c->set.holder), *mirror = host_with(w, &c->set.mirror);
+    struct host *old = holder->has_gone_back ? holder : mirror,
+                *chosen = old == holder ? mirror : holder;
+
+    if (mirror == NULL || c->set.is_in_sync || !old->has_gone_back || old->epoch != 0 ||
+        !chosen->disk.state.is_behind || chosen->disk.state.is_partial)
+        return false;
+    world_note(chosen, "is chosen by a user");
+    c->set.holder = chosen->copy;
+    world_replace_mirror(old);
+    mirror_set_begin_epoch(&c->set);
+    c->chosen_in = c->set.version;
+    return true;
+}
+
 static void report(struct host *h)
 {
     struct mirror_world *w = h->world;
@@ -310,7 +330,7 @@ static void report(struct host *h)
 
     if (is_fresh)
         *s = replica_status(h->replica);
-    if (h->is_stalled[STALL_REPORTS])
+    if (h->is_stalled[STALL_REPORTS] || follow_choice(w))
         return;
     if (w->ignores_spares)
         s->spare = (struct spare_status){ 0 };
@@ -436,6 +456,8 @@ static void step_host(struct mirror_world *w, struct host *h)
     struct mirror_status status;
 
     events[prng_below(&w->random, ARRAY_LEN(events))](h);
+    if (h->replica == NULL)
+        return;
     host_advance_disk(h);
     if (h->epoch != 0 && replica_can_write(h->replica) && world_happens(h, w->options.writes, NULL))
         use_volume(h);

@@ -242,7 +242,7 @@ void points_check_settled(struct host *holder, struct host *mirror);
 /* retention.c */
 void retention_note(struct host *h, const struct point *p);
 bool retention_allows_loss(struct host *h);
-void retention_note_forgoing(struct mirror_world *w, const struct point *target);
+void retention_note_forgoing(struct host *h, const struct point *target);
 bool retention_allows_replacement(struct mirror_world *w);
 bool retention_allows_exchange(struct host *spare);
 void retention_check(struct host *h);

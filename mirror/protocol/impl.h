@@ -165,7 +165,6 @@ struct past_exchange {
     /* How many more bytes this copy may send before it must pause the transfer. */
     size_t credit;
     size_t plain_len; /* of a portion without doublings */
-    size_t lead;      /* how much credit is left when the peer is told to ask for more */
     bool is_sending, awaits_more;
     bool packs, sends_next; /* as the request allows */
     bool ask_ends_round;    /* no MESSAGE_MORE will */
@@ -679,8 +678,12 @@ struct points_status points_status(const struct replica *r);
 enum readiness points_prepare(struct replica *r, struct entry *e);
 bool points_save(struct replica *r, const struct entry *e);
 
-/* past.c */
-bool past_is_exchanged(const struct replica *r, const struct session *s);
+static inline bool past_is_exchanged(const struct replica *r, const struct session *s)
+{
+    return r->cfg.points != NULL && s->protocol >= 4;
+}
+
+/* past.c and past_asking.c */
 bool past_can_receive(const struct replica *r);
 bool past_is_message(const struct replica *r, const struct message *m);
 bool past_receive(struct replica *r, struct session *s, const struct message *m);

@@ -116,12 +116,13 @@ static void assess(struct point_log *l)
 
 /* Keeps merges from removing the oldest point, because that would shorten the history. The oldest
  * point is normally first in the list, and the first entry is never merged away. But a wrong clock
- * can cause a newer point, fetched from the other node, to be inserted before it. So this function
- * sets `is_precious` on later entries that could be the oldest. */
+ * can cause a newer point, fetched from the other node, to be inserted before it. A promoted mirror
+ * may also announce an older point to a copy that has lost it, and has taken a newer one. So this function sets
+ * `is_precious` on later entries that could be the oldest. */
 static void spare_earliest(struct point_log *l)
 {
     for (struct point *p = l->all.items, *earliest = p; p < l->all.items + l->all.count; p++) {
-        if (p->predecessors == 0 && p->is_confirmed &&
+        if ((p->predecessors == 0 || p->epoch < earliest->epoch) && p->is_confirmed &&
             log_may_be_earlier(l, name_of(p), name_of(earliest))) {
             p->is_precious = true;
             earliest = p;

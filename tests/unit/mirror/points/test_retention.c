@@ -31,6 +31,15 @@ static int64_t decide_within(uint64_t budget, int64_t elapsed)
     return decide((struct point_policy){ .keep = FOREVER, .budget = budget }, elapsed);
 }
 
+TEST(test_a_point_of_an_earlier_epoch_than_the_first_is_not_merged)
+{
+    start_from("2/600 1/600 3/600 4.");
+    copy.log->all.items[0].epoch = 2;
+    (void)decide_within(MIB, MINUTE);
+    assert_true(copy.log->all.items[1].is_precious);
+    assert_false(copy.log->all.items[2].is_precious);
+}
+
 TEST(test_each_rule_for_space_begins_at_its_limit)
 {
     static const struct {
@@ -492,6 +501,8 @@ TEST(test_a_survey_takes_many_long_records_in_one_step)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_a_point_of_an_earlier_epoch_than_the_first_is_not_merged,
+                                  stop),
         cmocka_unit_test_teardown(test_each_rule_for_space_begins_at_its_limit, stop),
         cmocka_unit_test_teardown(test_the_point_with_the_most_merit_is_merged, stop),
         cmocka_unit_test_teardown(test_a_point_expires_by_measured_time, stop),

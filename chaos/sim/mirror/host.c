@@ -120,6 +120,10 @@ static void detach(void *ctx)
 {
     struct host *h = ctx;
 
+    /* A discard may have been sent in this very step, as any open write. */
+    for (const struct open_write *o = h->writes; o < h->writes + h->write_count; o++)
+        for (size_t i = o->at; o->is_discard && !h->has_successor && i < o->at + o->count; i++)
+            h->world->last_discard[i] = o->content;
     h->epoch = h->flush_count = h->write_count = 0;
 }
 

@@ -102,6 +102,8 @@ NODISCARD int mirror_force_failover(struct plan *p, const struct volume *v, stru
 
 /* points.c */
 void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, bool holds);
+/* Records that the mirror on `node` is replaced. It may have points for which the holder has no room. */
+void points_note_leaving_mirror(struct volume_points *points, struct id node);
 /* These return whether older rewind points are still being transferred:
  * - mirror_has_more_past(): from the mirror to the holder;
  * - mirror_fetches_past(): from the holder to the mirror. */

@@ -124,6 +124,7 @@ void mirror_abandon(struct plan *p, struct volume *v, struct id node)
 {
     struct volume_mirror *m = v->mirror;
 
+    points_note_leaving_mirror(&m->points, m->set.mirror.node_id);
     mirror_set_replace(&m->set, &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
     fields_deinit(&mirror_view_type, &m->of_mirror);
     str_clear(&m->obstacle);

@@ -73,6 +73,7 @@ static void exchange(struct plan *p, struct volume *v)
 
     if (!mirror_set_exchange(&m->set))
         return;
+    points_note_leaving_mirror(&m->points, m->set.spare.node_id);
     m->of_mirror = m->spare.view;
     m->spare.view = of_mirror;
     m->points.mirror_lacks_past = m->spare.lacks_past;

@@ -55,6 +55,11 @@ static bool are_points_exchanged(const struct volume_mirror *m)
     return points_are_kept(&m->points) && m->of_holder.is_connected;
 }
 
+void points_note_leaving_mirror(struct volume_points *points, struct id node)
+{
+    points->short_without = points->is_short ? node : (struct id){ "" };
+}
+
 bool mirror_has_more_past(const struct volume_mirror *m)
 {
     return are_points_exchanged(m) && m->points.holder_lacks_past;

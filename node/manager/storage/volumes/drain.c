@@ -315,7 +315,8 @@ bool drain_has_cost_points(const struct plan *p, const struct volume *v, const s
 {
     char time[TIME_TEXT_MAX];
 
-    if (!volume_is_mirrored(v) || !v->mirror->points.is_short || !has_left(p, v, n))
+    if (!volume_is_mirrored(v) || !v->mirror->points.is_short ||
+        !(has_left(p, v, n) || id_equal(&v->mirror->points.short_without, &n->id)))
         return false;
     time_format(v->mirror->points.oldest != 0 ? v->mirror->points.oldest : p->now.wall, time);
     errmsg_set(text, 0,

@@ -1,4 +1,6 @@
 /* How a mirror is replaced by way of a spare. chaos/sim/cluster/mirror_moves.c adds the nodes and the faults. */
+#include <string.h>
+
 #include "node/manager/storage/replication/mirror.h"
 #include "tests/unit/node/manager/support_state.h"
 
@@ -140,6 +142,28 @@ TEST(test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_th
     assert_only_deleted_on(MIRROR);
 }
 
+TEST(test_a_drain_warns_if_the_mirror_leaves_a_holder_that_is_short_of_points)
+{
+    struct errmsg text;
+
+    drain_mirror();
+    fill_spare();
+    volume()->mirror->points.is_short = true;
+    assert_false(drain_has_cost_points(&plan, volume(), node(MIRROR), &text));
+    report_spare(/*lacks_past=*/false);
+    assert_copies(THIRD, 0);
+    assert_false(drain_has_cost_points(&plan, volume(), node(THIRD), &text));
+    assert_true(drain_has_cost_points(&plan, volume(), node(MIRROR), &text));
+    assert_non_null(strstr(text.text, "because h1 has too little free space"));
+
+    mirror_replace(&plan, volume(), state_id(MIRROR)); /* as without a spare */
+    assert_true(drain_has_cost_points(&plan, volume(), node(THIRD), &text));
+    volume()->mirror->points.is_short = false;
+    mirror_replace(&plan, volume(), state_id(THIRD));
+    volume()->mirror->points.is_short = true;
+    assert_false(drain_has_cost_points(&plan, volume(), node(MIRROR), &text));
+}
+
 TEST(test_a_drain_that_ends_leaves_the_mirror_as_it_was)
 {
     drain_mirror();
@@ -249,6 +273,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_VOLUME(
             test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_the_points),
+        WITH_VOLUME(test_a_drain_warns_if_the_mirror_leaves_a_holder_that_is_short_of_points),
         WITH_VOLUME(test_a_drain_that_ends_leaves_the_mirror_as_it_was),
         WITH_VOLUME(test_a_drained_mirror_takes_over_while_its_successor_is_filled),
 

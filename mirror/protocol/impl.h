@@ -188,7 +188,8 @@ struct session {
     bool was_heard; /* a message has arrived since the last replica_step() */
     mono_ns heard_at, ping_at;
     uint64_t write_count; /* of MESSAGE_WRITE: sent by the holder, or applied by the mirror */
-    uint64_t heard;       /* the generation in the last ping */
+    uint64_t heard;       /* the generation in the peer's last ping */
+    uint64_t announced;   /* that in this copy's last ping */
 
     /* Used only by the holder. Flushes are identified by increasing numbers. */
     uint64_t answered;    /* the last flush that the mirror has on disk */

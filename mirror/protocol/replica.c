@@ -527,10 +527,13 @@ static void watch_silence(struct replica *r, enum replica_link link)
         replica_disconnect(r, link);
 }
 
+/* Writes can keep a connection full, and the peer must hear of a new generation all the same. */
 static void ping(struct replica *r, struct session *s)
 {
-    if (!session_is_open(s) || r->now < s->ping_at || !session_can_send(r, s))
+    if (!session_is_open(s) || r->now < s->ping_at ||
+        (!session_can_send(r, s) && s->announced == r->cfg.state.shared_generation))
         return;
+    s->announced = r->cfg.state.shared_generation;
     session_send(r, s,
                  (struct message){ .kind = MESSAGE_PING,
                                    .at = r->cfg.state.shared_generation,

@@ -616,6 +616,18 @@ TEST(test_answers_and_reported_progress_each_keep_a_slow_mirror_connected)
     }
 }
 
+TEST(test_a_full_connection_carries_one_ping_for_each_generation)
+{
+    begin();
+    pair_idle(3000);
+    (void)pair_write(0, 1, 7);
+    pair.is_congested = true;
+    pair_forget_costs();
+    pair_run(1400);
+    assert_int_equal(pair.holder.costs.sent[MESSAGE_PING], 1);
+    assert_int_equal(MIRROR_REPLICA->generations.heard, pair.holder.state.shared_generation);
+}
+
 TEST(test_sweeps_and_reports_of_the_generation_come_every_30_seconds)
 {
     begin();
@@ -686,6 +698,8 @@ int main(void)
                                   pair_end),
         cmocka_unit_test_teardown(
             test_answers_and_reported_progress_each_keep_a_slow_mirror_connected, pair_end),
+        cmocka_unit_test_teardown(test_a_full_connection_carries_one_ping_for_each_generation,
+                                  pair_end),
         cmocka_unit_test_teardown(test_sweeps_and_reports_of_the_generation_come_every_30_seconds,
                                   pair_end),
     };

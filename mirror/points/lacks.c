@@ -27,12 +27,22 @@ static bool has_free_number_before(const struct point_log *l, const struct point
     return p->number - 1 != (p == l->all.items ? 0 : p[-1].number);
 }
 
+/* Returns whether the other copy may have points directly before `p` that have not expired. */
+static bool follows_gap(const struct point_log *l, const struct point *p)
+{
+    return !p->is_compared && has_free_number_before(l, p) &&
+           (!l->has_policy || p->age < l->policy.keep);
+}
+
+/* Returns whether the points before `p` were removed to meet a budget that has hardly grown since. */
+static bool is_crowded_out(const struct point_log *l, const struct point *p)
+{
+    return p->crowded_at > l->policy.budget / 4 * 3;
+}
+
 static bool is_worth_asking(const struct point_log *l, const struct point *p)
 {
-    if (p->is_compared || !has_free_number_before(l, p))
-        return false;
-    return !l->has_policy || (!l->policy.is_rewinding && p->age < l->policy.keep &&
-                              p->crowded_at <= l->policy.budget / 4 * 3);
+    return follows_gap(l, p) && !l->policy.is_rewinding && !is_crowded_out(l, p);
 }
 
 /* Returns whether there is room to fetch back rewind points that this node removed to save space.
@@ -88,6 +98,28 @@ bool point_log_lacks_past(const struct point_log *l)
 
     return (l->fetching.lacking != 0 || has_lost_all) && !l->fetching.shares_none &&
            !s->is_disk_low && (s->relapses <= AWAITED_RELAPSES || l->now >= s->until);
+}
+
+bool point_log_is_short_of_disk(const struct point_log *l)
+{
+    const struct point *p = log_find_number(l, l->fetching.lacking);
+
+    if (l->all.count == 0)
+        return true;
+    return (l->shortage.is_disk_low || l->shortage.relapses > AWAITED_RELAPSES) &&
+           ((p != NULL && p->lacks_past) || follows_gap(l, l->all.items));
+}
+
+bool point_log_is_short_of_budget(const struct point_log *l)
+{
+    return l->all.count > 0 && follows_gap(l, l->all.items) && is_crowded_out(l, l->all.items);
+}
+
+bool point_log_may_miss_before(const struct point_log *l, struct point_name name)
+{
+    const struct point *p = point_log_find_name(l, name);
+
+    return p == NULL || p->lacks_past || follows_gap(l, p);
 }
 
 /* Sets or clears p->lacks_past, which means that points are missing just before `p`. The file's

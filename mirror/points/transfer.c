@@ -35,7 +35,7 @@ bool log_may_be_earlier(const struct point_log *l, struct point_name a, struct p
 
 static bool has_name(const struct point *p, struct point_name name)
 {
-    return p->since == name.since && p->epoch == name.epoch;
+    return point_name_equal(name_of(p), name);
 }
 
 /* Returns whether `p` is confirmed, or will be after the next syncs. Any other point was left incomplete by a crash,
@@ -268,6 +268,15 @@ void fetch_finish(struct point_log *l)
 }
 
 /* --- The sender */
+
+bool point_log_may_answer(const struct point_log *l, const struct point_request *request)
+{
+    for (const struct point *p = l->all.items; p < l->all.items + l->all.count; p++)
+        if (is_whole(l, p) && log_may_be_earlier(l, request->after, name_of(p)) &&
+            log_may_be_earlier(l, name_of(p), request->before))
+            return true;
+    return false;
+}
 
 static bool leads_to(const struct point_log *l, const struct point *p, const struct point *goal)
 {

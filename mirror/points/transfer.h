@@ -16,6 +16,11 @@ struct point_name {
     uint64_t epoch;
 };
 
+static inline bool point_name_equal(struct point_name a, struct point_name b)
+{
+    return a.since == b.since && a.epoch == b.epoch;
+}
+
 /* Returns the first rewind point with this name that is not incomplete, or else an incomplete one, or NULL. Two
  * points may have the same name, because a mirror can create a point twice while it catches up with the holder,
  * and a copy fetches a point that a crash has left incomplete. */
@@ -50,6 +55,12 @@ void point_log_leave_gap(struct point_log *l);
  * false while the disk has no room for those points. Also returns false once repeated attempts have
  * found no point that both copies have. */
 bool point_log_lacks_past(const struct point_log *l);
+/* These return whether this copy does without points that the other copy may have, and why. Points that were only
+ * thinned out do not count. */
+bool point_log_is_short_of_disk(const struct point_log *l);
+bool point_log_is_short_of_budget(const struct point_log *l);
+/* Returns whether the other copy may have a point directly before the named one, which this copy lacks. */
+bool point_log_may_miss_before(const struct point_log *l, struct point_name name);
 
 /* Records that the other copy keeps this point for a deploy. It is marked here too, or fetched if it is missing
  * or incomplete. */
@@ -69,6 +80,8 @@ void point_fetch_cancel(struct point_log *l);
 
 /* --- The sender, of one point at a time */
 
+/* Returns whether any point lies within the request's bounds, by its name. */
+bool point_log_may_answer(const struct point_log *l, const struct point_request *request);
 /* Finds the requested point and stores it in `*out`. On success, returns POINT_PAUSED, which here
  * means "records follow". Read them with point_send_next(). */
 enum point_answer point_send_begin(struct point_log *l, const struct point_request *request,

@@ -25,6 +25,7 @@
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
 #include "base/time/backoff.h"
+#include "mirror/program/device.h"
 
 #define DAEMON_PORT  2377 /* of an address that names none */
 #define OFFER_LEN    (NOISE_KK_OVERHEAD + 1)
@@ -39,9 +40,11 @@
  * connect directly continue meanwhile. The interval between attempts doubles, up to this limit. */
 #define DIRECT_RETRY_NS (60 * NS_PER_S)
 #define IN_LEN          (256 * KIB)
-/* Writes are accepted while less than half of the send buffer is used. The other half is for the
- * last accepted write, and for small messages. */
-#define OUT_LEN MIB
+/* Writes are accepted while the send buffer has less than this. */
+#define OUT_FULL_LEN (512 * KIB)
+/* The rest is for the last accepted write, for small messages, and for a portion of a point that the holder passes on
+ * to its spare: four writes and a record. Memory is used only as far as the buffer has been filled. */
+#define OUT_LEN (OUT_FULL_LEN + 7 * DEVICE_IO_LEN_MAX)
 /* The limit on unsent bytes in the socket. Without it, a flush request could wait behind megabytes
  * of data on a slow link. The answer would be so late that the mirror would count as hung. */
 #define UNSENT_LEN_MAX (int)(128 * KIB)
@@ -111,7 +114,7 @@ void network_send(struct network *n, const uint8_t head[REPLICA_HEAD_LEN], struc
 
 bool network_can_send(const struct network *n)
 {
-    return n->out.len < OUT_LEN / 2;
+    return n->out.len < OUT_FULL_LEN;
 }
 
 void network_write(struct network *n)

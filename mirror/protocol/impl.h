@@ -170,6 +170,8 @@ struct past_exchange {
     bool ask_ends_round;    /* no MESSAGE_MORE will */
     struct point_request served;
     unsigned point_count; /* that have been begun for it */
+    bool is_relayed;      /* the holder asks for its spare */
+    uint64_t relayed_as;  /* for a spare: the ID under which its request is with the mirror, or 0 */
     bool is_displaced;    /* the mirror has taken the only sender from the spare */
     mono_ns granted_at;
     unsigned doublings;  /* of a portion */
@@ -684,7 +686,7 @@ static inline bool past_is_exchanged(const struct replica *r, const struct sessi
     return r->cfg.points != NULL && s->protocol >= 4;
 }
 
-/* past.c and past_asking.c */
+/* past.c, past_asking.c and past_relay.c */
 bool past_can_receive(const struct replica *r);
 bool past_is_message(const struct replica *r, const struct message *m);
 bool past_receive(struct replica *r, struct session *s, const struct message *m);
@@ -693,6 +695,8 @@ void past_step(struct replica *r);
 void past_begin_check(struct replica *r);
 bool past_end_check(struct replica *r);
 bool past_is_lacking(const struct replica *r);
+enum points_shortage past_shortage(const struct replica *r);
+void past_relay_cancel(struct replica *r);
 
 /* holder.c, spare.c, parting.c, mirror.c, compare.c, repair.c. The *_receive() functions return false if the connection
  * must be closed, as after a protocol violation. */

@@ -1,7 +1,8 @@
 /* Exchanges points (saved past states of the volume) between the two copies, so that each copy gets
  * the points that it has missed. During a full comparison of the copies, this module also makes
  * each copy verify the files that store its points. points/transfer.h defines the requests.
- * past.h describes the messages; past_asking.c and past_answering.c have the two sides. */
+ * past.h describes the messages; past_asking.c and past_answering.c have the two sides, and past_relay.c joins them
+ * for a spare. */
 #include "mirror/protocol/past.h"
 
 /* --- Deploys */
@@ -117,6 +118,7 @@ void past_step(struct replica *r)
 
     if (r->disk_error < 0 || r->is_closing)
         return;
+    past_relay_step(r);
     if (r->spare.session.stage == STAGE_CAUGHT_UP)
         past_send_portion(r, &r->spare.session);
     if (!past_is_exchanged(r, &r->session) || r->session.stage != STAGE_CAUGHT_UP)

@@ -10,8 +10,8 @@
  * And if a point ends within a portion, the sender goes on with the point before it. A mirror takes that one only
  * if its own next request is the same; it reads no message until it has stored the former point, and knows.
  *
- * A spare asks the holder too, which asks only its mirror. The holder sends one point at a time, and the mirror
- * comes first. */
+ * A spare asks the holder too, which passes the request on to the mirror where its own points may have a gap. The
+ * holder sends one point at a time, and the mirror comes first. */
 #ifndef MIRROR_PROTOCOL_PAST_H
 #define MIRROR_PROTOCOL_PAST_H
 
@@ -23,7 +23,7 @@
 #define ANSWER_LEN  28
 #define COUNT_BITS  8
 
-enum { ASK_TAKES_PACKED = 1, ASK_TAKES_NEXT = 2 };
+enum { ASK_TAKES_PACKED = 1, ASK_TAKES_NEXT = 2, ASK_IS_RELAYED = 4 };
 #define SENT_AND_NEXT (POINT_PAUSED + 1) /* as POINT_SENT, and the next point follows unasked */
 
 static inline struct point_request request_after(const struct point_request *q,
@@ -36,6 +36,7 @@ static inline struct point_request request_after(const struct point_request *q,
 
 /* past_asking.c. Here and below, false means that the message violates the protocol. */
 void past_ask(struct replica *r);
+void past_send_request(struct replica *r, const struct point_request *q, unsigned flags);
 bool past_receive_record(struct replica *r, struct session *s, const struct message *m);
 bool past_receive_answer(struct replica *r, struct session *s, const struct message *m);
 
@@ -43,5 +44,18 @@ bool past_receive_answer(struct replica *r, struct session *s, const struct mess
 bool past_receive_request(struct replica *r, struct session *s, const struct message *m);
 bool past_receive_more(struct replica *r, struct session *s, const struct message *m);
 void past_send_portion(struct replica *r, struct session *s);
+/* Answers the spare's request from the holder's points, after the mirror had no better one. */
+void past_answer_alone(struct replica *r, struct session *s);
+
+/* past_relay.c */
+bool past_relay_is_needed(const struct replica *r, const struct session *s,
+                          const struct point_request *q);
+/* `own` is the point that the holder could send, or NULL. False: the mirror cannot be asked now. */
+bool past_relay_begin(struct replica *r, const struct point *own);
+void past_relay_more(struct replica *r);
+/* Returns whether a valid record or answer is for the spare. */
+bool past_relay_takes(const struct replica *r, const struct session *s, const struct message *m);
+void past_relay_pass_on(struct replica *r, const struct message *m);
+void past_relay_step(struct replica *r);
 
 #endif /* MIRROR_PROTOCOL_PAST_H */

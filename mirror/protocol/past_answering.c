@@ -59,6 +59,8 @@ static void grant_portion(struct replica *r, struct session *s)
     struct past_exchange *x = &s->past;
 
     x->plain_len = (is_in_use(r) ? 1 : PORTION_WRITES) * r->cfg.write_len_max;
+    if (x->is_relayed) /* the holder's buffer has room for no more */
+        x->doublings = 0;
     x->credit = x->plain_len << x->doublings;
     x->granted_at = r->now;
     x->awaits_more = false;
@@ -83,36 +85,59 @@ static struct point_name name_at(const uint8_t *data, size_t index)
                                 be_get(data + index * NAME_LEN + 8, 8) };
 }
 
-bool past_receive_request(struct replica *r, struct session *s, const struct message *m)
+static enum point_answer find_point(struct replica *r, struct session *s)
 {
-    const uint8_t *data = m->data.ptr;
-    enum point_answer how;
+    return take_sender(r, s) ? point_send_begin(r->cfg.points, &s->past.served, &s->past.sent)
+                             : POINT_FAILED;
+}
 
-    if (m->data.len != REQUEST_LEN)
-        return false;
-    if (s->past.ask_ends_round)
-        adapt_portion(r, s);
-    s->past.ask_ends_round = false;
-    s->past.answered = m->at;
-    s->past.point_count = 1;
-    s->past.served = (struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) };
-    s->past.sends_next = (m->value & ASK_TAKES_NEXT) != 0;
-    s->past.awaits_more = false;
-    s->past.packs = (m->value & ASK_TAKES_PACKED) != 0;
-    if (!take_sender(r, s)) {
-        answer(r, s, POINT_FAILED);
-        return true;
-    }
-    how = point_send_begin(r->cfg.points, &s->past.served, &s->past.sent);
-    /* The holder may yet get such a point from its mirror, so the spare must ask again. */
-    if (how == POINT_NONE && s != &r->session && holder_has_whole_mirror(r) &&
-        point_log_lacks_past(r->cfg.points))
-        how = POINT_FAILED;
+static void begin_answer(struct replica *r, struct session *s, enum point_answer how)
+{
     s->past.is_sending = true;
     if (how == POINT_PAUSED)
         grant_portion(r, s);
     else
         answer(r, s, how);
+}
+
+/* A spare's request goes to two copies. One that has nothing to offer must not send it looking for a shared point. */
+static enum point_answer find_point_for_relay(struct replica *r, struct session *s)
+{
+    const enum point_answer how = find_point(r, s);
+
+    return how == POINT_NOT_SHARED && !point_log_may_answer(r->cfg.points, &s->past.served)
+               ? POINT_NONE
+               : how;
+}
+
+void past_answer_alone(struct replica *r, struct session *s)
+{
+    begin_answer(r, s, find_point_for_relay(r, s));
+}
+
+bool past_receive_request(struct replica *r, struct session *s, const struct message *m)
+{
+    const uint8_t *data = m->data.ptr;
+    struct past_exchange *x = &s->past;
+    enum point_answer how;
+
+    if (m->data.len != REQUEST_LEN)
+        return false;
+    if (x->ask_ends_round)
+        adapt_portion(r, s);
+    x->ask_ends_round = x->is_sending = x->awaits_more = false;
+    x->relayed_as = 0;
+    x->answered = m->at;
+    x->point_count = 1;
+    x->served = (struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) };
+    x->sends_next = (m->value & ASK_TAKES_NEXT) != 0;
+    x->packs = (m->value & ASK_TAKES_PACKED) != 0;
+    x->is_relayed = (m->value & ASK_IS_RELAYED) != 0;
+    how = x->is_relayed ? find_point_for_relay(r, s) : find_point(r, s);
+    if (how == POINT_FAILED || !past_relay_is_needed(r, s, &x->served))
+        begin_answer(r, s, how);
+    else if (!past_relay_begin(r, how == POINT_PAUSED ? &x->sent : NULL))
+        answer(r, s, POINT_FAILED);
     return true;
 }
 
@@ -121,6 +146,11 @@ bool past_receive_more(struct replica *r, struct session *s, const struct messag
 {
     if (m->at != s->past.answered || !s->past.awaits_more)
         return false;
+    if (s->past.relayed_as != 0) {
+        s->past.awaits_more = false;
+        past_relay_more(r);
+        return true;
+    }
     adapt_portion(r, s);
     grant_portion(r, s);
     return true;
@@ -161,6 +191,7 @@ static bool begin_next(struct replica *r, struct session *s)
     struct point next;
 
     if (!x->sends_next || x->point_count == POINTS_PER_REQUEST || x->credit <= x->plain_len ||
+        past_relay_is_needed(r, s, &q) ||
         point_send_begin(r->cfg.points, &q, &next) != POINT_PAUSED)
         return false;
     answer(r, s, SENT_AND_NEXT);

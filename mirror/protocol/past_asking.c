@@ -20,6 +20,15 @@ bool past_is_lacking(const struct replica *r)
            (point_log_was_absent(r->cfg.points) && !are_both_whole(r));
 }
 
+enum points_shortage past_shortage(const struct replica *r)
+{
+    if (r->points.command.keep == 0 || past_is_lacking(r))
+        return SHORT_OF_NOTHING;
+    if (point_log_is_short_of_disk(r->cfg.points))
+        return SHORT_OF_DISK;
+    return point_log_is_short_of_budget(r->cfg.points) ? SHORT_OF_BUDGET : SHORT_OF_NOTHING;
+}
+
 static bool may_ask(const struct replica *r)
 {
     return r->disk_error == 0 && !r->is_closing && past_is_exchanged(r, &r->session) &&
@@ -31,35 +40,31 @@ static uint8_t *put_name(uint8_t *out, struct point_name name)
     return be_put(be_put(out, (uint64_t)name.since, 8), name.epoch, 8);
 }
 
-static void put_request(uint8_t out[REQUEST_LEN], const struct point_request *q)
+void past_send_request(struct replica *r, const struct point_request *q, unsigned flags)
 {
-    (void)put_name(put_name(put_name(out, q->before), q->shared), q->after);
-}
+    struct past_exchange *x = &r->session.past;
+    uint8_t data[REQUEST_LEN];
 
-static bool is_same_name(struct point_name a, struct point_name b)
-{
-    return a.since == b.since && a.epoch == b.epoch;
+    (void)put_name(put_name(put_name(data, q->before), q->shared), q->after);
+    x->is_paused = false;
+    replica_send(r,
+                 (struct message){ MESSAGE_ASK, ++x->asked, flags, slice_of(data, sizeof(data)) });
 }
 
 static void begin_fetch(struct replica *r, bool next_follows)
 {
     struct past_exchange *x = &r->session.past;
     const struct point_request following = x->request;
-    uint8_t data[REQUEST_LEN];
 
     if (!point_fetch_begin(r->cfg.points, &x->request))
         return;
-    if (next_follows && is_same_name(x->request.before, following.before) &&
-        is_same_name(x->request.shared, following.shared) &&
-        is_same_name(x->request.after, following.after))
+    if (next_follows && point_name_equal(x->request.before, following.before) &&
+        point_name_equal(x->request.shared, following.shared) &&
+        point_name_equal(x->request.after, following.after))
         return;
-    put_request(data, &x->request);
-    x->is_paused = false;
     /* A holder must always read its mirror's answers. */
-    replica_send(r,
-                 (struct message){ MESSAGE_ASK, ++x->asked,
-                                   ASK_TAKES_PACKED | (replica_is_holder(r) ? 0 : ASK_TAKES_NEXT),
-                                   slice_of(data, sizeof(data)) });
+    past_send_request(r, &x->request,
+                      ASK_TAKES_PACKED | (replica_is_holder(r) ? 0 : ASK_TAKES_NEXT));
 }
 
 void past_ask(struct replica *r)
@@ -109,7 +114,9 @@ bool past_receive_record(struct replica *r, struct session *s, const struct mess
         record.count > POINT_RECORD_SECTORS - record.sector % POINT_RECORD_SECTORS ||
         (len != 0 && (record.data = unpack(r, m->data, len)) == NULL))
         return false;
-    if (is_awaited(r, s, m)) {
+    if (past_relay_takes(r, s, m)) {
+        past_relay_pass_on(r, m);
+    } else if (is_awaited(r, s, m)) {
         point_fetch_add(r->cfg.points, &record);
         s->past.fetched += len;
     }
@@ -131,6 +138,10 @@ bool past_receive_answer(struct replica *r, struct session *s, const struct mess
         point_set_flags(&sent, (uint32_t)be_get(m->data.ptr + 24, 4));
         if (sent.since <= 0)
             return false;
+    }
+    if (past_relay_takes(r, s, m)) {
+        past_relay_pass_on(r, m);
+        return true;
     }
     if (!is_awaited(r, s, m))
         return true;

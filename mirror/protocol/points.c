@@ -606,6 +606,7 @@ struct points_status points_status(const struct replica *r)
     for (size_t i = 0; i < all->count && s.oldest == 0; i++)
         s.oldest = all->items[i].is_confirmed ? all->items[i].since : 0;
     s.lacks_past = past_is_lacking(r);
+    s.shortage = past_shortage(r);
     s.fetched = s.lacks_past ? r->session.past.fetched : 0;
     s.damaged = r->points.damaged;
     describe_mark(r, &s);

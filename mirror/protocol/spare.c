@@ -50,6 +50,7 @@ static void exchange(struct replica *r)
 {
     const struct session of_mirror = r->session;
 
+    past_relay_cancel(r);
     if (r->cfg.points != NULL)
         point_fetch_cancel(r->cfg.points);
     r->session = r->spare.session;

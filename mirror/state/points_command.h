@@ -55,6 +55,13 @@ FIELDS_STRUCT(points_command, POINTS_COMMAND_FIELDS);
     E(REWIND_UNREADABLE, 2, "unreadable") /* the target's files are missing or damaged */
 FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
 
+/* Why a copy does not fetch points that it may lack. A higher value leaves it fewer points. */
+#define POINTS_SHORTAGE_LIST(E)                                               \
+    E(SHORT_OF_NOTHING, 0, "nothing")                                         \
+    E(SHORT_OF_BUDGET, 1, "budget") /* its points have reached their limit */ \
+    E(SHORT_OF_DISK, 2, "disk")
+FIELDS_ENUM(points_shortage, POINTS_SHORTAGE_LIST);
+
 /* A node's report on the rewind points (saved past states) in its copy of a volume. The fields from
  * `current` to `outcome` are set only during a rewind. */
 #define POINTS_STATUS_FIELDS(X, S)                                                                 \
@@ -88,7 +95,8 @@ FIELDS_ENUM(rewind_outcome, REWIND_OUTCOME_LIST);
     /* points. It can be older than the daemon, because an upgrade does not restart it. */         \
     X(S, 15, BOOL, ANY, confirms_marks, NULL, OPTIONAL)                                            \
     /* With `lacks_past`: the bytes of points that have arrived on this connection. */             \
-    X(S, 16, U64, ANY, fetched, NULL, OPTIONAL)
+    X(S, 16, U64, ANY, fetched, NULL, OPTIONAL)                                                    \
+    X(S, 17, ENUM, points_shortage, shortage, NULL, OPTIONAL)
 FIELDS_STRUCT(points_status, POINTS_STATUS_FIELDS);
 
 #endif /* MIRROR_STATE_POINTS_COMMAND_H */

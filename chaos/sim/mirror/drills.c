@@ -353,15 +353,48 @@ static void drill_write_after_parting(struct mirror_world *w)
     await_health(w, "a former holder keeps a write that its successor lacks");
 }
 
+static struct host *add_spare(struct mirror_world *w)
+{
+    struct host *spare = w->hosts;
+
+    while (spare == holder_of(w) || spare == mirror_of(w))
+        spare++;
+    world_replace_spare(spare);
+    return spare;
+}
+
+/* The mirror is replaced while only it has the points, and connections break meanwhile. */
+static void drill_low_holder(struct mirror_world *w)
+{
+    struct mirror_set *s = &w->command.set;
+    struct host *holder = holder_of(w), *spare;
+    bool is_ready = false;
+
+    holder->is_disk_low = true;
+    world_run_steps(w, prng_below(&w->random, 500));
+    spare = add_spare(w);
+    w->options.reset = prng_below(&w->random, 100);
+    world_run_steps(w, prng_below(&w->random, 1000));
+    w->options.reset = 0;
+    for (int i = 0; i < 4 * DRILL_STEPS && !is_ready; i++) {
+        world_run_steps(w, 1);
+        is_ready = s->is_spare_in_sync && retention_allows_exchange(spare);
+    }
+    world_demand(w, is_ready, "a spare never gets the points of a holder whose disk is low");
+    w->exchanges += mirror_set_exchange(s);
+    mirror_set_replace_spare(s, &(struct mirror_copy){ 0 });
+    holder->is_disk_low = false;
+    world_run_steps(w, 4 * DRILL_STEPS);
+    points_check_settled(holder, spare);
+}
+
 /* Managers of an older release drop the spare from the set, and ignore every wish about it. */
 static void drill_forgotten_spare(struct mirror_world *w)
 {
     struct mirror_set *s = &w->command.set;
-    struct host *holder = holder_of(w), *spare = w->hosts;
+    struct host *holder = holder_of(w);
 
-    while (spare == holder || spare == mirror_of(w))
-        spare++;
-    world_replace_spare(spare);
+    (void)add_spare(w);
     for (int i = 0; i < DRILL_STEPS && !s->is_spare_in_sync; i += 10)
         world_run_steps(w, 10);
     world_demand(w, s->is_spare_in_sync, "a spare does not catch up");
@@ -383,6 +416,10 @@ void run_drills(struct mirror_world *w)
     await_health(w, "a comparison leaves a damaged sector");
     if (w->violation != NULL)
         return;
+    if (w->options.has_room != 0 && prng_chance(&w->random, 0.3)) {
+        drill_low_holder(w);
+        return;
+    }
     switch (prng_below(&w->random, 13)) {
     case 0:
         drill_read(w);

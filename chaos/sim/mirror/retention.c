@@ -67,25 +67,31 @@ void retention_note_forgoing(struct host *h, const struct point *target)
         s->is_forgone = s->is_forgone || s->since > points_true_time(target->since);
 }
 
+static bool serves_without_fetching(const struct host *holder)
+{
+    struct mirror_status s;
+
+    if (holder->replica == NULL)
+        return false;
+    s = replica_status(holder->replica);
+    return s.is_serving && s.set.epoch == holder->world->command.set.epoch && !s.points.lacks_past;
+}
+
 /* The managers keep a mirror until its holder has fetched what it lacks. */
 bool retention_allows_replacement(struct mirror_world *w)
 {
     const struct host *holder = host_with(w, &w->command.set.holder);
-    struct mirror_status s;
 
-    if (w->options.has_room == 0)
-        return true;
-    if (holder->replica == NULL)
-        return false;
-    s = replica_status(holder->replica);
-    return s.is_serving && s.set.epoch == w->command.set.epoch && has_all(holder);
+    return w->options.has_room == 0 || (serves_without_fetching(holder) && has_all(holder));
 }
 
-/* The managers keep a mirror until its spare has the points. */
+/* The managers keep a mirror until its spare has the points. The holder may have no room for them. */
 bool retention_allows_exchange(struct host *spare)
 {
-    return spare->world->options.has_room == 0 ||
-           (retention_allows_replacement(spare->world) && has_all(spare));
+    struct mirror_world *w = spare->world;
+
+    return w->options.has_room == 0 ||
+           (serves_without_fetching(host_with(w, &w->command.set.holder)) && has_all(spare));
 }
 
 static bool is_among_last_deploys(const struct mirror_world *w, const struct seen_point *s)

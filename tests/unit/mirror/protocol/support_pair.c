@@ -243,8 +243,8 @@ void pair_settle(struct side *s)
 
 /* --- The connection */
 
-static void send_message(void *side, UNUSED enum replica_link link,
-                         const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+static void send_message(void *side, enum replica_link link, const uint8_t head[REPLICA_HEAD_LEN],
+                         struct slice data)
 {
     struct side *s = side, *to = s == &pair.holder ? &pair.mirror : &pair.holder;
 
@@ -252,7 +252,11 @@ static void send_message(void *side, UNUSED enum replica_link link,
     s->costs.sent[head[0]]++;
     s->last_sent[head[0]] =
         (struct message){ head[0], be_get(head + 1, 8), be_get(head + 9, 8), data };
-    if (pair.is_cut || !to->is_connected)
+    if (link == LINK_SPARE) {
+        s->costs.sent_to_spare[head[0]]++;
+        s->last_to_spare[head[0]] = s->last_sent[head[0]];
+    }
+    if (link == LINK_SPARE || pair.is_cut || !to->is_connected)
         return;
     memcpy(to->inbox[to->inbox_count].bytes, head, REPLICA_HEAD_LEN);
     if (data.len > 0)
@@ -275,7 +279,6 @@ static void disconnect(void *side, enum replica_link link)
     s->inbox_count = 0;
 }
 
-/* Both links lead to the same side. */
 static void exchange_links(UNUSED void *side)
 {
 }

@@ -54,13 +54,15 @@ struct side {
     uint8_t used[EXTENTS / 8];
     int allocation_error;
     struct disk_request last_allocation;
-    struct message last_sent[MESSAGE_KINDS]; /* their data must not be read */
+    struct message last_sent[MESSAGE_KINDS];     /* their data must not be read */
+    struct message last_to_spare[MESSAGE_KINDS]; /* these count as sent too, and go nowhere */
     size_t detaches;
     uint8_t last_kept_byte;
     struct costs {
         size_t read_extents; /* a bit for each */
         size_t allocations, punched;
         size_t reads, writes, written, syncs, files_syncs, saves, kept, sent[MESSAGE_KINDS];
+        size_t sent_to_spare[MESSAGE_KINDS];
     } costs;
     size_t releases; /* of memory */
 };

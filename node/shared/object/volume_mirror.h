@@ -58,6 +58,7 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     X(S, 17, BOOL, ANY, refuses_spare, NULL, OPTIONAL)     /* its process is older than 0.16.0 */ \
     X(S, 18, BOOL, ANY, lacks_reservation, NULL, OPTIONAL) /* both as in mirror_status */         \
     X(S, 19, BOOL, ANY, lacks_limit, NULL, OPTIONAL)                                              \
+    X(S, 20, ENUM, points_shortage, points_shortage, NULL, OPTIONAL)                              \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 

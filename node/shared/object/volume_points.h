@@ -129,7 +129,7 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 4, TIME, ANY, oldest, "Oldest", OPTIONAL)                                                 \
     /* The points cover less time than the retention period, `keep`. */                            \
     X(S, 5, BOOL, ANY, is_short, "Short", OPTIONAL)                                                \
-    /* The node of the last mirror, if that was replaced while `is_short` was set. */              \
+    /* The node of the last mirror, if it left while `is_short` was set, with its points. */       \
     X(S, 35, ID, ANY, short_without, NULL, OPTIONAL)                                               \
     X(S, 6, TIME, ANY, mark_at, NULL, OPTIONAL)                                                    \
     X(S, 7, STRUCT, volume_rewind, rewind, "Rewind", OPTIONAL)                                     \

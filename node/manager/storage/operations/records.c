@@ -225,7 +225,7 @@ int operation_add_copies(const struct operation_view *w, const struct node *n, s
         enum outcome_state state = drain_judge_copies(&p, v, n, &text);
 
         if (rc == 0 && state == OUTCOME_DONE && op->details.count < OPERATION_DETAILS_MAX &&
-            drain_has_cost_points(&p, v, n, &text))
+            drain_concerns_points(&p, v, n, &text))
             rc = str_list_append(&op->details, text.text);
         if (rc < 0 || state == OUTCOME_DONE)
             continue;

@@ -9,6 +9,7 @@
  *   - Until the exchange, the mirror stays what it is. So a replacement can end at any time, for any reason,
  *     and a mirror that returns needs only the writes that it has missed.
  *   - The volumes of a group exchange their mirrors in one log entry, since they fail over only together.
+ *   - A drained node keeps its mirror while that has points for which neither holder nor spare has room.
  *   - A spare is deleted only while the holder is up, or after it has been exchanged for a copy in sync. */
 #include <string.h>
 
@@ -65,6 +66,48 @@ static bool is_ready(const struct volume_mirror *m, const struct id *node)
            !(m->set.is_in_sync && m->spare.lacks_past && points_are_kept(&m->points));
 }
 
+bool spare_lacks_room_for_points(const struct store *s, const struct volume_mirror *m,
+                                 const struct node *of_mirror)
+{
+    return m->spare.cause == SPARE_FOR_FITNESS && m->set.is_spare_in_sync && m->set.is_in_sync &&
+           drain_moves_copies(s, of_mirror) && mirror_has_most_points(m);
+}
+
+static bool do_mirrors_work(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(v) &&
+            (!v->mirror->set.is_in_sync || !str_is_empty(v->mirror->of_mirror.error) ||
+             check_copies(plan_get_node(p, &v->mirror->set.mirror.node_id),
+                          &(struct errmsg){ "" }) < 0))
+            return false;
+    }
+    return true;
+}
+
+/* The points are not worth a group that cannot fail over. */
+static bool is_held_up(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(v) &&
+            spare_lacks_room_for_points(p->store, v->mirror,
+                                        plan_get_node(p, &v->mirror->set.mirror.node_id)))
+            return do_mirrors_work(p, g);
+    }
+    return false;
+}
+
+bool spare_awaits_only_room(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+
+    return is_ready(v->mirror, &v->mirror->set.spare.node_id) && is_held_up(p, &g);
+}
+
 static void exchange(struct plan *p, struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
@@ -73,7 +116,8 @@ static void exchange(struct plan *p, struct volume *v)
 
     if (!mirror_set_exchange(&m->set))
         return;
-    points_note_leaving_mirror(&m->points, m->set.spare.node_id);
+    points_note_leaving_mirror(&m->points, spare_has_relayed_points(m) ? (struct id){ "" }
+                                                                       : m->set.spare.node_id);
     m->of_mirror = m->spare.view;
     m->spare.view = of_mirror;
     m->points.mirror_lacks_past = m->spare.lacks_past;
@@ -98,6 +142,8 @@ static bool exchange_if_ready(struct plan *p, const struct group *g, struct id n
         if (volume_is_mirrored(each) && !is_ready(each->mirror, &node))
             return false;
     }
+    if (is_held_up(p, g))
+        return false;
     for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++)
         if (volume_is_mirrored(v) && id_equal(&v->mirror->set.spare.node_id, &node))
             exchange(p, v);
@@ -105,20 +151,6 @@ static bool exchange_if_ready(struct plan *p, const struct group *g, struct id n
 }
 
 /* --- Steps */
-
-static bool do_mirrors_work(const struct plan *p, const struct group *g)
-{
-    for (size_t i = 0; i < g->count; i++) {
-        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
-
-        if (volume_is_mirrored(v) &&
-            (!v->mirror->set.is_in_sync || !str_is_empty(v->mirror->of_mirror.error) ||
-             check_copies(plan_get_node(p, &v->mirror->set.mirror.node_id),
-                          &(struct errmsg){ "" }) < 0))
-            return false;
-    }
-    return true;
-}
 
 /* The mirror from before a move returns if the move has ended without a working mirror. */
 static void reconcile_return(struct plan *p, const struct group *g, struct volume *v)

@@ -60,6 +60,19 @@ void points_note_leaving_mirror(struct volume_points *points, struct id node)
     points->short_without = points->is_short ? node : (struct id){ "" };
 }
 
+bool spare_has_relayed_points(const struct volume_mirror *m)
+{
+    return m->of_holder.points_shortage != SHORT_OF_NOTHING && !m->spare.lacks_past &&
+           m->spare.view.points_shortage == SHORT_OF_NOTHING;
+}
+
+bool mirror_has_most_points(const struct volume_mirror *m)
+{
+    return points_are_kept(&m->points) &&
+           MIN(m->of_holder.points_shortage, m->spare.view.points_shortage) >
+               m->of_mirror.points_shortage;
+}
+
 bool mirror_has_more_past(const struct volume_mirror *m)
 {
     return are_points_exchanged(m) && m->points.holder_lacks_past;

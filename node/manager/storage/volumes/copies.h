@@ -50,8 +50,8 @@ bool mirror_rehearse_going_alone(const struct volume *v);
  * "done", `text` says what it waits for, or why it has failed. */
 enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, const struct node *n,
                                       struct errmsg *text);
-/* Whether a volume whose holder or mirror has left `n` has fewer points than it should; `text` then says so. */
-bool drain_has_cost_points(const struct plan *p, const struct volume *v, const struct node *n,
+/* Whether the drain of `n` has cost the volume points, or has left its mirror there to save them. `text` then says so. */
+bool drain_concerns_points(const struct plan *p, const struct volume *v, const struct node *n,
                            struct errmsg *text);
 
 /* Fails unless the volume keeps points, and its holder is up. */

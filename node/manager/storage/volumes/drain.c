@@ -267,6 +267,9 @@ static enum outcome_state judge_mirror(struct plan *p, const struct volume *v, c
 
     if (!volume_is_mirrored(v))
         return OUTCOME_DONE;
+    if (id_equal(&m->set.mirror.node_id, &n->id) && mirror_has_spare(m) &&
+        spare_awaits_only_room(p, v))
+        return OUTCOME_DONE; /* with the warning of drain_concerns_points() */
     if (mirror_has_spare(m) &&
         (id_equal(&m->set.mirror.node_id, &n->id) || id_equal(&m->set.spare.node_id, &n->id)))
         return judge_new(v, "mirror", str_or(m->of_holder.error, m->spare.view.error), text);
@@ -310,12 +313,24 @@ enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, co
     return state == OUTCOME_DONE ? judge_standby(p, v, n, text) : state;
 }
 
-bool drain_has_cost_points(const struct plan *p, const struct volume *v, const struct node *n,
+bool drain_concerns_points(const struct plan *p, const struct volume *v, const struct node *n,
                            struct errmsg *text)
 {
     char time[TIME_TEXT_MAX];
 
-    if (!volume_is_mirrored(v) || !v->mirror->points.is_short ||
+    if (!volume_is_mirrored(v))
+        return false;
+    if (id_equal(&v->mirror->set.mirror.node_id, &n->id) &&
+        spare_lacks_room_for_points(p->store, v->mirror, n)) {
+        errmsg_set(text, 0,
+                   "warning: the mirror of volume %.100s stays on %.64s, because no other copy has "
+                   "room for its "
+                   "points (saved past states). They are lost if you turn that node off now; see "
+                   "`shoal doctor`",
+                   v->name, node_name(n));
+        return true;
+    }
+    if (!v->mirror->points.is_short ||
         !(has_left(p, v, n) || id_equal(&v->mirror->points.short_without, &n->id)))
         return false;
     time_format(v->mirror->points.oldest != 0 ? v->mirror->points.oldest : p->now.wall, time);

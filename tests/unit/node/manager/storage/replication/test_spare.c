@@ -149,19 +149,124 @@ TEST(test_a_drain_warns_if_the_mirror_leaves_a_holder_that_is_short_of_points)
     drain_mirror();
     fill_spare();
     volume()->mirror->points.is_short = true;
-    assert_false(drain_has_cost_points(&plan, volume(), node(MIRROR), &text));
+    assert_false(drain_concerns_points(&plan, volume(), node(MIRROR), &text));
     report_spare(/*lacks_past=*/false);
     assert_copies(THIRD, 0);
-    assert_false(drain_has_cost_points(&plan, volume(), node(THIRD), &text));
-    assert_true(drain_has_cost_points(&plan, volume(), node(MIRROR), &text));
+    assert_false(drain_concerns_points(&plan, volume(), node(THIRD), &text));
+    assert_true(drain_concerns_points(&plan, volume(), node(MIRROR), &text));
     assert_non_null(strstr(text.text, "because h1 has too little free space"));
 
     mirror_replace(&plan, volume(), state_id(MIRROR)); /* as without a spare */
-    assert_true(drain_has_cost_points(&plan, volume(), node(THIRD), &text));
+    assert_true(drain_concerns_points(&plan, volume(), node(THIRD), &text));
     volume()->mirror->points.is_short = false;
     mirror_replace(&plan, volume(), state_id(THIRD));
     volume()->mirror->points.is_short = true;
-    assert_false(drain_has_cost_points(&plan, volume(), node(MIRROR), &text));
+    assert_false(drain_concerns_points(&plan, volume(), node(MIRROR), &text));
+}
+
+static void report_shortages(enum points_shortage holder, enum points_shortage mirror,
+                             enum points_shortage spare)
+{
+    struct mirror_status s = { .set = SET, .is_connected = true, .points.shortage = mirror };
+
+    report(SET.mirror.id, s, "");
+    report(SET.holder.id,
+           (struct mirror_status){ .set = SET,
+                                   .is_serving = true,
+                                   .is_mounted = true,
+                                   .spare.is_supported = true,
+                                   .points = { .oldest = 1, .shortage = holder } },
+           "");
+    s.points.shortage = spare;
+    if (mirror_has_spare(volume()->mirror))
+        report(SET.spare.id, s, "");
+}
+
+TEST(test_a_drained_mirror_stays_only_while_no_other_copy_has_as_much_room_for_points)
+{
+    static const struct {
+        enum points_shortage holder, mirror, spare;
+        bool stays;
+    } rows[] = {
+        { SHORT_OF_DISK, SHORT_OF_NOTHING, SHORT_OF_DISK, true },
+        { SHORT_OF_BUDGET, SHORT_OF_NOTHING, SHORT_OF_DISK, true },
+        { SHORT_OF_DISK, SHORT_OF_BUDGET, SHORT_OF_DISK, true },
+        { SHORT_OF_DISK, SHORT_OF_NOTHING, SHORT_OF_NOTHING, false },
+        { SHORT_OF_NOTHING, SHORT_OF_NOTHING, SHORT_OF_DISK, false },
+        { SHORT_OF_BUDGET, SHORT_OF_BUDGET, SHORT_OF_BUDGET, false }, /* a label limits all */
+        { SHORT_OF_DISK, SHORT_OF_DISK, SHORT_OF_DISK, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct errmsg text = { "" };
+
+        drain_mirror();
+        fill_spare();
+        report_shortages(rows[i].holder, rows[i].mirror, rows[i].spare);
+        assert_copies(rows[i].stays ? MIRROR : THIRD, rows[i].stays ? THIRD : 0);
+        assert_int_equal(drain_judge_copies(&plan, volume(), node(MIRROR), &text), OUTCOME_DONE);
+        assert_int_equal(drain_concerns_points(&plan, volume(), node(MIRROR), &text),
+                         rows[i].stays);
+        assert_int_equal(strstr(text.text, "stays on h2") != NULL, rows[i].stays);
+        (void)end(state);
+        (void)begin(state);
+    }
+}
+
+static void give_holder_room(void)
+{
+    report_shortages(SHORT_OF_NOTHING, SHORT_OF_NOTHING, SHORT_OF_DISK);
+}
+
+static void drop_mirror(void)
+{
+    assert_true(mirror_set_drop(&SET));
+    reconcile();
+}
+
+static void fail_mirror(void)
+{
+    report(SET.mirror.id, (struct mirror_status){ .set = SET }, "its disk has failed");
+}
+
+static void name_the_node(void)
+{
+    spare_begin(&plan, volume(), state_id(THIRD), SPARE_FOR_USER);
+    reconcile();
+}
+
+TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_a_fault_or_on_request)
+{
+    static void (*const events[])(void) = { give_holder_room, drop_mirror, fail_mirror,
+                                            name_the_node };
+
+    for (size_t i = 0; i < ARRAY_LEN(events); i++) {
+        drain_mirror();
+        fill_spare();
+        report_shortages(SHORT_OF_DISK, SHORT_OF_NOTHING, SHORT_OF_DISK);
+        assert_copies(MIRROR, THIRD);
+        events[i]();
+        assert_copies(THIRD, 0);
+        (void)end(state);
+        (void)begin(state);
+    }
+}
+
+TEST(test_a_drain_does_not_warn_if_the_next_mirror_has_the_points_that_the_holder_lacks)
+{
+    drain_mirror();
+    fill_spare();
+    report(SET.holder.id,
+           (struct mirror_status){ .set = SET,
+                                   .is_serving = true,
+                                   .is_mounted = true,
+                                   .spare.is_supported = true,
+                                   .points.shortage = SHORT_OF_DISK },
+           "");
+    volume()->mirror->points.is_short = true;
+    report_spare(/*lacks_past=*/false);
+    assert_copies(THIRD, 0);
+    assert_false(drain_concerns_points(&plan, volume(), node(MIRROR), &(struct errmsg){ "" }));
 }
 
 TEST(test_a_drain_that_ends_leaves_the_mirror_as_it_was)
@@ -274,6 +379,12 @@ int main(void)
         WITH_VOLUME(
             test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_the_points),
         WITH_VOLUME(test_a_drain_warns_if_the_mirror_leaves_a_holder_that_is_short_of_points),
+        WITH_VOLUME(
+            test_a_drained_mirror_stays_only_while_no_other_copy_has_as_much_room_for_points),
+        WITH_VOLUME(
+            test_a_mirror_that_stays_for_its_points_leaves_with_room_or_a_fault_or_on_request),
+        WITH_VOLUME(
+            test_a_drain_does_not_warn_if_the_next_mirror_has_the_points_that_the_holder_lacks),
         WITH_VOLUME(test_a_drain_that_ends_leaves_the_mirror_as_it_was),
         WITH_VOLUME(test_a_drained_mirror_takes_over_while_its_successor_is_filled),
 

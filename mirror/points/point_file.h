@@ -74,6 +74,7 @@ struct point {
     /* Set once there is nothing more to fetch from the other node between the previous rewind point
      * and this one. */
     bool is_compared;
+    bool is_passed; /* the present search for older points has met it as a duplicate */
     /* If the preceding rewind point was removed to save space, this is the space budget in bytes at
      * that time; otherwise 0. The removed point is not worth fetching back from the other node
      * until the budget has grown by a third. Also 0 if the cause was a nearly full disk. */

@@ -201,6 +201,22 @@ static void try_next_shared(struct point_log *l, uint64_t tried)
     f->refusals = MIN(f->refusals + 1, REFUSALS_MAX);
 }
 
+/* Prepares to ask for a point older than a duplicate, and returns what the answer counts as. A spare has two senders,
+ * whose orders may lead back to the same duplicate. That counts as a refusal, so that no drain waits for ever. */
+static enum point_answer pass_over(struct point_log *l, uint64_t duplicate)
+{
+    struct point *p = log_find_number(l, duplicate);
+
+    for (size_t i = 0; i < l->all.count && l->fetching.passed.since == 0; i++)
+        l->all.items[i].is_passed = false;
+    if (p->is_passed)
+        return POINT_NOT_SHARED;
+    p->is_passed = true;
+    l->fetching.passed = name_of(p);
+    l->fetching.least_shared = p->number;
+    return POINT_FAILED;
+}
+
 void point_fetch_end(struct point_log *l, enum point_answer answer, const struct point *sent)
 {
     struct job *j = &l->job;
@@ -216,14 +232,10 @@ void point_fetch_end(struct point_log *l, enum point_answer answer, const struct
     const bool is_needed = lacking->lacks_past || lacking == l->all.items;
 
     /* This node may already have the received point, because a wrong clock can make the two
-     * nodes order their points differently. Discard the duplicate. If the request was for a
-     * point older than all local ones, ask again for a point older than the duplicate. Otherwise
-     * the request was for a gap between two local points; treat that gap as filled. */
-    if (known != NULL && is_whole(l, known)) {
-        answer = lacking == l->all.items ? POINT_FAILED : POINT_NONE;
-        l->fetching.passed = name_of(sent);
-        l->fetching.least_shared = known->number;
-    }
+     * nodes order their points differently. Discard the duplicate. If the request was for a gap between two
+     * local points, treat that gap as filled. */
+    if (known != NULL && is_whole(l, known))
+        answer = lacking == l->all.items ? pass_over(l, known->number) : POINT_NONE;
     if (answer == POINT_SENT) {
         point_set_flags(&j->draft, point_flags(sent));
         j->draft.since = sent->since;

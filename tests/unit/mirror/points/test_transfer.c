@@ -208,6 +208,23 @@ TEST(test_a_point_that_the_copy_has_is_passed_over)
     assert_false(point_log_lacks_past(copy.log));
 }
 
+TEST(test_two_senders_that_order_points_differently_do_not_lead_in_a_circle)
+{
+    static const int64_t sent[] = { 3, 4, 3 };
+
+    start_from("5#10 3 4 6.");
+    set_policy(AMPLE);
+    for (int attempts = 0; attempts < 2; attempts++) {
+        for (size_t i = 0; i < ARRAY_LEN(sent); i++) {
+            settle(10 * attempts + (int64_t)i);
+            assert_true(asks());
+            receive(sent[i]);
+        }
+        assert_asks(NONE, 4, 6);
+        point_fetch_cancel(copy.log);
+    }
+}
+
 TEST(test_the_point_of_a_deploy_is_fetched_if_a_crash_has_left_it_incomplete)
 {
     const struct point_name just_before = { time_of(2) - 1, 1 };
@@ -519,6 +536,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_fetched_point_inherits_the_gap_and_adds_no_false_age,
                                   stop),
         cmocka_unit_test_teardown(test_a_point_that_the_copy_has_is_passed_over, stop),
+        cmocka_unit_test_teardown(
+            test_two_senders_that_order_points_differently_do_not_lead_in_a_circle, stop),
         cmocka_unit_test_teardown(
             test_the_point_of_a_deploy_is_fetched_if_a_crash_has_left_it_incomplete, stop),
         cmocka_unit_test_teardown(test_a_copy_that_has_lost_all_points_lacks_them, stop),

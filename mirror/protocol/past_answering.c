@@ -110,9 +110,13 @@ static enum point_answer find_point_for_relay(struct replica *r, struct session 
                : how;
 }
 
+/* The mirror was asked only for points after the holder's own. If that has been removed since, the mirror may have it. */
 void past_answer_alone(struct replica *r, struct session *s)
 {
-    begin_answer(r, s, find_point_for_relay(r, s));
+    const struct point_name own = { s->past.sent.since, s->past.sent.epoch };
+    const bool is_gone = own.since != 0 && point_log_find_name(r->cfg.points, own) == NULL;
+
+    begin_answer(r, s, is_gone ? POINT_FAILED : find_point_for_relay(r, s));
 }
 
 bool past_receive_request(struct replica *r, struct session *s, const struct message *m)
@@ -127,6 +131,7 @@ bool past_receive_request(struct replica *r, struct session *s, const struct mes
         adapt_portion(r, s);
     x->ask_ends_round = x->is_sending = x->awaits_more = false;
     x->relayed_as = 0;
+    x->sent = (struct point){ 0 };
     x->answered = m->at;
     x->point_count = 1;
     x->served = (struct point_request){ name_at(data, 0), name_at(data, 1), name_at(data, 2) };

@@ -120,6 +120,23 @@ TEST(test_the_holder_sends_its_own_point_if_the_mirror_has_none_within_the_gap)
     }
 }
 
+TEST(test_the_spare_must_ask_again_if_the_holder_drops_its_point_while_the_mirror_is_asked)
+{
+    for (size_t dropped = 1; dropped <= 2; dropped++) {
+        begin_with_spare(0);
+        drop_points(&pair.holder, 0);
+        log_set_lacks_past(pair.holder.log, newest_point(pair.holder.log), true);
+        ask_before(point_of_mirror(2));
+        if (dropped == 1) { /* as a merge does */
+            pair.holder.log->all.items[0].next = newest_point(pair.holder.log)->number;
+            log_drop_at(pair.holder.log, 1);
+        } else {
+            drop_points(&pair.holder, 2);
+        }
+        assert_int_equal(answer_after(50), POINT_FAILED);
+    }
+}
+
 TEST(test_no_point_follows_unasked_across_a_gap)
 {
     begin_with_spare(0);
@@ -230,6 +247,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_no_point_follows_unasked_across_a_gap, pair_end),
+        cmocka_unit_test_teardown(
+            test_the_spare_must_ask_again_if_the_holder_drops_its_point_while_the_mirror_is_asked,
+            pair_end),
         cmocka_unit_test_teardown(test_the_holder_passes_on_each_point_that_it_has_no_room_for,
                                   pair_end),
         cmocka_unit_test_teardown(test_a_holder_without_a_gap_does_not_ask_the_mirror, pair_end),

@@ -119,8 +119,9 @@ struct fetching {
 struct shortage {
     bool is_disk_low;
     mono_ns until;
-    mono_ns fetched_at; /* the time of the latest fetch since the last shortage; 0: none */
-    unsigned relapses;  /* how many times in a row space has run short soon after a fetch */
+    mono_ns fetched_at;  /* the time of the latest fetch since the last shortage; 0: none */
+    uint64_t fetch_room; /* the free space when the latest fetch began */
+    unsigned relapses;   /* how many times in a row space has run short soon after a fetch */
 };
 
 struct sending {

@@ -270,6 +270,9 @@ void point_log_set_disk_low(struct point_log *l, bool is_low)
 void point_log_set_disk_room(struct point_log *l, uint64_t bytes)
 {
     l->disk_room = bytes;
+    /* The pause can last hours, and a user who frees space expects the points back. */
+    if (l->shortage.relapses > 0 && bytes / 2 > l->shortage.fetch_room)
+        l->shortage.until = MIN(l->shortage.until, l->now);
 }
 
 /* --- Points */

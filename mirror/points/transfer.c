@@ -135,6 +135,7 @@ bool point_fetch_begin(struct point_log *l, struct point_request *out)
         return false;
     *out = (struct point_request){ f->passed.since != 0 ? f->passed : name_of(lacking),
                                    name_of(shared), lower_bound(l, lacking) };
+    l->shortage.fetch_room = l->disk_room;
     job_begin(l, JOB_FETCH, lacking->number);
     l->job.draft = (struct point){ .number = lacking->number - 1,
                                    .next = shared->number,

@@ -357,6 +357,19 @@ TEST(test_a_write_takes_the_room_of_a_fetch_before_that_of_a_point)
     assert_waits_until(20 * SECOND);
 }
 
+TEST(test_the_pause_after_a_fetch_that_did_not_fit_ends_when_the_room_has_doubled)
+{
+    start_fetching();
+    point_fetch_cancel(copy.log);
+    point_log_set_disk_room(copy.log, 10);
+    assert_true(asks());
+    receive_sectors(0, 1);
+    point_log_set_disk_room(copy.log, 20);
+    assert_false(asks());
+    point_log_set_disk_room(copy.log, 22);
+    assert_true(asks());
+}
+
 TEST(test_a_fetch_stops_before_it_makes_the_disk_low)
 {
     const uint64_t margin = (POINT_HEADER_LEN + 2 * RECORD_LEN) / 8;
@@ -525,6 +538,8 @@ TEST(test_a_gap_is_noticed_at_a_start_and_again_when_a_point_goes)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(
+            test_the_pause_after_a_fetch_that_did_not_fit_ends_when_the_room_has_doubled, stop),
         cmocka_unit_test_teardown(test_points_are_ordered_by_epoch_and_then_by_times_that_are_near,
                                   stop),
         cmocka_unit_test_teardown(

@@ -142,6 +142,14 @@ void lacks_settle(struct point_log *l, struct point *p)
     log_set_lacks_past(l, p, false);
 }
 
+void point_log_note_new_peer(struct point_log *l)
+{
+    if (l->all.count == 0 || l->shortage.until == 0)
+        return;
+    l->all.items[0].is_compared = false;
+    log_note_change(l);
+}
+
 void lacks_compare_anew(struct point_log *l)
 {
     for (size_t i = 0; i < l->all.count; i++)

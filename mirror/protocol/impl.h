@@ -329,6 +329,8 @@ struct substitutes {
 
 /* points.c */
 struct points {
+    /* The current point, if only the other copies have it. `since` is 0 otherwise. */
+    struct point unstored;
     struct points_command command;
     uint64_t volume_size;
     struct point_clock clock;

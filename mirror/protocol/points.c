@@ -315,6 +315,7 @@ static void inherit_mark(struct replica *r)
 void points_begin(struct replica *r)
 {
     r->points.is_beginning = true;
+    r->points.unstored.since = 0;
     if (r->cfg.points == NULL)
         return;
     inherit_mark(r);
@@ -326,6 +327,16 @@ static wall_ns next_full_interval(const struct replica *r, wall_ns time)
     const int64_t interval = point_log_interval(r->cfg.points);
 
     return (time / interval + 1) * interval;
+}
+
+/* A spare can fetch the mirror's points only from one that both have, even if the holder's disk is too full for it. */
+static void announce_unstored(struct replica *r, wall_ns since)
+{
+    if (r->spare.session.stage != STAGE_CAUGHT_UP)
+        return;
+    if (r->points.unstored.since == 0)
+        r->points.unstored = (struct point){ .since = since, .epoch = r->cfg.state.set.epoch };
+    announce(r, &r->points.unstored, /*is_optional=*/false);
 }
 
 /* Saves the volume's present state as a rewind point, and announces it to the mirror. If nothing
@@ -344,9 +355,14 @@ static void take(struct replica *r, wall_ns time, const enum point_purpose *purp
      * a mirror that had no room for the point the first time. */
     p->due_at = next_full_interval(r, p->clock.now);
     if (point_log_current(log) == NULL) {
-        if (!point_log_take(log, MAX(time - p->steps_back, p->written_at + 1),
-                            r->cfg.state.set.epoch, r->now))
+        const wall_ns since = p->unstored.since != 0 ? p->unstored.since
+                                                     : MAX(time - p->steps_back, p->written_at + 1);
+
+        if (!point_log_take(log, since, r->cfg.state.set.epoch, r->now)) {
+            announce_unstored(r, since);
             return;
+        }
+        p->unstored.since = 0;
         streams_forget_lengths(r);
     }
     if (purpose == NULL || replica_check(r, point_log_mark(log, *purpose)))
@@ -548,10 +564,12 @@ bool points_note_write(struct replica *r, wall_ns now)
     if (r->cfg.points == NULL)
         return true;
     r->points.written_at = now;
-    current = point_log_current(r->cfg.points);
+    current =
+        r->points.unstored.since != 0 ? &r->points.unstored : point_log_current(r->cfg.points);
     if (current == NULL)
         return r->disk_error == 0;
     ended = *current;
+    r->points.unstored.since = 0;
     ended.until = MAX(now, ended.since);
     r->points.due_at = next_full_interval(r, now);
     announce(r, &ended, /*is_optional=*/false);

@@ -51,8 +51,10 @@ static void exchange(struct replica *r)
     const struct session of_mirror = r->session;
 
     past_relay_cancel(r);
-    if (r->cfg.points != NULL)
+    if (r->cfg.points != NULL) {
         point_fetch_cancel(r->cfg.points);
+        point_log_note_new_peer(r->cfg.points);
+    }
     r->session = r->spare.session;
     /* If this copy was the mirror before, its last sweep says nothing about the writes since. */
     r->session.sweep_flush = 0;

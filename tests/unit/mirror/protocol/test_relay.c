@@ -1,4 +1,6 @@
 /* How a spare gets the points that only the mirror has. The tests play the spare. */
+#include <errno.h>
+
 #include "base/byte_order.h"
 #include "mirror/points/impl.h"
 #include "mirror/protocol/past.h"
@@ -202,18 +204,61 @@ TEST(test_the_spare_must_ask_again_if_the_mirror_is_lost_or_the_holder_fetches)
     }
 }
 
-TEST(test_a_spare_that_becomes_the_mirror_is_not_left_without_an_answer)
+static void exchange(void)
 {
-    struct mirror_set next;
+    struct mirror_set next = HOLDER_REPLICA->cfg.state.set;
 
-    begin_with_spare(2);
-    pair.is_cut = true;
-    ask_before(point_of_mirror(2));
-    next = HOLDER_REPLICA->cfg.state.set;
     next.mirror = next.spare;
     next.spare = HOLDER_REPLICA->cfg.state.set.mirror;
     assert_true(spare_follow_set(HOLDER_REPLICA, &next));
+}
+
+TEST(test_a_spare_that_becomes_the_mirror_is_not_left_without_an_answer)
+{
+    begin_with_spare(2);
+    pair.is_cut = true;
+    ask_before(point_of_mirror(2));
+    exchange();
     assert_int_equal(answer_after(0), POINT_FAILED);
+}
+
+TEST(test_a_holder_that_cannot_store_a_point_still_gives_mirror_and_spare_one_in_common)
+{
+    const struct point *common;
+    wall_ns since;
+
+    begin_with_spare(3);
+    (void)pair_write(0, 1, 3);
+    pair.holder.files_error = -ENOSPC;
+    points_take_now(HOLDER_REPLICA);
+    run(50);
+    common = point_log_current(pair.mirror.log);
+    assert_int_equal(pair.holder.log->all.count, 0);
+    assert_non_null(common);
+    since = common->since;
+    assert_int_equal(pair.holder.last_to_spare[MESSAGE_POINT].at, since);
+    ask_before(name_of(common));
+    assert_int_equal(answer_after(50), POINT_SENT);
+
+    points_take_now(HOLDER_REPLICA);
+    assert_int_equal(pair.holder.last_to_spare[MESSAGE_POINT].at, since);
+    assert_int_equal(pair.holder.last_to_spare[MESSAGE_POINT].value, 0);
+    (void)pair_write(0, 1, 4);
+    assert_int_not_equal(pair.holder.last_to_spare[MESSAGE_POINT].value, 0);
+    points_take_now(HOLDER_REPLICA);
+    assert_true(pair.holder.last_to_spare[MESSAGE_POINT].at > (uint64_t)since);
+}
+
+TEST(test_a_holder_that_was_short_of_space_asks_its_next_mirror_again)
+{
+    for (size_t dropped = 0; dropped <= 1; dropped++) {
+        begin_with_spare(dropped);
+        point_log_set_disk_low(pair.holder.log, false);
+        lacks_settle(pair.holder.log, pair.holder.log->all.items);
+        assert_false(HOLDER_STATUS.points.lacks_past);
+        exchange();
+        assert_int_equal(HOLDER_STATUS.points.lacks_past, dropped);
+    }
 }
 
 TEST(test_a_copy_reports_why_it_does_without_points)
@@ -246,6 +291,11 @@ TEST(test_a_copy_reports_why_it_does_without_points)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_a_holder_that_was_short_of_space_asks_its_next_mirror_again,
+                                  pair_end),
+        cmocka_unit_test_teardown(
+            test_a_holder_that_cannot_store_a_point_still_gives_mirror_and_spare_one_in_common,
+            pair_end),
         cmocka_unit_test_teardown(test_no_point_follows_unasked_across_a_gap, pair_end),
         cmocka_unit_test_teardown(
             test_the_spare_must_ask_again_if_the_holder_drops_its_point_while_the_mirror_is_asked,

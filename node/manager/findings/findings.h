@@ -402,8 +402,8 @@
       "A volume cannot be rewound as far as configured. Its oldest points were deleted, or the copy that stored them was lost.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
     F(FINDING_POINTS_KEEP_MIRROR, "volume_points", SEVERITY_WARNING, \
-      "A drained node keeps a mirror, because neither the holder nor the next mirror has room for its points.", \
-      "free space on {NODE}. Or `shoal volume mirror {VOLUME} OTHER` moves the mirror to the node OTHER, with the points that fit there") \
+      "A drained node keeps a mirror, because its holder has no room for its points, and the next mirror could not take them either.", \
+      "free space on {NODE}. Or `shoal volume mirror {VOLUME} OTHER` moves the mirror to the node OTHER, and deletes the points that it cannot take") \
     F(FINDING_POINTS_LACK_SPACE, "volume_points", SEVERITY_WARNING, \
       "At its present rate of writes, a volume cannot keep points for the configured time, because a label limits their disk space.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE} or remove it. " \

@@ -72,13 +72,16 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 FIELDS_ENUM(spare_cause, SPARE_CAUSE_LIST);
 
 /* What the managers know of `set.spare`. */
-#define SPARE_RECORD_FIELDS(X, S)                                  \
-    X(S, 1, ENUM, spare_cause, cause, "Cause", OPTIONAL)           \
-    X(S, 2, STRUCT, mirror_view, view, "OfSpare", OPTIONAL)        \
-    X(S, 3, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) \
-    X(S, 4, U64, ANY, remaining, "Remaining", OPTIONAL)            \
-    X(S, 5, BOOL, ANY, lacks_past, "Copying", OPTIONAL)            \
-    X(S, 6, I32, ANY, dial_error, NULL, OPTIONAL)
+#define SPARE_RECORD_FIELDS(X, S)                                                           \
+    X(S, 1, ENUM, spare_cause, cause, "Cause", OPTIONAL)                                    \
+    X(S, 2, STRUCT, mirror_view, view, "OfSpare", OPTIONAL)                                 \
+    X(S, 3, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL)                          \
+    X(S, 4, U64, ANY, remaining, "Remaining", OPTIONAL)                                     \
+    X(S, 5, BOOL, ANY, lacks_past, "Copying", OPTIONAL)                                     \
+    X(S, 6, I32, ANY, dial_error, NULL, OPTIONAL)                                           \
+    /* The mirror has points that the holder has given up, and that the spare lacks too. */ \
+    /* After the exchange of a move, it is the spare that has them. */                      \
+    X(S, 7, BOOL, ANY, needs_mirror, NULL, OPTIONAL)
 FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
 
 #define VOLUME_MIRROR_FIELDS(X, S)                                                                 \

@@ -67,7 +67,10 @@ expect_exit 0 shoal 1 node update --availability drain --wait "h$second"
 expect_match "warning: the mirror of volume blog_db stays on h$second"
 expect_prints "$second" mirror_node
 shoal 1 doctor >doctor.txt || true
-expect_exit 0 grep "the mirror of volume blog_db stays on h$second" doctor.txt
+expect_exit 0 grep "the mirror of volume blog_db stays on the drained node h$second" doctor.txt
+
+say "-- the drained node's daemon restarts"
+daemon_restart "$second" TERM
 
 say "-- the holder has room again"
 rm "$WORK/$holder/state/ballast"

@@ -238,13 +238,12 @@ static void check_points(const struct store *s, const struct volume *v, struct c
                          "volume %s has no points and cannot go back in time, because the volume "
                          "has not been remounted since Shoal was upgraded on %s",
                          v->name, v->node_name);
-    else if (spare_lacks_room_for_points(s, v->mirror, other))
-        finding_add_with(out, FINDING_POINTS_KEEP_MIRROR, &v->id,
-                         PARTICULARS(v->name, v->node_name),
-                         "the mirror of volume %s stays on %s, which is drained, because no other "
-                         "copy has room for its "
-                         "points. They are lost if that node is turned off",
-                         v->name, node_name(other));
+    else if (spare_leaves_points_to_mirror(s, v->mirror, other))
+        finding_add_with(
+            out, FINDING_POINTS_KEEP_MIRROR, &v->id, PARTICULARS(v->node_name, v->name),
+            "the mirror of volume %s stays on the drained node %s, because no other "
+            "copy could take its points. They are lost if that node is removed, or stays off",
+            v->name, node_name(other));
     else if (points_will_fall_short(points))
         warn_of_reach(v, out);
     else if (points->is_short && !(points->holder_lacks_past && v->mirror->of_holder.is_connected))

@@ -39,13 +39,15 @@ void mirror_forget_relays(struct volume_mirror *m);
 bool spare_is_possible(const struct plan *p, const struct volume *v);
 void spare_begin(struct plan *p, struct volume *v, struct id node, enum spare_cause cause);
 void spare_discard(struct plan *p, struct volume *v); /* if there is one */
-/* The same, but its node keeps the data as a volume of its own. */
+void spare_end_move(struct plan *p,
+                    struct volume *v); /* discards it, unless only it has the points */
+/* Like spare_discard(), but its node keeps the data as a volume of its own. */
 void spare_forget(struct volume_mirror *m);
 /* Steps a volume that has a spare. `is_needed` says whether the mirror is still unfit. */
 void spare_reconcile(struct plan *p, struct volume *v, bool is_needed);
 /* Whether the mirror stays on its drained node for the sake of its points. */
-bool spare_lacks_room_for_points(const struct store *s, const struct volume_mirror *m,
-                                 const struct node *of_mirror);
+bool spare_leaves_points_to_mirror(const struct store *s, const struct volume_mirror *m,
+                                   const struct node *of_mirror);
 /* Whether nothing else delays the exchange of `v`. It may be another volume of its group that has those points. */
 bool spare_awaits_only_room(struct plan *p, const struct volume *v);
 void spare_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s);
@@ -111,8 +113,7 @@ void points_follow_copy(struct volume_mirror *m, const struct mirror_status *s, 
 void points_note_leaving_mirror(struct volume_points *points, struct id node);
 /* Whether the spare has what the holder has given up. A holder that reports a shortage also relays. */
 bool spare_has_relayed_points(const struct volume_mirror *m);
-/* Whether both the holder and the spare have less room for points than the mirror. */
-bool mirror_has_most_points(const struct volume_mirror *m);
+void points_follow_need(struct volume_mirror *m); /* sets `spare.needs_mirror` */
 /* These return whether older rewind points are still being transferred:
  * - mirror_has_more_past(): from the mirror to the holder;
  * - mirror_fetches_past(): from the holder to the mirror. */

@@ -794,7 +794,8 @@ void mirror_follow_view(const struct volume_mirror *m, struct mirror_view *view,
     view->has_old_mount = s->is_mounted && s->protocol < 4;
     view->lacks_points_before =
         s->points.oldest > m->points.aside.since ? m->points.aside.since : 0;
-    view->points_shortage = s->points.shortage;
+    if (view != &m->of_holder || s->is_serving)
+        view->points_shortage = s->points.shortage;
     mirror_view_follow_generation(view, s);
     view->is_behind = s->is_behind;
 }

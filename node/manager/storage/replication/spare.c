@@ -3,13 +3,13 @@
  * its node, and mirror_failover.c defines the other terms.
  *
  *     filling -> in sync -> exchanged -> the former mirror is deleted
- *        `----------`-> deleted   `-> exchanged again, if a move fails with its target
+ *        `----------`-> deleted   `-> exchanged again, if a move fails with its target, or that lacks the points
  *
  * Invariants:
  *   - Until the exchange, the mirror stays what it is. So a replacement can end at any time, for any reason,
  *     and a mirror that returns needs only the writes that it has missed.
  *   - The volumes of a group exchange their mirrors in one log entry, since they fail over only together.
- *   - A drained node keeps its mirror while that has points for which neither holder nor spare has room.
+ *   - A drained node keeps its mirror while that has points that neither the holder nor the spare can take.
  *   - A spare is deleted only while the holder is up, or after it has been exchanged for a copy in sync. */
 #include <string.h>
 
@@ -66,11 +66,12 @@ static bool is_ready(const struct volume_mirror *m, const struct id *node)
            !(m->set.is_in_sync && m->spare.lacks_past && points_are_kept(&m->points));
 }
 
-bool spare_lacks_room_for_points(const struct store *s, const struct volume_mirror *m,
-                                 const struct node *of_mirror)
+bool spare_leaves_points_to_mirror(const struct store *s, const struct volume_mirror *m,
+                                   const struct node *of_mirror)
 {
-    return m->spare.cause == SPARE_FOR_FITNESS && m->set.is_spare_in_sync && m->set.is_in_sync &&
-           drain_moves_copies(s, of_mirror) && mirror_has_most_points(m);
+    return m->spare.needs_mirror && m->spare.cause == SPARE_FOR_FITNESS &&
+           m->set.is_spare_in_sync && drain_moves_copies(s, of_mirror) &&
+           !(m->set.is_in_sync && m->spare.lacks_past);
 }
 
 static bool do_mirrors_work(const struct plan *p, const struct group *g)
@@ -87,16 +88,35 @@ static bool do_mirrors_work(const struct plan *p, const struct group *g)
     return true;
 }
 
-/* The points are not worth a group that cannot fail over. */
-static bool is_held_up(const struct plan *p, const struct group *g)
+/* A mirror that is away gets the usual time to return. That risks nothing, since the spare is in sync, and takes its
+ * place as soon as the holder is in trouble. */
+static bool may_await_mirrors(struct plan *p, const struct group *g)
+{
+    const int64_t delay =
+        label_number(&store_the_cluster(p->store)->spec.labels, LABEL_MIRROR_REPLACE_DELAY);
+
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+        const struct volume_mirror *m = v->mirror;
+
+        if (volume_is_mirrored(v) &&
+            (!mirror_may_be_replaced(p, v) || m->resigns || m->set.needs_both ||
+             plan_get_node(p, &v->node_id)->description.is_departing ||
+             (m->alone_since != 0 && plan_is_due(p, m->alone_since + delay))))
+            return false;
+    }
+    return true;
+}
+
+static bool is_held_up(struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
 
         if (volume_is_mirrored(v) &&
-            spare_lacks_room_for_points(p->store, v->mirror,
-                                        plan_get_node(p, &v->mirror->set.mirror.node_id)))
-            return do_mirrors_work(p, g);
+            spare_leaves_points_to_mirror(p->store, v->mirror,
+                                          plan_get_node(p, &v->mirror->set.mirror.node_id)))
+            return do_mirrors_work(p, g) || may_await_mirrors(p, g);
     }
     return false;
 }
@@ -152,14 +172,35 @@ static bool exchange_if_ready(struct plan *p, const struct group *g, struct id n
 
 /* --- Steps */
 
-/* The mirror from before a move returns if the move has ended without a working mirror. */
+static bool needs_former_mirror(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(v) && v->mirror->spare.needs_mirror)
+            return true;
+    }
+    return false;
+}
+
+void spare_end_move(struct plan *p, struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+
+    if (!needs_former_mirror(p, &g))
+        spare_discard(p, v);
+}
+
+/* The mirror from before a move returns if the move has ended without a working mirror, or if the target could not
+ * take its points. */
 static void reconcile_return(struct plan *p, const struct group *g, struct volume *v)
 {
     const struct id node = v->mirror->set.spare.node_id;
 
     if (v->move != NULL)
         return;
-    if (!do_mirrors_work(p, g) && str_is_empty(v->mirror->spare.view.error) &&
+    if ((!do_mirrors_work(p, g) || needs_former_mirror(p, g)) &&
+        str_is_empty(v->mirror->spare.view.error) &&
         check_copies(plan_get_node(p, &node), &(struct errmsg){ "" }) == 0)
         (void)exchange_if_ready(p, g, node);
     else if (mirror_may_be_replaced(p, v))
@@ -203,6 +244,7 @@ void spare_reconcile(struct plan *p, struct volume *v, bool is_needed)
         reconcile_return(p, &g, v);
         return;
     }
+    points_follow_need(m);
     if (is_wanted(v, is_needed) && check_spare(p, &g, m, &why) == 0) {
         /* Placing again reaches the volumes that have joined the group, or whose holder cannot have a spare. */
         if (!exchange_if_ready(p, &g, node))
@@ -247,6 +289,8 @@ void spare_reported(struct plan *p, struct volume *v, const struct mirror_status
     } else {
         mirror_follow_view(m, &m->spare.view, s);
         m->spare.lacks_past = s->points.lacks_past;
+        if (s->protocol < 5) /* it would not say so */
+            m->spare.view.points_shortage = SHORT_OF_DISK;
         if (m->set.is_spare_in_sync && (s->is_behind || m->spare.view.went_back))
             mirror_set_replace_spare(&m->set, &m->set.spare);
     }

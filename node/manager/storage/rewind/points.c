@@ -66,11 +66,15 @@ bool spare_has_relayed_points(const struct volume_mirror *m)
            m->spare.view.points_shortage == SHORT_OF_NOTHING;
 }
 
-bool mirror_has_most_points(const struct volume_mirror *m)
+/* A copy that gets room first reports that it fetches, so the need lasts until it has done so. */
+void points_follow_need(struct volume_mirror *m)
 {
-    return points_are_kept(&m->points) &&
-           MIN(m->of_holder.points_shortage, m->spare.view.points_shortage) >
-               m->of_mirror.points_shortage;
+    const bool is_holder_shorter = m->of_holder.points_shortage > m->of_mirror.points_shortage;
+    const bool is_spare_shorter = m->spare.view.points_shortage > m->of_mirror.points_shortage;
+
+    m->spare.needs_mirror =
+        points_are_kept(&m->points) && (is_spare_shorter || m->spare.lacks_past) &&
+        (is_holder_shorter || (m->spare.needs_mirror && m->points.holder_lacks_past));
 }
 
 bool mirror_has_more_past(const struct volume_mirror *m)

@@ -412,7 +412,7 @@ static void enter(struct plan *p, struct volume *v, int phase)
 {
     if (phase == MOVE_HANDED_OVER) {
         if (volume_swaps(v))
-            spare_discard(p, v);
+            spare_end_move(p, v);
         (volume_swaps(v) ? mirror_swap : hand_over)(p, v);
         end(p, v, NULL);
         return;

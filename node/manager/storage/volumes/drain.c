@@ -321,13 +321,12 @@ bool drain_concerns_points(const struct plan *p, const struct volume *v, const s
     if (!volume_is_mirrored(v))
         return false;
     if (id_equal(&v->mirror->set.mirror.node_id, &n->id) &&
-        spare_lacks_room_for_points(p->store, v->mirror, n)) {
+        spare_leaves_points_to_mirror(p->store, v->mirror, n)) {
         errmsg_set(text, 0,
-                   "warning: the mirror of volume %.100s stays on %.64s, because no other copy has "
-                   "room for its "
-                   "points (saved past states). They are lost if you turn that node off now; see "
-                   "`shoal doctor`",
-                   v->name, node_name(n));
+                   "warning: the mirror of volume %.100s stays on %.64s, because no other copy "
+                   "could take its points (saved past states). They are lost if that node is "
+                   "removed, or stays off, before you free some disk space on %.64s",
+                   v->name, node_name(n), v->node_name);
         return true;
     }
     if (!v->mirror->points.is_short ||

@@ -141,8 +141,7 @@ TEST(test_damage_and_a_lack_of_space_are_named)
 TEST(test_points_that_fall_short_are_named_with_the_cause)
 {
 #define OLD_PROCESS " v1.of_holder.is_whole .has_checksums= "
-#define NO_ROOM \
-    " v1.set.is_spare_in_sync v1.of_holder.points_shortage=disk v1.view.points_shortage=disk "
+#define NO_ROOM     " v1.set.is_spare_in_sync v1.needs_mirror "
     static const struct row rows[] = {
         SILENT("-h1"),
         SAYS("h1.plugins=", POINTS_NEED_UPGRADE, "h1 runs"),
@@ -156,7 +155,8 @@ TEST(test_points_that_fall_short_are_named_with_the_cause)
         SILENT("v1.is_short .holder_lacks_past"),
         SAYS("v1.is_short .holder_lacks_past v1.of_holder.is_connected=", POINTS_SHORT,
              "no points"),
-        SAYS(DRAINED NO_ROOM, POINTS_KEEP_MIRROR, "stays on h2"),
+        SAYS(DRAINED NO_ROOM, POINTS_KEEP_MIRROR, "drained node h2"),
+        SAYS(DRAINED NO_ROOM, POINTS_KEEP_MIRROR, "space on h1. Or `shoal volume mirror v1 "),
         SILENT(NO_ROOM),
         SAYS("v1.aside.keep=1h .until=1200000000", POINTS_ASIDE, "deleted at 1970-01-01T00:00:01Z"),
     };

@@ -88,8 +88,11 @@ static void report(struct id copy, struct mirror_status s, const char *error)
 static void report_spare(bool lacks_past)
 {
     report(SET.spare.id,
-           (struct mirror_status){
-               .set = SET, .key = { 3 }, .is_connected = true, .points.lacks_past = lacks_past },
+           (struct mirror_status){ .set = SET,
+                                   .protocol = 5,
+                                   .key = { 3 },
+                                   .is_connected = true,
+                                   .points.lacks_past = lacks_past },
            "");
 }
 
@@ -167,7 +170,9 @@ TEST(test_a_drain_warns_if_the_mirror_leaves_a_holder_that_is_short_of_points)
 static void report_shortages(enum points_shortage holder, enum points_shortage mirror,
                              enum points_shortage spare)
 {
-    struct mirror_status s = { .set = SET, .is_connected = true, .points.shortage = mirror };
+    struct mirror_status s = {
+        .set = SET, .protocol = 5, .is_connected = true, .points.shortage = mirror
+    };
 
     report(SET.mirror.id, s, "");
     report(SET.holder.id,
@@ -218,15 +223,49 @@ static void give_holder_room(void)
     report_shortages(SHORT_OF_NOTHING, SHORT_OF_NOTHING, SHORT_OF_DISK);
 }
 
-static void drop_mirror(void)
+static void keep_mirror_for_its_points(void)
 {
+    drain_mirror();
+    fill_spare();
+    report_shortages(SHORT_OF_DISK, SHORT_OF_NOTHING, SHORT_OF_DISK);
+    assert_copies(MIRROR, THIRD);
+}
+
+/* Meanwhile holder and spare get room, and try to fetch. */
+static void turn_mirror_off(void)
+{
+    node(MIRROR)->status.state = NODE_DOWN;
     assert_true(mirror_set_drop(&SET));
+    report_spare(/*lacks_past=*/true);
+    report(SET.holder.id,
+           (struct mirror_status){ .set = SET,
+                                   .is_serving = true,
+                                   .is_mounted = true,
+                                   .spare.is_supported = true,
+                                   .points.lacks_past = true },
+           "");
+    assert_copies(MIRROR, THIRD);
+}
+
+static void leave_mirror_off(void)
+{
+    turn_mirror_off();
+    plan.now.wall += 3600 * (int64_t)NS_PER_S;
     reconcile();
 }
 
-static void fail_mirror(void)
+static void require_both_copies(void)
 {
-    report(SET.mirror.id, (struct mirror_status){ .set = SET }, "its disk has failed");
+    turn_mirror_off();
+    SET.needs_both = true;
+    reconcile();
+}
+
+static void shut_holder_down(void)
+{
+    turn_mirror_off();
+    node(HOLDER)->description.is_departing = true;
+    reconcile();
 }
 
 static void name_the_node(void)
@@ -235,21 +274,36 @@ static void name_the_node(void)
     reconcile();
 }
 
-TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_a_fault_or_on_request)
+TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_need_or_on_request)
 {
-    static void (*const events[])(void) = { give_holder_room, drop_mirror, fail_mirror,
-                                            name_the_node };
+    static void (*const events[])(void) = { give_holder_room, leave_mirror_off, require_both_copies,
+                                            shut_holder_down, name_the_node };
 
     for (size_t i = 0; i < ARRAY_LEN(events); i++) {
-        drain_mirror();
-        fill_spare();
-        report_shortages(SHORT_OF_DISK, SHORT_OF_NOTHING, SHORT_OF_DISK);
-        assert_copies(MIRROR, THIRD);
+        keep_mirror_for_its_points();
         events[i]();
         assert_copies(THIRD, 0);
         (void)end(state);
         (void)begin(state);
     }
+}
+
+TEST(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away)
+{
+    keep_mirror_for_its_points();
+    turn_mirror_off();
+    node(HOLDER)->status.state = NODE_DOWN;
+    reconcile();
+    report(SET.mirror.id, (struct mirror_status){ .set = SET }, "");
+    assert_string_equal(volume()->node_id.text, state_id(THIRD).text);
+}
+
+TEST(test_a_spare_of_an_older_release_is_not_trusted_to_have_taken_the_points)
+{
+    keep_mirror_for_its_points();
+    report(SET.spare.id, (struct mirror_status){ .set = SET, .protocol = 4, .is_connected = true },
+           "");
+    assert_copies(MIRROR, THIRD);
 }
 
 TEST(test_a_drain_does_not_warn_if_the_next_mirror_has_the_points_that_the_holder_lacks)
@@ -344,6 +398,28 @@ TEST(test_the_former_mirror_returns_when_the_target_of_a_move_is_lost)
     assert_only_deleted_on(THIRD);
 }
 
+TEST(test_the_former_mirror_returns_after_a_move_if_only_it_has_the_points)
+{
+    for (int is_short = 0; is_short <= 1; is_short++) {
+        struct id move;
+
+        assert_int_equal(move_request(&plan, volume(), node(THIRD), &move, &(struct errmsg){ "" }),
+                         0);
+        reconcile();
+        fill_spare();
+        report_shortages(SHORT_OF_DISK, SHORT_OF_NOTHING,
+                         is_short ? SHORT_OF_DISK : SHORT_OF_NOTHING);
+        assert_copies(THIRD, MIRROR);
+        move_machine.enter(&plan, volume(), MOVE_HANDED_OVER);
+        assert_copies(HOLDER, is_short ? MIRROR : 0);
+        SET.is_spare_in_sync = is_short;
+        reconcile();
+        assert_copies(is_short ? MIRROR : HOLDER, 0);
+        (void)end(state);
+        (void)begin(state);
+    }
+}
+
 TEST(test_a_user_learns_why_the_new_mirror_has_failed)
 {
     assert_int_equal(mirror_request(&plan, volume(), node(THIRD), &(struct mirror_request){ 0 },
@@ -382,9 +458,11 @@ int main(void)
         WITH_VOLUME(
             test_a_drained_mirror_stays_only_while_no_other_copy_has_as_much_room_for_points),
         WITH_VOLUME(
-            test_a_mirror_that_stays_for_its_points_leaves_with_room_or_a_fault_or_on_request),
+            test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_need_or_on_request),
         WITH_VOLUME(
             test_a_drain_does_not_warn_if_the_next_mirror_has_the_points_that_the_holder_lacks),
+        WITH_VOLUME(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away),
+        WITH_VOLUME(test_a_spare_of_an_older_release_is_not_trusted_to_have_taken_the_points),
         WITH_VOLUME(test_a_drain_that_ends_leaves_the_mirror_as_it_was),
         WITH_VOLUME(test_a_drained_mirror_takes_over_while_its_successor_is_filled),
 
@@ -392,6 +470,7 @@ int main(void)
         WITH_VOLUME(test_a_mirror_that_returns_late_keeps_its_copy),
         WITH_VOLUME(test_the_successor_of_a_lost_mirror_does_not_wait_for_the_points),
         WITH_VOLUME(test_the_former_mirror_returns_when_the_target_of_a_move_is_lost),
+        WITH_VOLUME(test_the_former_mirror_returns_after_a_move_if_only_it_has_the_points),
         WITH_VOLUME(test_a_user_learns_why_the_new_mirror_has_failed),
         WITH_VOLUME(test_no_spare_is_deleted_while_the_holder_is_down),
         WITH_VOLUME(test_the_process_of_an_older_release_gets_its_new_mirror_at_once),

@@ -10,6 +10,7 @@
 #include "node/manager/storage/volumes/copies.h"
 #include "node/manager/storage/volumes/last_copies.h"
 #include "node/manager/storage/volumes/moments.h"
+#include "node/shared/object/volume_mirror.h"
 
 static int derive_move(const struct operation_view *w, const struct volume *v, struct operation *op)
 {
@@ -99,6 +100,19 @@ static int derive_restore(const struct operation_view *w, const struct volume *v
                : moments_warn(w->store, v->name, AFTER_RESTORE, &op->details);
 }
 
+static int derive_mirror(const struct operation_view *w, const struct volume *v,
+                         struct operation *op)
+{
+    int rc = operation_of_mirror(op, v);
+    struct errmsg text;
+
+    if (rc < 0 || op->state != OUTCOME_DONE || !str_is_empty(op->instance) ||
+        id_is_none(&v->mirror->points.short_without) ||
+        !volume_warn_of_lost_points(v, w->now, &text))
+        return rc;
+    return str_list_append(&op->details, text.text);
+}
+
 static int derive(const struct operation_view *w, const struct volume *v, struct operation *op)
 {
     if (op->kind == OPERATION_MOVE || op->kind == OPERATION_FAILOVER)
@@ -106,7 +120,7 @@ static int derive(const struct operation_view *w, const struct volume *v, struct
     if (op->kind == OPERATION_STANDBY)
         return operation_of_standby(op, v);
     if (op->kind == OPERATION_MIRROR)
-        return operation_of_mirror(op, v);
+        return derive_mirror(w, v, op);
     if (op->kind == OPERATION_REMOVAL)
         return derive_removal(w, v, op);
     if (op->kind == OPERATION_TRIAL)

@@ -3,6 +3,7 @@
  * Either node may lack older points, and fetch them from the other node. This file tells callers
  * whether such a transfer is in progress. Until it ends, the sending node must keep its copy of the
  * volume, or those points would be lost. */
+#include "base/time/time_text.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/shared/object/points_wish.h"
 
@@ -58,6 +59,21 @@ static bool are_points_exchanged(const struct volume_mirror *m)
 void points_note_leaving_mirror(struct volume_points *points, struct id node)
 {
     points->short_without = points->is_short ? node : (struct id){ "" };
+}
+
+bool volume_warn_of_lost_points(const struct volume *v, wall_ns now, struct errmsg *text)
+{
+    const struct volume_points *points = &v->mirror->points;
+    char time[TIME_TEXT_MAX];
+
+    if (!points->is_short)
+        return false;
+    time_format(points->oldest != 0 ? points->oldest : now, time);
+    errmsg_set(text, 0,
+               "warning: volume %.100s can now go back only to %s, because %.64s has too little "
+               "free space for older points",
+               v->name, time, v->node_name);
+    return true;
 }
 
 bool spare_has_relayed_points(const struct volume_mirror *m)

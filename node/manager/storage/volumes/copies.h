@@ -54,6 +54,8 @@ enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, co
 bool drain_concerns_points(const struct plan *p, const struct volume *v, const struct node *n,
                            struct errmsg *text);
 
+/* For a mirrored volume that has changed nodes: whether it has fewer points than it should. `text` then says so. */
+bool volume_warn_of_lost_points(const struct volume *v, wall_ns now, struct errmsg *text);
 /* Fails unless the volume keeps points, and its holder is up. */
 NODISCARD int volume_check_points(const struct store *s, const struct volume *v,
                                   struct errmsg *why);

@@ -22,7 +22,6 @@
 #include <string.h>
 
 #include "base/time/backoff.h"
-#include "base/time/time_text.h"
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/storage/replication/mirror.h"
 
@@ -316,8 +315,6 @@ enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, co
 bool drain_concerns_points(const struct plan *p, const struct volume *v, const struct node *n,
                            struct errmsg *text)
 {
-    char time[TIME_TEXT_MAX];
-
     if (!volume_is_mirrored(v))
         return false;
     if (id_equal(&v->mirror->set.mirror.node_id, &n->id) &&
@@ -329,13 +326,6 @@ bool drain_concerns_points(const struct plan *p, const struct volume *v, const s
                    v->name, node_name(n), v->node_name);
         return true;
     }
-    if (!v->mirror->points.is_short ||
-        !(has_left(p, v, n) || id_equal(&v->mirror->points.short_without, &n->id)))
-        return false;
-    time_format(v->mirror->points.oldest != 0 ? v->mirror->points.oldest : p->now.wall, time);
-    errmsg_set(text, 0,
-               "warning: volume %.100s can now go back only to %s, because %.64s has too little "
-               "free space for older points",
-               v->name, time, v->node_name);
-    return true;
+    return (has_left(p, v, n) || id_equal(&v->mirror->points.short_without, &n->id)) &&
+           volume_warn_of_lost_points(v, p->now.wall, text);
 }

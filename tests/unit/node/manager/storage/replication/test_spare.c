@@ -1,6 +1,7 @@
 /* How a mirror is replaced by way of a spare. chaos/sim/cluster/mirror_moves.c adds the nodes and the faults. */
 #include <string.h>
 
+#include "node/manager/storage/hooks.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "tests/unit/node/manager/support_state.h"
 
@@ -420,6 +421,38 @@ TEST(test_the_former_mirror_returns_after_a_move_if_only_it_has_the_points)
     }
 }
 
+TEST(test_a_user_learns_that_the_named_node_could_not_take_the_points)
+{
+    for (int is_short = 0; is_short <= 1; is_short++) {
+        const struct operation_view view = { .store = store, .now = STATE_NOW };
+        struct operation op = { 0 };
+
+        assert_int_equal(mirror_request(&plan, volume(), node(THIRD), &(struct mirror_request){ 0 },
+                                        &(struct errmsg){ "" }),
+                         0);
+        fill_spare();
+        volume()->mirror->of_holder.points_shortage = SHORT_OF_DISK;
+        volume()->mirror->points.is_short = true;
+        report(SET.spare.id,
+               (struct mirror_status){ .set = SET,
+                                       .protocol = 5,
+                                       .is_connected = true,
+                                       .points.shortage =
+                                           is_short ? SHORT_OF_DISK : SHORT_OF_NOTHING },
+               "");
+        assert_copies(THIRD, 0);
+        assert_int_equal(operation_init(&op, OPERATION_MIRROR, "a", ""), 0);
+        assert_int_equal(operation_of_volume(&view, volume(), &op), 0);
+        assert_int_equal(op.state, OUTCOME_DONE);
+        assert_int_equal(op.details.count, is_short);
+        if (is_short)
+            assert_non_null(strstr(op.details.items[0], "volume a can now go back only to"));
+        fields_deinit(&operation_type, &op);
+        (void)end(state);
+        (void)begin(state);
+    }
+}
+
 TEST(test_a_user_learns_why_the_new_mirror_has_failed)
 {
     assert_int_equal(mirror_request(&plan, volume(), node(THIRD), &(struct mirror_request){ 0 },
@@ -471,6 +504,7 @@ int main(void)
         WITH_VOLUME(test_the_successor_of_a_lost_mirror_does_not_wait_for_the_points),
         WITH_VOLUME(test_the_former_mirror_returns_when_the_target_of_a_move_is_lost),
         WITH_VOLUME(test_the_former_mirror_returns_after_a_move_if_only_it_has_the_points),
+        WITH_VOLUME(test_a_user_learns_that_the_named_node_could_not_take_the_points),
         WITH_VOLUME(test_a_user_learns_why_the_new_mirror_has_failed),
         WITH_VOLUME(test_no_spare_is_deleted_while_the_holder_is_down),
         WITH_VOLUME(test_the_process_of_an_older_release_gets_its_new_mirror_at_once),

@@ -144,7 +144,7 @@ void lacks_settle(struct point_log *l, struct point *p)
 
 void point_log_note_new_peer(struct point_log *l)
 {
-    if (l->all.count == 0 || l->shortage.until == 0)
+    if (l->all.count == 0)
         return;
     l->all.items[0].is_compared = false;
     log_note_change(l);

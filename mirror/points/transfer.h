@@ -49,7 +49,7 @@ enum point_answer {
  * causes the missed points to be fetched. */
 void point_log_set_absent(struct point_log *l, bool was_absent);
 bool point_log_was_absent(const struct point_log *l);
-/* A copy that was ever short of space then asks again for older points, which the former peer may have lacked too. */
+/* The copy then asks again for older points, which the former peer may have lacked too. */
 void point_log_note_new_peer(struct point_log *l);
 /* Leaves numbers free before the next point, so that a point that turns out to be missing there can be fetched. */
 void point_log_leave_gap(struct point_log *l);

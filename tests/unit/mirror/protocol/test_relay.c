@@ -249,7 +249,8 @@ TEST(test_a_holder_that_cannot_store_a_point_still_gives_mirror_and_spare_one_in
     assert_true(pair.holder.last_to_spare[MESSAGE_POINT].at > (uint64_t)since);
 }
 
-TEST(test_a_holder_that_was_short_of_space_asks_its_next_mirror_again)
+/* Also one that knows of no shortage, since a restart forgets that. */
+TEST(test_a_holder_asks_its_next_mirror_again)
 {
     for (size_t dropped = 0; dropped <= 1; dropped++) {
         begin_with_spare(dropped);
@@ -257,7 +258,7 @@ TEST(test_a_holder_that_was_short_of_space_asks_its_next_mirror_again)
         lacks_settle(pair.holder.log, pair.holder.log->all.items);
         assert_false(HOLDER_STATUS.points.lacks_past);
         exchange();
-        assert_int_equal(HOLDER_STATUS.points.lacks_past, dropped);
+        assert_true(HOLDER_STATUS.points.lacks_past);
     }
 }
 
@@ -291,8 +292,7 @@ TEST(test_a_copy_reports_why_it_does_without_points)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(test_a_holder_that_was_short_of_space_asks_its_next_mirror_again,
-                                  pair_end),
+        cmocka_unit_test_teardown(test_a_holder_asks_its_next_mirror_again, pair_end),
         cmocka_unit_test_teardown(
             test_a_holder_that_cannot_store_a_point_still_gives_mirror_and_spare_one_in_common,
             pair_end),

@@ -414,7 +414,7 @@ static void print_points(const char *volume, const struct volume_mirror *m)
     if (points->holder_lacks_past && m->of_holder.is_connected)
         (void)puts(
             "the volume's holder is missing older points, and is copying them from the mirror");
-    if (points->mirror_lacks_past && m->set.is_in_sync)
+    if (points->mirror_lacks_past && m->set.is_in_sync && points->oldest != 0)
         (void)puts(
             "the volume's mirror is missing older points, and is copying them from the holder");
     if (points->aside.until != 0)
@@ -456,7 +456,10 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
             (void)printf(", and is not connected; it fell behind %s\n",
                          ago(exact_time(m->alone_since).text, age, sizeof(age)));
     }
-    if (mirror_has_spare(m) && m->spare.cause != SPARE_FOR_RETURN) {
+    if (mirror_has_spare(m) && m->spare.cause != SPARE_FOR_RETURN && m->set.is_spare_in_sync) {
+        print_node(in, "its next mirror is on", m->set.spare.node_id.text);
+        (void)puts(m->spare.lacks_past ? ", and is copying points" : ", and in sync");
+    } else if (mirror_has_spare(m) && m->spare.cause != SPARE_FOR_RETURN) {
         print_node(in, "its next mirror is being filled on", m->set.spare.node_id.text);
         (void)printf(": %.0f MB to compare\n", (double)m->spare.remaining / 1e6);
     }

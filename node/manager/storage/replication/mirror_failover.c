@@ -121,9 +121,11 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
                           v->name);
     /* A move waits for the mirror to catch up and to fetch the rewind points, but only while the
      * tasks still run. From PHASE_STOPPING on, a wait would prolong their outage. A lagging mirror
-     * then makes the move fail, and the tasks restart on their old node. */
+     * then makes the move fail, and the tasks restart on their old node. A holder whose disk is full has
+     * no points to wait for. */
     if (is_on_target && m->set.is_in_sync)
-        return v->move->copy.phase >= PHASE_STOPPING || !mirror_fetches_past(m);
+        return v->move->copy.phase >= PHASE_STOPPING || !mirror_fetches_past(m) ||
+               m->points.oldest == 0;
     return v->move->copy.phase < PHASE_STOPPING
                ? 0
                : errmsg_set(why, ERR_CONFLICT, "the mirror of volume %s has fallen behind",

@@ -289,6 +289,20 @@ TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_need_or_on_r
     }
 }
 
+TEST(test_a_move_waits_for_points_only_if_the_holder_has_some)
+{
+    struct volume_mirror *m = volume()->mirror;
+    struct errmsg why = { "" };
+    struct id move;
+
+    assert_int_equal(move_request(&plan, volume(), node(MIRROR), &move, &why), 0);
+    m->of_holder.is_connected = m->points.mirror_lacks_past = true;
+    m->points.oldest = 1;
+    assert_int_equal(mirror_check_swap(volume(), &why), 0);
+    m->points.oldest = 0;
+    assert_int_equal(mirror_check_swap(volume(), &why), 1);
+}
+
 TEST(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away)
 {
     keep_mirror_for_its_points();
@@ -494,6 +508,7 @@ int main(void)
             test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_need_or_on_request),
         WITH_VOLUME(
             test_a_drain_does_not_warn_if_the_next_mirror_has_the_points_that_the_holder_lacks),
+        WITH_VOLUME(test_a_move_waits_for_points_only_if_the_holder_has_some),
         WITH_VOLUME(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away),
         WITH_VOLUME(test_a_spare_of_an_older_release_is_not_trusted_to_have_taken_the_points),
         WITH_VOLUME(test_a_drain_that_ends_leaves_the_mirror_as_it_was),

@@ -68,7 +68,7 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     E(SPARE_FOR_USER, 1, "request")                                                              \
     E(SPARE_FOR_GROUP, 2, "group") /* the other volumes of its tasks have their mirrors there */ \
     E(SPARE_FOR_MOVE, 3, "move")                                                                 \
-    E(SPARE_FOR_RETURN, 4, "return") /* it was the mirror before a move, which may yet fail */
+    E(SPARE_FOR_RETURN, 4, "return") /* it was the mirror, and may be needed again */
 FIELDS_ENUM(spare_cause, SPARE_CAUSE_LIST);
 
 /* What the managers know of `set.spare`. */
@@ -80,8 +80,9 @@ FIELDS_ENUM(spare_cause, SPARE_CAUSE_LIST);
     X(S, 5, BOOL, ANY, lacks_past, "Copying", OPTIONAL)                                     \
     X(S, 6, I32, ANY, dial_error, NULL, OPTIONAL)                                           \
     /* The mirror has points that the holder has given up, and that the spare lacks too. */ \
-    /* After the exchange of a move, it is the spare that has them. */                      \
-    X(S, 7, BOOL, ANY, needs_mirror, NULL, OPTIONAL)
+    /* With SPARE_FOR_RETURN, it is the spare that has them. */                             \
+    X(S, 7, BOOL, ANY, needs_mirror, NULL, OPTIONAL)                                        \
+    X(S, 8, TIME, ANY, away_since, NULL, OPTIONAL) /* with SPARE_FOR_RETURN; 0: it can return */
 FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
 
 #define VOLUME_MIRROR_FIELDS(X, S)                                                                 \

@@ -7,13 +7,14 @@ cd "$(dirname "$0")"
 . ../lib_volume.sh
 
 needs_mirrors
-for i in 1 2 3; do disk "$WORK/$i/state" 600M ext4; done
+for i in 1 2 3 4; do disk "$WORK/$i/state" 600M ext4; done
 DAEMON_OPTIONS+=(--disk-min-free 100m)
-cluster_up 3
+cluster_up 4
 make_small_image
 cluster_join 1
+expect_exit 0 shoal 1 node update --availability drain h1 # the only manager gets no copy
 cd "$WORK"
-for i in 1 2 3; do expect_exit 0 shoal $i image import image.tar web:1; done
+for i in 1 2 3 4; do expect_exit 0 shoal $i image import image.tar web:1; done
 cat >compose.yaml <<'YAML'
 services:
   db:
@@ -28,6 +29,7 @@ volumes: {db: {}}
 YAML
 in_db() { shoal 1 exec blog_db.1 sh -c "$1"; }
 mirror_node() { synced_mirror_of blog_db 1; }
+has_mirror_on() { [ "$(mirror_node)" = "$1" ]; }
 rewrite() { in_db 'busybox dd if=/dev/urandom of=/db/table bs=1M count=24 conv=notrunc,fsync 2>/dev/null'; }
 deploy() { VERSION=$1 expect_exit 0 shoal 1 stack deploy blog; }
 sum_at() { shoal 1 volume extract --at "$1" blog_db /table 2>/dev/null | md5sum | cut -c 1-32; }
@@ -51,7 +53,7 @@ for version in 3 4 5; do
 done
 holder=$(holder_of blog_db 1)
 first=$(mirror_node)
-second=$((6 - holder - first))
+second=$((9 - holder - first))
 
 say "-- the holder gives up its points, and the mirror's node is drained"
 leave_free "$holder" 10
@@ -71,6 +73,13 @@ expect_exit 0 grep "the mirror of volume blog_db stays on the drained node h$sec
 
 say "-- the drained node's daemon restarts"
 daemon_restart "$second" TERM
+
+say "-- so does the holder's, while the drained node's is stopped"
+daemon_stop "$second" TERM
+daemon_restart "$holder" TERM
+expect_within 60 has_mirror_on "$first"
+daemon_start "$second"
+expect_within 120 has_mirror_on "$second"
 
 say "-- the holder has room again"
 rm "$WORK/$holder/state/ballast"

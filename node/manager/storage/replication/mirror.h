@@ -31,6 +31,8 @@ bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
 /* Forgets which nodes were rejected as mirrors because the holder could not reach them directly. */
+/* Whether a copy has had its time to recover. The holder must exist. */
+bool mirror_is_overdue(struct plan *p, const struct volume *v, wall_ns unfit_since);
 void mirror_forget_relays(struct volume_mirror *m);
 
 /* spare.c */

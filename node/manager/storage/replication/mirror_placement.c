@@ -194,7 +194,7 @@ void mirror_place_group(struct plan *p, const struct group *g, struct id node,
 /* An unfit mirror gets time to recover, because its replacement needs a full copy. That time starts
  * again when the holder's state changes: a mirror cannot connect while the holder is down, through no
  * fault of its own. */
-static bool is_overdue(struct plan *p, const struct volume *v, wall_ns unfit_since)
+bool mirror_is_overdue(struct plan *p, const struct volume *v, wall_ns unfit_since)
 {
     const wall_ns since = MAX(unfit_since, plan_get_node(p, &v->node_id)->status.since);
 
@@ -283,7 +283,7 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
     const struct volume_mirror *m = v->mirror;
     const bool has_refused =
         !mirror_copy_is_made(&m->set.mirror) && !str_is_empty(m->of_mirror.error);
-    const bool is_due = is_overdue(p, v, m->unfit_since);
+    const bool is_due = mirror_is_overdue(p, v, m->unfit_since);
     const struct pairs *all;
     struct choice next;
     struct group g;
@@ -469,7 +469,7 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
         replace_cramped(p, v);
     } else if (!is_fit) {
         replace_unfit(p, v, n, is_working);
-    } else if (m->is_relayed && is_overdue(p, v, m->relayed_since)) {
+    } else if (m->is_relayed && mirror_is_overdue(p, v, m->relayed_since)) {
         replace_relayed(p, v);
     }
 }

@@ -10,6 +10,7 @@
  *     and a mirror that returns needs only the writes that it has missed.
  *   - The volumes of a group exchange their mirrors in one log entry, since they fail over only together.
  *   - A drained node keeps its mirror while that has points that neither the holder nor the spare can take.
+ *     If it must be exchanged while it is away, it is kept as the spare, and returns.
  *   - A spare is deleted only while the holder is up, or after it has been exchanged for a copy in sync. */
 #include <string.h>
 
@@ -92,9 +93,6 @@ static bool do_mirrors_work(const struct plan *p, const struct group *g)
  * place as soon as the holder is in trouble. */
 static bool may_await_mirrors(struct plan *p, const struct group *g)
 {
-    const int64_t delay =
-        label_number(&store_the_cluster(p->store)->spec.labels, LABEL_MIRROR_REPLACE_DELAY);
-
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
         const struct volume_mirror *m = v->mirror;
@@ -102,13 +100,13 @@ static bool may_await_mirrors(struct plan *p, const struct group *g)
         if (volume_is_mirrored(v) &&
             (!mirror_may_be_replaced(p, v) || m->resigns || m->set.needs_both ||
              plan_get_node(p, &v->node_id)->description.is_departing ||
-             (m->alone_since != 0 && plan_is_due(p, m->alone_since + delay))))
+             (m->alone_since != 0 && mirror_is_overdue(p, v, m->alone_since))))
             return false;
     }
     return true;
 }
 
-static bool is_held_up(struct plan *p, const struct group *g)
+static bool leaves_points(const struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
@@ -116,9 +114,14 @@ static bool is_held_up(struct plan *p, const struct group *g)
         if (volume_is_mirrored(v) &&
             spare_leaves_points_to_mirror(p->store, v->mirror,
                                           plan_get_node(p, &v->mirror->set.mirror.node_id)))
-            return do_mirrors_work(p, g) || may_await_mirrors(p, g);
+            return true;
     }
     return false;
+}
+
+static bool is_held_up(struct plan *p, const struct group *g)
+{
+    return leaves_points(p, g) && (do_mirrors_work(p, g) || may_await_mirrors(p, g));
 }
 
 bool spare_awaits_only_room(struct plan *p, const struct volume *v)
@@ -128,7 +131,7 @@ bool spare_awaits_only_room(struct plan *p, const struct volume *v)
     return is_ready(v->mirror, &v->mirror->set.spare.node_id) && is_held_up(p, &g);
 }
 
-static void exchange(struct plan *p, struct volume *v)
+static void exchange(struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
     const struct mirror_view of_mirror = m->of_mirror;
@@ -146,14 +149,12 @@ static void exchange(struct plan *p, struct volume *v)
     m->is_misplaced = m->is_hindered = m->is_relayed = false;
     m->unfit_since = m->relayed_since = 0;
     m->remaining = m->spare.remaining = 0;
-    if (m->spare.cause == SPARE_FOR_MOVE)
-        m->spare.cause = SPARE_FOR_RETURN;
-    else
-        spare_discard(p, v);
+    m->spare.away_since = m->alone_since;
 }
 
 static bool exchange_if_ready(struct plan *p, const struct group *g, struct id node)
 {
+    const bool has_only_points = leaves_points(p, g);
     struct volume *v;
 
     for (size_t i = 0; i < g->count; i++) {
@@ -164,9 +165,15 @@ static bool exchange_if_ready(struct plan *p, const struct group *g, struct id n
     }
     if (is_held_up(p, g))
         return false;
-    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++)
-        if (volume_is_mirrored(v) && id_equal(&v->mirror->set.spare.node_id, &node))
-            exchange(p, v);
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++) {
+        if (!volume_is_mirrored(v) || !id_equal(&v->mirror->set.spare.node_id, &node))
+            continue;
+        exchange(v);
+        if (v->mirror->spare.cause == SPARE_FOR_MOVE || has_only_points)
+            v->mirror->spare.cause = SPARE_FOR_RETURN;
+        else
+            spare_discard(p, v);
+    }
     return true;
 }
 
@@ -191,19 +198,38 @@ void spare_end_move(struct plan *p, struct volume *v)
         spare_discard(p, v);
 }
 
-/* The mirror from before a move returns if the move has ended without a working mirror, or if the target could not
- * take its points. */
+static bool can_return(const struct plan *p, const struct group *g, const struct id *node)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(v) && !id_equal(&v->mirror->set.mirror.node_id, node) &&
+            !(id_equal(&v->mirror->set.spare.node_id, node) &&
+              str_is_empty(v->mirror->spare.view.error)))
+            return false;
+    }
+    return check_copies(plan_get_node(p, node), &(struct errmsg){ "" }) == 0;
+}
+
+/* The former mirror returns if a move has ended without a working mirror, or if only it has the points. For the sake
+ * of these it may be away for as long as a mirror. */
 static void reconcile_return(struct plan *p, const struct group *g, struct volume *v)
 {
+    struct spare_record *spare = &v->mirror->spare;
     const struct id node = v->mirror->set.spare.node_id;
+    const bool has_only_points = needs_former_mirror(p, g);
 
     if (v->move != NULL)
         return;
-    if ((!do_mirrors_work(p, g) || needs_former_mirror(p, g)) &&
-        str_is_empty(v->mirror->spare.view.error) &&
-        check_copies(plan_get_node(p, &node), &(struct errmsg){ "" }) == 0)
+    if ((!do_mirrors_work(p, g) || has_only_points) && can_return(p, g, &node)) {
+        spare->away_since = 0;
         (void)exchange_if_ready(p, g, node);
-    else if (mirror_may_be_replaced(p, v))
+        return;
+    }
+    if (spare->away_since == 0)
+        spare->away_since = p->now.wall;
+    if (mirror_may_be_replaced(p, v) && (!has_only_points || plan_get_node(p, &node) == NULL ||
+                                         mirror_is_overdue(p, v, spare->away_since)))
         spare_discard(p, v);
 }
 

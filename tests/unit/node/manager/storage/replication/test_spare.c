@@ -253,19 +253,6 @@ static void leave_mirror_off(void)
     turn_mirror_off();
     plan.now.wall += 3600 * (int64_t)NS_PER_S;
     reconcile();
-}
-
-static void require_both_copies(void)
-{
-    turn_mirror_off();
-    SET.needs_both = true;
-    reconcile();
-}
-
-static void shut_holder_down(void)
-{
-    turn_mirror_off();
-    node(HOLDER)->description.is_departing = true;
     reconcile();
 }
 
@@ -275,10 +262,9 @@ static void name_the_node(void)
     reconcile();
 }
 
-TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_need_or_on_request)
+TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_time_or_on_request)
 {
-    static void (*const events[])(void) = { give_holder_room, leave_mirror_off, require_both_copies,
-                                            shut_holder_down, name_the_node };
+    static void (*const events[])(void) = { give_holder_room, leave_mirror_off, name_the_node };
 
     for (size_t i = 0; i < ARRAY_LEN(events); i++) {
         keep_mirror_for_its_points();
@@ -287,6 +273,67 @@ TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_need_or_on_r
         (void)end(state);
         (void)begin(state);
     }
+}
+
+static void require_both_copies(void)
+{
+    SET.needs_both = true;
+    reconcile();
+}
+
+static void shut_holder_down(void)
+{
+    node(HOLDER)->description.is_departing = true;
+    reconcile();
+    node(HOLDER)->description.is_departing = false;
+}
+
+static void restart_holder(void)
+{
+    node(HOLDER)->status.state = NODE_DOWN;
+    reconcile();
+    node(HOLDER)->status.state = NODE_READY;
+}
+
+static void let_minutes_pass(int64_t minutes)
+{
+    plan.now.wall += minutes * 60 * (int64_t)NS_PER_S;
+    reconcile();
+}
+
+TEST(test_such_a_mirror_that_is_away_yields_in_need_and_returns_with_its_points)
+{
+    static void (*const events[])(void) = { require_both_copies, shut_holder_down, restart_holder };
+
+    for (size_t i = 0; i < ARRAY_LEN(events); i++) {
+        keep_mirror_for_its_points();
+        turn_mirror_off();
+        events[i]();
+        let_minutes_pass(1);
+        assert_copies(THIRD, MIRROR);
+
+        node(MIRROR)->status.state = NODE_READY;
+        let_minutes_pass(1); /* its error lasts until it reports */
+        report_spare(/*lacks_past=*/false);
+        assert_copies(THIRD, MIRROR);
+        SET.is_spare_in_sync = true;
+        report_shortages(SHORT_OF_DISK, SHORT_OF_DISK, SHORT_OF_NOTHING);
+        assert_string_equal(SET.mirror.id.text, state_id(12).text);
+        (void)end(state);
+        (void)begin(state);
+    }
+}
+
+TEST(test_a_mirror_that_has_yielded_is_deleted_if_it_stays_away)
+{
+    keep_mirror_for_its_points();
+    turn_mirror_off();
+    restart_holder();
+    let_minutes_pass(1);
+    assert_copies(THIRD, MIRROR);
+    let_minutes_pass(60);
+    assert_copies(THIRD, 0);
+    assert_only_deleted_on(MIRROR);
 }
 
 TEST(test_a_move_waits_for_points_only_if_the_holder_has_some)
@@ -311,6 +358,8 @@ TEST(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away
     reconcile();
     report(SET.mirror.id, (struct mirror_status){ .set = SET }, "");
     assert_string_equal(volume()->node_id.text, state_id(THIRD).text);
+    let_minutes_pass(1);
+    assert_copies(HOLDER, MIRROR);
 }
 
 TEST(test_a_spare_of_an_older_release_is_not_trusted_to_have_taken_the_points)
@@ -505,9 +554,11 @@ int main(void)
         WITH_VOLUME(
             test_a_drained_mirror_stays_only_while_no_other_copy_has_as_much_room_for_points),
         WITH_VOLUME(
-            test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_need_or_on_request),
+            test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_time_or_on_request),
         WITH_VOLUME(
             test_a_drain_does_not_warn_if_the_next_mirror_has_the_points_that_the_holder_lacks),
+        WITH_VOLUME(test_such_a_mirror_that_is_away_yields_in_need_and_returns_with_its_points),
+        WITH_VOLUME(test_a_mirror_that_has_yielded_is_deleted_if_it_stays_away),
         WITH_VOLUME(test_a_move_waits_for_points_only_if_the_holder_has_some),
         WITH_VOLUME(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away),
         WITH_VOLUME(test_a_spare_of_an_older_release_is_not_trusted_to_have_taken_the_points),

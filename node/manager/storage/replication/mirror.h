@@ -30,9 +30,9 @@ bool mirror_can_swap_with(const struct plan *p, const struct volume *v, const st
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
-/* Forgets which nodes were rejected as mirrors because the holder could not reach them directly. */
 /* Whether a copy has had its time to recover. The holder must exist. */
 bool mirror_is_overdue(struct plan *p, const struct volume *v, wall_ns unfit_since);
+/* Forgets which nodes were rejected as mirrors because the holder could not reach them directly. */
 void mirror_forget_relays(struct volume_mirror *m);
 
 /* spare.c */

@@ -83,7 +83,7 @@ expect_within 120 has_mirror_on "$second"
 
 say "-- the holder has room again"
 rm "$WORK/$holder/state/ballast"
-expect_within 120 has_no_copy "$second"
+expect_within 240 has_no_copy "$second" # the next mirror first tries three times to fetch the points
 expect_prints "$first" mirror_node
 expect_within 60 has_sum_at "$before" "$good"
 say "the points have outlasted both drains"

@@ -50,6 +50,8 @@ void spare_reconcile(struct plan *p, struct volume *v, bool is_needed);
 /* Whether the mirror stays on its drained node for the sake of its points. */
 bool spare_leaves_points_to_mirror(const struct store *s, const struct volume_mirror *m,
                                    const struct node *of_mirror);
+/* Whether the spare is such a mirror, which had to yield its place. */
+bool spare_returns_with_points(const struct volume_mirror *m);
 /* Whether nothing else delays the exchange of `v`. It may be another volume of its group that has those points. */
 bool spare_awaits_only_room(struct plan *p, const struct volume *v);
 void spare_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s);

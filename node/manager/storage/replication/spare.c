@@ -57,13 +57,25 @@ void spare_begin(struct plan *p, struct volume *v, struct id node, enum spare_ca
 
 /* --- The exchange */
 
+bool spare_returns_with_points(const struct volume_mirror *m)
+{
+    return m->spare.cause == SPARE_FOR_RETURN && m->spare.needs_mirror;
+}
+
+/* A mirror without room for points has none to give, whatever the holder expects of it. */
+static bool must_give_points(const struct volume_mirror *m)
+{
+    return mirror_has_more_past(m) &&
+           !(spare_returns_with_points(m) && m->of_mirror.points_shortage == SHORT_OF_DISK);
+}
+
 /* A mirror that can take over is worth more than a spare without the points. One that cannot is not. */
 static bool is_ready(const struct volume_mirror *m, const struct id *node)
 {
     if (id_equal(&m->set.mirror.node_id, node))
         return true;
     return id_equal(&m->set.spare.node_id, node) && m->set.is_spare_in_sync &&
-           str_is_empty(m->spare.view.error) && !mirror_is_rewound(m) && !mirror_has_more_past(m) &&
+           str_is_empty(m->spare.view.error) && !mirror_is_rewound(m) && !must_give_points(m) &&
            !(m->set.is_in_sync && m->spare.lacks_past && points_are_kept(&m->points));
 }
 

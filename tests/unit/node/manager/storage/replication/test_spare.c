@@ -324,6 +324,27 @@ TEST(test_such_a_mirror_that_is_away_yields_in_need_and_returns_with_its_points)
     }
 }
 
+TEST(test_a_mirror_that_has_yielded_returns_unless_its_stand_in_has_points_for_the_holder)
+{
+    for (int is_short = 0; is_short <= 1; is_short++) {
+        struct volume_mirror *m;
+
+        keep_mirror_for_its_points();
+        turn_mirror_off();
+        restart_holder();
+        node(MIRROR)->status.state = NODE_READY;
+        m = volume()->mirror;
+        m->of_holder.is_connected = m->points.holder_lacks_past = true;
+        m->of_mirror.points_shortage = is_short ? SHORT_OF_DISK : SHORT_OF_NOTHING;
+        m->set.is_spare_in_sync = true;
+        assert_true(mirror_has_more_past(m));
+        report_spare(/*lacks_past=*/false);
+        assert_copies(is_short ? MIRROR : THIRD, is_short ? 0 : MIRROR);
+        (void)end(state);
+        (void)begin(state);
+    }
+}
+
 TEST(test_a_mirror_that_has_yielded_is_deleted_if_it_stays_away)
 {
     keep_mirror_for_its_points();
@@ -558,6 +579,8 @@ int main(void)
         WITH_VOLUME(
             test_a_drain_does_not_warn_if_the_next_mirror_has_the_points_that_the_holder_lacks),
         WITH_VOLUME(test_such_a_mirror_that_is_away_yields_in_need_and_returns_with_its_points),
+        WITH_VOLUME(
+            test_a_mirror_that_has_yielded_returns_unless_its_stand_in_has_points_for_the_holder),
         WITH_VOLUME(test_a_mirror_that_has_yielded_is_deleted_if_it_stays_away),
         WITH_VOLUME(test_a_move_waits_for_points_only_if_the_holder_has_some),
         WITH_VOLUME(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away),

@@ -221,7 +221,8 @@ static void warn_of_reach(const struct volume *v, struct cluster_health *out)
 static void check_points(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct node *holder = store_node(s, &v->node_id),
-                      *other = store_node(s, &v->mirror->set.mirror.node_id);
+                      *other = store_node(s, &v->mirror->set.mirror.node_id),
+                      *former = store_node(s, &v->mirror->set.spare.node_id);
     const struct volume_points *points = &v->mirror->points;
     char oldest[TIME_TEXT_MAX], asked[DURATION_TEXT_MAX];
 
@@ -244,6 +245,10 @@ static void check_points(const struct store *s, const struct volume *v, struct c
             "the mirror of volume %s stays on the drained node %s, because no other "
             "copy could take its points. They are lost if that node is removed, or stays off",
             v->name, node_name(other));
+    else if (spare_returns_with_points(v->mirror) && former != NULL && node_is_down(former))
+        finding_add_with(out, FINDING_POINTS_AWAY, &v->id, PARTICULARS(node_name(former), v->name),
+                         "the older points of volume %s are only on node %s, which is down",
+                         v->name, node_name(former));
     else if (points_will_fall_short(points))
         warn_of_reach(v, out);
     else if (points->is_short && !(points->holder_lacks_past && v->mirror->of_holder.is_connected))

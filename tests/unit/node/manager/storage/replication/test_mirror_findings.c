@@ -142,6 +142,7 @@ TEST(test_points_that_fall_short_are_named_with_the_cause)
 {
 #define OLD_PROCESS " v1.of_holder.is_whole .has_checksums= "
 #define NO_ROOM     " v1.set.is_spare_in_sync v1.needs_mirror "
+#define YIELDED     " v1.set.spare.node_id=h3 v1.spare.cause=return "
     static const struct row rows[] = {
         SILENT("-h1"),
         SAYS("h1.plugins=", POINTS_NEED_UPGRADE, "h1 runs"),
@@ -158,6 +159,10 @@ TEST(test_points_that_fall_short_are_named_with_the_cause)
         SAYS(DRAINED NO_ROOM, POINTS_KEEP_MIRROR, "drained node h2"),
         SAYS(DRAINED NO_ROOM, POINTS_KEEP_MIRROR, "space on h1. Or `shoal volume mirror v1 "),
         SILENT(NO_ROOM),
+        SAYS(YIELDED "v1.needs_mirror h3.state=down", POINTS_AWAY, "only on node h3"),
+        SILENT(YIELDED "v1.needs_mirror h3"),
+        SILENT(YIELDED "v1.needs_mirror"),
+        SILENT(YIELDED "h3.state=down"),
         SAYS("v1.aside.keep=1h .until=1200000000", POINTS_ASIDE, "deleted at 1970-01-01T00:00:01Z"),
     };
 

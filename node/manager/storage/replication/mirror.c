@@ -356,6 +356,9 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return errmsg_set(
             why, ERR_CONFLICT,
             "its holder has a fault, so the mirror cannot be replaced; see `shoal volume status`");
+    points_note_leaving_mirror(&v->mirror->points, spare_returns_with_points(v->mirror)
+                                                       ? v->mirror->set.spare.node_id
+                                                       : (struct id){ "" });
     mirror_place_group(p, &g, on->id, SPARE_FOR_USER);
     return 0;
 }

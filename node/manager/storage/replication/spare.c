@@ -151,8 +151,10 @@ static void exchange(struct volume *v)
 
     if (!mirror_set_exchange(&m->set))
         return;
-    points_note_leaving_mirror(&m->points, spare_has_relayed_points(m) ? (struct id){ "" }
-                                                                       : m->set.spare.node_id);
+    if (!spare_has_relayed_points(m))
+        points_note_leaving_mirror(&m->points, m->set.spare.node_id);
+    else if (m->spare.cause != SPARE_FOR_USER) /* the request may have cost points */
+        points_note_leaving_mirror(&m->points, (struct id){ "" });
     m->of_mirror = m->spare.view;
     m->spare.view = of_mirror;
     m->points.mirror_lacks_past = m->spare.lacks_past;

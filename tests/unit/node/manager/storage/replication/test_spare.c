@@ -505,12 +505,23 @@ TEST(test_the_former_mirror_returns_after_a_move_if_only_it_has_the_points)
     }
 }
 
+static void assert_warns_of_points(bool warns)
+{
+    const struct operation_view view = { .store = store, .now = STATE_NOW };
+    struct operation op = { 0 };
+
+    assert_int_equal(operation_init(&op, OPERATION_MIRROR, "a", ""), 0);
+    assert_int_equal(operation_of_volume(&view, volume(), &op), 0);
+    assert_int_equal(op.state, OUTCOME_DONE);
+    assert_int_equal(op.details.count, warns);
+    if (warns)
+        assert_non_null(strstr(op.details.items[0], "volume a can now go back only to"));
+    fields_deinit(&operation_type, &op);
+}
+
 TEST(test_a_user_learns_that_the_named_node_could_not_take_the_points)
 {
     for (int is_short = 0; is_short <= 1; is_short++) {
-        const struct operation_view view = { .store = store, .now = STATE_NOW };
-        struct operation op = { 0 };
-
         assert_int_equal(mirror_request(&plan, volume(), node(THIRD), &(struct mirror_request){ 0 },
                                         &(struct errmsg){ "" }),
                          0);
@@ -525,13 +536,33 @@ TEST(test_a_user_learns_that_the_named_node_could_not_take_the_points)
                                            is_short ? SHORT_OF_DISK : SHORT_OF_NOTHING },
                "");
         assert_copies(THIRD, 0);
-        assert_int_equal(operation_init(&op, OPERATION_MIRROR, "a", ""), 0);
-        assert_int_equal(operation_of_volume(&view, volume(), &op), 0);
-        assert_int_equal(op.state, OUTCOME_DONE);
-        assert_int_equal(op.details.count, is_short);
-        if (is_short)
-            assert_non_null(strstr(op.details.items[0], "volume a can now go back only to"));
-        fields_deinit(&operation_type, &op);
+        assert_warns_of_points(is_short);
+        (void)end(state);
+        (void)begin(state);
+    }
+}
+
+TEST(test_a_user_learns_that_naming_a_node_gives_up_the_points_of_a_mirror_that_is_away)
+{
+    for (unsigned named = THIRD; named <= THIRD + 1; named++) {
+        struct node fourth = state_node(THIRD + 1);
+
+        keep_mirror_for_its_points();
+        turn_mirror_off();
+        restart_holder();
+        state_add_node(store, &fourth);
+        volume()->mirror->points.is_short = true;
+        assert_int_equal(mirror_request(&plan, volume(), node(named), &(struct mirror_request){ 0 },
+                                        &(struct errmsg){ "" }),
+                         0);
+        if (named != THIRD) {
+            fill_spare();
+            volume()->mirror->of_holder.points_shortage = SHORT_OF_DISK;
+            volume()->mirror->points.is_short = true;
+            report_spare(/*lacks_past=*/false);
+        }
+        assert_copies(named, 0);
+        assert_warns_of_points(true);
         (void)end(state);
         (void)begin(state);
     }
@@ -594,6 +625,8 @@ int main(void)
         WITH_VOLUME(test_the_former_mirror_returns_when_the_target_of_a_move_is_lost),
         WITH_VOLUME(test_the_former_mirror_returns_after_a_move_if_only_it_has_the_points),
         WITH_VOLUME(test_a_user_learns_that_the_named_node_could_not_take_the_points),
+        WITH_VOLUME(
+            test_a_user_learns_that_naming_a_node_gives_up_the_points_of_a_mirror_that_is_away),
         WITH_VOLUME(test_a_user_learns_why_the_new_mirror_has_failed),
         WITH_VOLUME(test_no_spare_is_deleted_while_the_holder_is_down),
         WITH_VOLUME(test_the_process_of_an_older_release_gets_its_new_mirror_at_once),

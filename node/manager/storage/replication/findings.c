@@ -218,6 +218,29 @@ static void warn_of_reach(const struct volume *v, struct cluster_health *out)
                      v->name, asked, reach);
 }
 
+static void warn_of_points_away(const struct store *s, const struct volume *v,
+                                const struct node *former, struct cluster_health *out)
+{
+    char delay[DURATION_TEXT_MAX];
+
+    duration_format(label_number(&store_the_cluster(s)->spec.labels, LABEL_MIRROR_REPLACE_DELAY),
+                    delay);
+    finding_add_with(out, FINDING_POINTS_AWAY, &v->id, PARTICULARS(node_name(former), v->name),
+                     "the older points of volume %s are only on node %s, which is down. They are "
+                     "awaited for %s in all, and then deleted",
+                     v->name, node_name(former), delay);
+}
+
+/* Without a spare, it is the comparison with the holder that counts. */
+static bool has_drained_node_only_points(const struct store *s, const struct volume_mirror *m,
+                                         const struct node *of_mirror)
+{
+    if (mirror_has_spare(m))
+        return spare_leaves_points_to_mirror(s, m, of_mirror);
+    return points_are_kept(&m->points) && drain_moves_copies(s, of_mirror) &&
+           m->of_holder.points_shortage > m->of_mirror.points_shortage;
+}
+
 static void check_points(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct node *holder = store_node(s, &v->node_id),
@@ -239,16 +262,14 @@ static void check_points(const struct store *s, const struct volume *v, struct c
                          "volume %s has no points and cannot go back in time, because the volume "
                          "has not been remounted since Shoal was upgraded on %s",
                          v->name, v->node_name);
-    else if (spare_leaves_points_to_mirror(s, v->mirror, other))
+    else if (has_drained_node_only_points(s, v->mirror, other))
         finding_add_with(
             out, FINDING_POINTS_KEEP_MIRROR, &v->id, PARTICULARS(v->node_name, v->name),
             "the mirror of volume %s stays on the drained node %s, because no other "
             "copy could take its points. They are lost if that node is removed, or stays off",
             v->name, node_name(other));
     else if (spare_returns_with_points(v->mirror) && former != NULL && node_is_down(former))
-        finding_add_with(out, FINDING_POINTS_AWAY, &v->id, PARTICULARS(node_name(former), v->name),
-                         "the older points of volume %s are only on node %s, which is down",
-                         v->name, node_name(former));
+        warn_of_points_away(s, v, former, out);
     else if (points_will_fall_short(points))
         warn_of_reach(v, out);
     else if (points->is_short && !(points->holder_lacks_past && v->mirror->of_holder.is_connected))

@@ -141,8 +141,9 @@ TEST(test_damage_and_a_lack_of_space_are_named)
 TEST(test_points_that_fall_short_are_named_with_the_cause)
 {
 #define OLD_PROCESS " v1.of_holder.is_whole .has_checksums= "
-#define NO_ROOM     " v1.set.is_spare_in_sync v1.needs_mirror "
-#define YIELDED     " v1.set.spare.node_id=h3 v1.spare.cause=return "
+#define NO_ROOM     " v1.set.spare.id=v9 .node_id=h3 v1.set.is_spare_in_sync v1.needs_mirror "
+#define LOW_HOLDER  " v1.of_holder.points_shortage=disk "
+#define YIELDED     " v1.set.spare.id=v9 .node_id=h3 v1.spare.cause=return "
     static const struct row rows[] = {
         SILENT("-h1"),
         SAYS("h1.plugins=", POINTS_NEED_UPGRADE, "h1 runs"),
@@ -159,7 +160,13 @@ TEST(test_points_that_fall_short_are_named_with_the_cause)
         SAYS(DRAINED NO_ROOM, POINTS_KEEP_MIRROR, "drained node h2"),
         SAYS(DRAINED NO_ROOM, POINTS_KEEP_MIRROR, "space on h1. Or `shoal volume mirror v1 "),
         SILENT(NO_ROOM),
-        SAYS(YIELDED "v1.needs_mirror h3.state=down", POINTS_AWAY, "only on node h3"),
+        SAYS(DRAINED LOW_HOLDER, POINTS_KEEP_MIRROR, "drained node h2"),
+        SILENT(DRAINED LOW_HOLDER "v1.of_mirror.points_shortage=disk"),
+        SILENT(DRAINED LOW_HOLDER "v1.set.spare.id=v9 .node_id=h3"),
+        SILENT(DRAINED LOW_HOLDER "v1.points.keep=0"),
+        SILENT(LOW_HOLDER),
+        SAYS("z1" YIELDED "v1.needs_mirror h3.state=down", POINTS_AWAY,
+             "only on node h3, which is down. They are awaited for 10m"),
         SILENT(YIELDED "v1.needs_mirror h3"),
         SILENT(YIELDED "v1.needs_mirror"),
         SILENT(YIELDED "h3.state=down"),

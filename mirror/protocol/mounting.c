@@ -172,6 +172,9 @@ void mounting_describe(const struct mounting *m, const struct mirror_command *co
                        bool has_mount, struct mirror_status *status)
 {
     status->is_mounted = status->is_attached && has_mount && !m->has_errors;
+    /* These are about to attach the device, and to write to it. */
+    if (m->running == ACTION_MOUNT || m->running >= ACTION_FSCK_IF_FLAGGED)
+        status->is_attached = true;
     status->has_grown = command->grows && m->grown_to >= command->set.size;
     status->cannot_grow_mounted = m->cannot_grow;
     status->cannot_mount = m->failures >= FAILURES_MAX || m->fsck.outcome == FSCK_DAMAGED;

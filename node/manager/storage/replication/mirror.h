@@ -75,6 +75,8 @@ void mirror_reconcile(struct plan *p, const struct id *volume);
 /* rewind.c */
 void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
                           const char *error);
+/* `s` is the holder's answer to a command to unmount. */
+void rewind_follow_unmount(struct volume_mirror *m, const struct mirror_status *s);
 /* `s` answers a command in the step REWIND_CHECKING. */
 void rewind_check_mirror(struct plan *p, struct volume *v, const struct mirror_status *s);
 /* False: the mirror's image may be a mixture of two states, and its points lead to neither. */

@@ -851,6 +851,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
      * from before the rewind. */
     if (holds && (r->command.mirror->points.keep != 0 || !mirror_is_rewound(m)))
         rewind_follow_holder(p, v, s, error);
+    if (holds && r->command.mirror->unmounts)
+        rewind_follow_unmount(m, s);
     if (!holds && r->command.mirror->points.step == REWIND_CHECKING)
         rewind_check_mirror(p, v, s);
     if (holds)

@@ -253,6 +253,14 @@ void rewind_check_mirror(struct plan *p, struct volume *v, const struct mirror_s
     note_error(p, v, why.text);
 }
 
+/* A volume that is not mounted may be about to be, as after a failover. The writes of that mount would end the
+ * undo point. So only the holder's answer to the command counts. */
+void rewind_follow_unmount(struct volume_mirror *m, const struct mirror_status *s)
+{
+    if (m->points.rewind.step == REWIND_STOPPING)
+        m->points.rewind.is_done = !s->is_mounted && !s->is_attached;
+}
+
 void rewind_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
                           const char *error)
 {
@@ -414,9 +422,7 @@ static bool has_finished(struct plan *p, const struct volume *v, struct errmsg *
             v->name, enum_text(&rewind_step_names, (int)r->step));
     if (r->step == REWIND_CHECKING && v->mirror->set.needs_both && !r->is_mirror_checked)
         return false;
-    return r->step == REWIND_STOPPING
-               ? v->mirror->phase == MIRROR_UNMOUNTING && !v->mirror->is_mounted
-               : r->is_done;
+    return r->is_done;
 }
 
 static void forget_expired_present(const struct plan *p, struct volume_points *points)

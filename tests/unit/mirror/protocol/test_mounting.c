@@ -115,6 +115,25 @@ TEST(test_a_failed_mount_leads_to_one_check_and_then_to_a_failover)
     assert_int_equal(m.fsck.number, 77); /* a check that nobody asked for is named by its time */
 }
 
+TEST(test_a_mount_or_check_counts_as_attached_from_its_start)
+{
+    static const enum mount_action actions[] = { ACTION_MOUNT, ACTION_FSCK_IF_FLAGGED, ACTION_FSCK,
+                                                 ACTION_FSCK_FORCED };
+    const struct mirror_command command = { 0 };
+
+    for (size_t i = 0; i < ARRAY_LEN(actions); i++) {
+        struct mirror_status during = { SERVES }, after = { SERVES };
+        struct mounting m = { 0 };
+
+        mounting_begin(&m, actions[i], &command, 1);
+        mounting_describe(&m, &command, /*has_mount=*/true, &during);
+        assert_true(during.is_attached && !during.is_mounted);
+        mounting_end(&m, FSCK_FAILED);
+        mounting_describe(&m, &command, /*has_mount=*/false, &after);
+        assert_false(after.is_attached);
+    }
+}
+
 TEST(test_errors_stay_until_a_check_has_repaired_them)
 {
     const struct mirror_command none = { 0 }, forced = { .fsck = 5, .is_fsck_forced = true };
@@ -299,6 +318,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_state_has_its_action),
         cmocka_unit_test(test_a_failed_mount_leads_to_one_check_and_then_to_a_failover),
+        cmocka_unit_test(test_a_mount_or_check_counts_as_attached_from_its_start),
         cmocka_unit_test(test_errors_stay_until_a_check_has_repaired_them),
         cmocka_unit_test(test_an_error_of_the_kernel_is_reported_even_if_the_check_finds_nothing),
         cmocka_unit_test(test_a_copy_that_becomes_the_mirror_forgets_its_errors),

@@ -255,6 +255,26 @@ TEST(test_a_container_that_keeps_the_mount_ends_the_rewind)
     expect_end(OUTCOME_FAILED, "container x uses the volume");
 }
 
+/* As after a failover during the check. The writes of that mount would end the undo point. */
+TEST(test_no_undo_point_is_taken_before_a_mount_under_way_is_undone)
+{
+    begin_with_points();
+    t.is_unmounted[0] = t.is_unmounted[1] = true;
+    assert_int_equal(ask_rewind(target), 0);
+    run(1);
+    t.is_silent[t.holder] = true;
+    run(10);
+    assert_int_equal(mirror_of("a")->phase, MIRROR_UNMOUNTING);
+    expect_step(REWIND_STOPPING);
+    t.is_silent[t.holder] = false;
+    t.says[t.holder].is_attached = true;
+    run(3);
+    expect_step(REWIND_STOPPING);
+    t.says[t.holder].is_attached = false;
+    run(3);
+    expect_step(REWIND_WRITING);
+}
+
 TEST(test_one_unreadable_point_returns_all_volumes_to_their_undo_point)
 {
     begin_writing();
@@ -456,6 +476,8 @@ int main(void)
                                   end),
         cmocka_unit_test(test_an_undo_that_exceeds_the_room_may_cost_earlier_points),
         cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
+        cmocka_unit_test_teardown(test_no_undo_point_is_taken_before_a_mount_under_way_is_undone,
+                                  end),
         cmocka_unit_test_teardown(test_one_unreadable_point_returns_all_volumes_to_their_undo_point,
                                   end),
         cmocka_unit_test_teardown(

@@ -120,7 +120,8 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.is_limited = m->is_limited && wanted.reserved != 0;
     wanted.precopies = m->is_precopying;
     wanted.grows = m->growth >= GROWTH_RESIZING;
-    wanted.fsck = m->phase == MIRROR_UNMOUNTING ? m->fsck_due : 0;
+    /* A check writes to the image, and would examine the data that a rewind is about to replace. */
+    wanted.fsck = m->phase == MIRROR_UNMOUNTING && !mirror_is_rewound(m) ? m->fsck_due : 0;
     wanted.is_fsck_forced = wanted.fsck != 0 && m->is_fsck_forced;
     if (is_made)
         wanted.points = points_command_of(&m->points, mirror_space(m));

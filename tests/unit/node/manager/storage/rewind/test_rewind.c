@@ -275,6 +275,37 @@ TEST(test_no_undo_point_is_taken_before_a_mount_under_way_is_undone)
     expect_step(REWIND_WRITING);
 }
 
+static void note_fsck(void *is_asked, UNUSED const struct id *node,
+                      const struct copy_command *command)
+{
+    if (command->mirror != NULL && command->mirror->fsck != 0)
+        *(bool *)is_asked = true;
+}
+
+static bool is_fsck_commanded(void)
+{
+    bool is_asked = false;
+
+    volume_each_command(claim_of(&t.l.w, "a"), note_fsck, &is_asked);
+    return is_asked;
+}
+
+TEST(test_a_check_of_the_file_system_waits_for_the_end_of_a_rewind)
+{
+    begin_with_points();
+    assert_int_equal(ask_rewind(target), 0);
+    assert_int_equal(ask("a", (struct mirror_request){ .runs_fsck = true }), 0);
+    for (int i = 0; i < 15; i++) {
+        run(1);
+        assert_false(is_fsck_commanded());
+    }
+    expect_step(REWIND_WRITING);
+    t.says[t.holder].points.outcome = REWIND_WRITTEN;
+    run(5);
+    assert_int_equal(rewind_of("a")->step, REWIND_NONE);
+    assert_true(is_fsck_commanded());
+}
+
 TEST(test_one_unreadable_point_returns_all_volumes_to_their_undo_point)
 {
     begin_writing();
@@ -477,6 +508,8 @@ int main(void)
         cmocka_unit_test(test_an_undo_that_exceeds_the_room_may_cost_earlier_points),
         cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
         cmocka_unit_test_teardown(test_no_undo_point_is_taken_before_a_mount_under_way_is_undone,
+                                  end),
+        cmocka_unit_test_teardown(test_a_check_of_the_file_system_waits_for_the_end_of_a_rewind,
                                   end),
         cmocka_unit_test_teardown(test_one_unreadable_point_returns_all_volumes_to_their_undo_point,
                                   end),

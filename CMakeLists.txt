@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.18...3.25)
+cmake_minimum_required(VERSION 4.4)
 project(shoal VERSION 0.16.0 LANGUAGES C)
 if(CMAKE_SIZEOF_VOID_P LESS 8)
   message(FATAL_ERROR "32-bit systems are not supported; on a Raspberry Pi, install the 64-bit system")

@@ -9,8 +9,6 @@
 #define IGNORE(call)            ((void)!(call))
 #define NODISCARD               __attribute__((warn_unused_result))
 #define PRINTF_LIKE(fmt, first) __attribute__((format(printf, fmt, first)))
-#define NORETURN                _Noreturn
-#define FALLTHROUGH             __attribute__((fallthrough)) /* a comment is not enough for clang */
 #define UNUSED                  __attribute__((unused))
 
 #define ARRAY_LEN(a) (sizeof(a) / sizeof((a)[0]))

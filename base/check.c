@@ -6,7 +6,7 @@
 
 void (*check_on_failure)(const char *message);
 
-NORETURN void check_failed(const char *file, int line, const char *expr, const char *func)
+[[noreturn]] void check_failed(const char *file, int line, const char *expr, const char *func)
 {
     char message[512];
 

@@ -8,7 +8,7 @@
 
 #include "base/attr.h"
 
-NORETURN void check_failed(const char *file, int line, const char *expr, const char *func);
+[[noreturn]] void check_failed(const char *file, int line, const char *expr, const char *func);
 
 #define CHECK(expr) ((expr) ? (void)0 : check_failed(__FILE__, __LINE__, #expr, __func__))
 

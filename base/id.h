@@ -6,7 +6,6 @@
 #ifndef BASE_ID_H
 #define BASE_ID_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

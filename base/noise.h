@@ -25,7 +25,6 @@
 #ifndef BASE_NOISE_H
 #define BASE_NOISE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

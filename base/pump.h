@@ -11,8 +11,6 @@
 #ifndef BASE_PUMP_H
 #define BASE_PUMP_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 struct pump;

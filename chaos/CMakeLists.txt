@@ -19,9 +19,8 @@ target_include_directories(chaos_preload PRIVATE ${CMAKE_SOURCE_DIR})
 target_compile_options(chaos_preload PRIVATE -fno-sanitize=all "SHELL:-U _FORTIFY_SOURCE")
 target_link_options(chaos_preload PRIVATE -fno-sanitize=all)
 add_dependencies(shoal_chaos_lab chaos_preload)
-set_source_files_properties(lab/fault_preload.c PROPERTIES OBJECT_DEPENDS chaos_preload)
-shoal_embed(lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
-  ${CMAKE_CURRENT_SOURCE_DIR}/lab/preload/preload.c ${CMAKE_CURRENT_SOURCE_DIR}/lab/preload/preload.h)
+set_source_files_properties(lab/fault_preload.c PROPERTIES OBJECT_DEPENDS chaos_preload
+  COMPILE_DEFINITIONS PRELOAD_FILE="$<TARGET_FILE:chaos_preload>")
 
 # The simulator as a program; some of its seeds are tests.
 foreach(world raft mirror)

@@ -5,7 +5,6 @@
 #ifndef GOSSIP_BLOB_H
 #define GOSSIP_BLOB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"

@@ -8,7 +8,6 @@
 #ifndef GOSSIP_WIRE_H
 #define GOSSIP_WIRE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"

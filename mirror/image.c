@@ -259,7 +259,7 @@ void mirror_image_close(struct mirror_image *m)
  * refuse requests that small. */
 void mirror_image_bypass_cache(struct mirror_image *m)
 {
-    _Alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
+    alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
     const int flags = fcntl(m->image_fd, F_GETFL);
 
     if (flags >= 0 && fcntl(m->image_fd, F_SETFL, flags | O_DIRECT) == 0) {
@@ -474,7 +474,7 @@ int mirror_image_open_to_read(const char *dir, struct mirror_image *out)
 /* Reads one sector without the page cache. */
 static int read_sector_directly(int fd, uint64_t offset, uint8_t *out)
 {
-    _Alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
+    alignas(MIRROR_SECTOR_LEN) uint8_t sector[MIRROR_SECTOR_LEN];
     const int flags = fcntl(fd, F_GETFL);
     int rc;
 

@@ -71,7 +71,7 @@ int thin_files_open_margin(int dir_fd)
 
 uint64_t thin_files_missing(struct thin_need need)
 {
-    _Alignas(struct fiemap)
+    alignas(struct fiemap)
         uint8_t room[sizeof(struct fiemap) + PIECES_MAX * sizeof(struct fiemap_extent)] = { 0 };
     struct fiemap *map = (void *)room;
     const uint64_t end = need.offset + need.len;

@@ -5,8 +5,6 @@
 #ifndef MIRROR_THIN_FILES_H
 #define MIRROR_THIN_FILES_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 #include "base/units.h"
 

@@ -13,4 +13,3 @@ shoal_library(overlaynet_services DIR services USES base base_sys base_threads o
   overlaynet_rules overlaynet_kernel overlaynet_control LIBS PkgConfig::UV)
 shoal_library(overlaynet DIR . USES base overlaynet_address overlaynet_wire overlaynet_path overlaynet_names
   overlaynet_rules overlaynet_datapath overlaynet_kernel overlaynet_control overlaynet_services)
-shoal_embed(rules/egress.c RULES_FILE ${CMAKE_CURRENT_SOURCE_DIR}/rules/egress.nft)

@@ -34,7 +34,6 @@
 #ifndef OVERLAYNET_OVERLAY_H
 #define OVERLAYNET_OVERLAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

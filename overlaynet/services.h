@@ -223,6 +223,6 @@ size_t overlay_services_misdirected(struct overlay_services *s,
 #define OVERLAY_LINGER_MS (60 * 60 * 1000)
 
 void overlay_services_pause(struct overlay_services *s);
-_Noreturn void overlay_services_linger(struct overlay_services *s);
+[[noreturn]] void overlay_services_linger(struct overlay_services *s);
 
 #endif /* OVERLAYNET_SERVICES_H */

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # root.sh debianN[-NAME] COMMAND..: runs the command in a root file system of Debian 11, 12 or 13, in /src.
 # That is this repository, read-only, with the root's own build directory. All mounts end with the command.
+# A root without a NAME has the compiler and CMake of toolchain.sh.
 #
 # The root comes from this machine's Debian mirror at its first use, and stays in build/distros.
 set -euo pipefail
@@ -20,6 +21,11 @@ fi
 
 mount --bind "$root" "$root"
 cd "$root"
+if [[ $1 != *-* ]]; then
+    tools=$(sh "$repository/packaging/toolchain.sh" --own)
+    mkdir -p opt/toolchain
+    mount --bind -o ro "${tools%/*}" opt/toolchain
+fi
 mkdir -p src build host
 cp --remove-destination /etc/resolv.conf /etc/hosts etc/
 mount --bind -o ro "$repository" src
@@ -30,4 +36,4 @@ pivot_root . host # not chroot: a process that enters a mount namespace would le
 hash -r
 umount -l /host
 cd /src
-PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C exec "${@:2}"
+PATH=/opt/toolchain/tools:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C exec "${@:2}"

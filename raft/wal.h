@@ -50,7 +50,6 @@
 #ifndef RAFT_WAL_H
 #define RAFT_WAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

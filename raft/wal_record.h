@@ -9,7 +9,6 @@
 #ifndef RAFT_WAL_RECORD_H
 #define RAFT_WAL_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,7 +2,7 @@
  * predecessor up to ARENA_BLOCK_MAX, or as large as one large request. */
 #include "base/collections/arena.h"
 
-#include <stdalign.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,8 +38,7 @@ static bool request_len(size_t count, size_t size, size_t *out)
 {
     size_t len;
 
-    if (__builtin_mul_overflow(count, size, &len) ||
-        __builtin_add_overflow(len, ARENA_ALIGN - 1, &len))
+    if (ckd_mul(&len, count, size) || ckd_add(&len, len, ARENA_ALIGN - 1))
         return false;
     *out = len / ARENA_ALIGN * ARENA_ALIGN;
     return true;

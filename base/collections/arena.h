@@ -6,7 +6,6 @@
 #ifndef BASE_COLLECTIONS_ARENA_H
 #define BASE_COLLECTIONS_ARENA_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -2,6 +2,7 @@
 #include "base/collections/array.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -15,7 +16,7 @@ int array_reserve(void *items, size_t *cap, size_t count, size_t item_size)
     if (count <= *cap)
         return 0;
     memcpy(&old, items, sizeof(old)); /* `items` points to a pointer of another type */
-    if (__builtin_mul_overflow(more, item_size, &bytes) || (moved = realloc(old, bytes)) == NULL)
+    if (ckd_mul(&bytes, more, item_size) || (moved = realloc(old, bytes)) == NULL)
         return -ENOMEM;
     memcpy(items, &moved, sizeof(moved));
     *cap = more;

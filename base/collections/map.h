@@ -13,7 +13,6 @@
 #ifndef BASE_COLLECTIONS_MAP_H
 #define BASE_COLLECTIONS_MAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

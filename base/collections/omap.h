@@ -13,7 +13,6 @@
 #ifndef BASE_COLLECTIONS_OMAP_H
 #define BASE_COLLECTIONS_OMAP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -78,7 +78,7 @@ static int allocate(struct decoder *d, size_t count, size_t size, const struct f
 static int decode_text(struct decoder *d, struct slice text, const struct field_path *at,
                        char **out)
 {
-    char *copy;
+    char *copy = NULL;
     int rc;
 
     if (text.len >= UINT32_MAX)

@@ -67,7 +67,6 @@
 #define BASE_FIELDS_FIELDS_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -287,9 +286,8 @@ void str_map_clear(struct str_map *map);
 
 /* Appends a zeroed element to any list made by this header; NULL: out of memory.
  *     struct mount *m = LIST_ADD(&spec->mounts); */
-#define LIST_ADD(list)                                                          \
-    ((__typeof__((list)->items))fields_list_add(&(list)->items, &(list)->count, \
-                                                sizeof(*(list)->items)))
+#define LIST_ADD(list) \
+    ((typeof((list)->items))fields_list_add(&(list)->items, &(list)->count, sizeof(*(list)->items)))
 void *fields_list_add(void *items, size_t *count, size_t item_size);
 
 /* The value at `key` of a `struct name_map`, as void *; NULL if there is none. Add returns the

@@ -1,5 +1,6 @@
 /* base/fields/fill.c - Setting texts, growing lists and maps by hand. */
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,7 +78,7 @@ void *fields_list_add(void *items, size_t *count, size_t item_size)
     size_t size;
     char *grown;
 
-    if (__builtin_mul_overflow(*count + 1, item_size, &size))
+    if (ckd_mul(&size, *count + 1, item_size))
         return NULL;
     grown = realloc(*array, size);
     if (grown == NULL)

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <jansson.h>
 #include <sodium.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -180,8 +181,8 @@ static bool u64_from_text(struct slice text, uint64_t *out)
     uint64_t v = 0;
 
     for (size_t i = 0; i < text.len; i++) {
-        if (text.ptr[i] < '0' || text.ptr[i] > '9' || __builtin_mul_overflow(v, 10, &v) ||
-            __builtin_add_overflow(v, text.ptr[i] - '0', &v))
+        if (text.ptr[i] < '0' || text.ptr[i] > '9' || ckd_mul(&v, v, 10) ||
+            ckd_add(&v, v, text.ptr[i] - '0'))
             return false;
     }
     *out = v;

@@ -12,7 +12,6 @@
 #define BASE_FIELDS_JSON_BUILDER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

@@ -7,7 +7,6 @@
 #ifndef BASE_FIELDS_WIRE_H
 #define BASE_FIELDS_WIRE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,6 +10,8 @@
 #define BASE_FIELDS_WIRE_WRITE_H
 
 #include <limits.h>
+#include <string.h> /* which timestamp.h needs */
+
 #include <msgpack/sysdep.h>
 #include <msgpack/timestamp.h>
 #include <stddef.h>

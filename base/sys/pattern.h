@@ -3,8 +3,6 @@
 #ifndef BASE_SYS_PATTERN_H
 #define BASE_SYS_PATTERN_H
 
-#include <stdbool.h>
-
 #define PATTERN_LEN_MAX 256
 
 /* `wanted` is an extended regular expression, which may match anywhere. One that is invalid or too

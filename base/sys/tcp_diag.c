@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <linux/netlink.h>
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #include "base/err.h"
@@ -27,7 +26,7 @@ int tcp_diag_each(int fd, uint32_t states,
                               .nlmsg_type = TCPDIAG_GETSOCK,
                               .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP },
                   .body = { .idiag_states = states } };
-    _Alignas(struct nlmsghdr) char answer[8192];
+    alignas(struct nlmsghdr) char answer[8192];
     ssize_t len = send(fd, &request, sizeof(request), 0);
 
     while (len > 0 && (len = recv(fd, answer, sizeof(answer), MSG_DONTWAIT)) > 0) {

@@ -1,7 +1,6 @@
 /* Tells encodings apart, converts them to UTF-8, and quotes text for a shell. */
 #include "base/text/encoding.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/err.h"

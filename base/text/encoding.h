@@ -3,8 +3,6 @@
 #ifndef BASE_TEXT_ENCODING_H
 #define BASE_TEXT_ENCODING_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 
 enum text_encoding { TEXT_UTF8, TEXT_UTF16, TEXT_WINDOWS_1252 };

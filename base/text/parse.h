@@ -5,7 +5,6 @@
 #ifndef BASE_TEXT_PARSE_H
 #define BASE_TEXT_PARSE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

@@ -3,8 +3,6 @@
 #ifndef BASE_TEXT_REFERENCE_H
 #define BASE_TEXT_REFERENCE_H
 
-#include <stdbool.h>
-
 #include "base/errmsg.h"
 #include "base/text/digest.h"
 

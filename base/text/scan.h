@@ -2,8 +2,6 @@
 #ifndef BASE_TEXT_SCAN_H
 #define BASE_TEXT_SCAN_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 bool slice_is(struct slice s, const char *text);

@@ -6,7 +6,6 @@
 #define BASE_THREADS_BACKGROUND_JOB_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>

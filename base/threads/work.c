@@ -8,7 +8,6 @@
  * finishes its work while enough other threads are idle exits, and the loop joins it. */
 #include "base/threads/work.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "base/check.h"

@@ -9,7 +9,6 @@
 #ifndef BASE_THREADS_WORK_H
 #define BASE_THREADS_WORK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>

@@ -6,7 +6,6 @@
 #ifndef BASE_TIME_ROUND_TRIP_H
 #define BASE_TIME_ROUND_TRIP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/units.h"

@@ -3,7 +3,7 @@
 #include "base/time/time_text.h"
 
 #include <inttypes.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -129,8 +129,8 @@ static int take_term(struct slice *text, uint64_t unit_max, uint64_t *out_ns)
     bool any = false, too_large = false;
 
     for (; text->len > 0 && is_digit(text->ptr[0]); skip(text, 1), any = true)
-        too_large |= __builtin_mul_overflow(whole, 10, &whole) ||
-                     __builtin_add_overflow(whole, (uint64_t)(text->ptr[0] - '0'), &whole);
+        too_large |=
+            ckd_mul(&whole, whole, 10) || ckd_add(&whole, whole, (uint64_t)(text->ptr[0] - '0'));
     if (skip_char(text, '.')) {
         for (; text->len > 0 && is_digit(text->ptr[0]); skip(text, 1), any = true) {
             if (scale >= UINT64_C(1000000000000000000))
@@ -142,8 +142,8 @@ static int take_term(struct slice *text, uint64_t unit_max, uint64_t *out_ns)
     unit = any ? take_unit(text, unit_max) : 0;
     if (unit == 0)
         return ERR_MALFORMED;
-    if (too_large || __builtin_mul_overflow(whole, unit, &ns) ||
-        __builtin_add_overflow(ns, (uint64_t)((u128)fraction * unit / scale), &ns))
+    if (too_large || ckd_mul(&ns, whole, unit) ||
+        ckd_add(&ns, ns, (uint64_t)((u128)fraction * unit / scale)))
         return ERR_TOO_LARGE;
     *out_ns = ns;
     return 0;
@@ -329,7 +329,7 @@ int time_parse(struct slice text, wall_ns *out)
         t++;
         ns -= (int64_t)NS_PER_S;
     }
-    if (__builtin_mul_overflow(t, (int64_t)NS_PER_S, &t) || __builtin_add_overflow(t, ns, &t))
+    if (ckd_mul(&t, t, (int64_t)NS_PER_S) || ckd_add(&t, t, ns))
         return ERR_TOO_LARGE;
     *out = t;
     return 0;

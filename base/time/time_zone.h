@@ -4,7 +4,6 @@
 #ifndef BASE_TIME_TIME_ZONE_H
 #define BASE_TIME_TIME_ZONE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

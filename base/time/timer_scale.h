@@ -7,8 +7,6 @@
 #ifndef BASE_TIME_TIMER_SCALE_H
 #define BASE_TIME_TIMER_SCALE_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 #include "base/units.h"
 

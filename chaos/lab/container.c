@@ -102,7 +102,7 @@ struct entry { /* prepared before the fork, since the lab has threads */
 };
 
 /* The image's programs get the container's user, and none of root's capabilities. */
-NORETURN static void be_shell(const struct entry *e)
+[[noreturn]] static void be_shell(const struct entry *e)
 {
     (void)setsid();
     (void)signal(SIGPIPE, SIG_DFL);
@@ -117,7 +117,7 @@ NORETURN static void be_shell(const struct entry *e)
 }
 
 /* Entering a pid namespace takes another fork. This process waits, and keeps the time. */
-NORETURN static void be_parent(const struct entry *e)
+[[noreturn]] static void be_parent(const struct entry *e)
 {
     int input = open("/dev/null", O_RDONLY | O_CLOEXEC), status = 0;
     struct pollfd exited = { .events = POLLIN };

@@ -7,7 +7,6 @@
 #define CHAOS_LAB_DISK_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -216,7 +216,7 @@ static void serve(void)
 
 /* The server must hold nothing that holds its file: no loop device, and no namespace in which one is mounted.
  * It also outlasts the signals that end its users, whose file systems still write while they are unmounted. */
-NORETURN static void run_server(int fuse, int content)
+[[noreturn]] static void run_server(int fuse, int content)
 {
     const int own_fuse = fcntl(fuse, F_DUPFD, CONTENT_FD + 1);
     const int own_content = fcntl(content, F_DUPFD, CONTENT_FD + 1);

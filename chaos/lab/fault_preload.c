@@ -13,11 +13,9 @@
 #include "chaos/lab/guard.h"
 #include "chaos/lab/preload/preload.h"
 
-__asm__(".pushsection .rodata\n"
-        "preload_begin: .incbin \"" PRELOAD_FILE "\"\n"
-        "preload_end:\n"
-        ".popsection\n");
-extern const char preload_begin[], preload_end[];
+static const unsigned char preload[] = {
+#embed PRELOAD_FILE
+};
 
 int preload_install(const struct lab_dir *dir, size_t nodes, char *out, size_t len)
 {
@@ -27,8 +25,7 @@ int preload_install(const struct lab_dir *dir, size_t nodes, char *out, size_t l
     int rc;
 
     (void)snprintf(out, len, "%s/preload.so", dir->path);
-    rc = file_write(out, slice_of(preload_begin, (uintptr_t)preload_end - (uintptr_t)preload_begin),
-                    0755);
+    rc = file_write(out, slice_of(preload, sizeof(preload)), 0755);
     for (size_t i = 0; i < nodes && rc == 0; i++) {
         if (stat(lab_path(dir, i, "state", path, sizeof(path)), &st) < 0)
             return err_errno();

@@ -32,7 +32,7 @@ bool guard_wait(struct guard *g, mono_ns at_most);
 bool guard_poll(struct guard *g, struct pollfd *fds, size_t count, mono_ns at_most);
 
 /* Never returns. `events` gets what happens; `only_end`: the guard before died. */
-NORETURN void guard_run(struct guard *g, int events, bool only_end);
+[[noreturn]] void guard_run(struct guard *g, int events, bool only_end);
 
 /* Each kind's work. */
 extern const struct fault_work work_kill, work_stop, work_pause, work_freeze, work_power, work_cut,

@@ -16,7 +16,7 @@ struct header {
     char name[100], mode[8], uid[8], gid[8], size[12], time[12], checksum[8], type, link[100],
         magic[8], rest[247];
 };
-_Static_assert(sizeof(struct header) == BLOCK, "a header is one block");
+static_assert(sizeof(struct header) == BLOCK, "a header is one block");
 
 static int put_header(struct buf *tar, const char *name, char type, const char *link, size_t size)
 {

@@ -380,7 +380,7 @@ static void run(struct keeping *k)
     }
 }
 
-NORETURN static void keep(struct keeping *k)
+[[noreturn]] static void keep(struct keeping *k)
 {
     (void)setsid(); /* a terminal's Ctrl-C is for the lab */
     (void)signal(SIGPIPE, SIG_IGN);

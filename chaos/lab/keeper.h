@@ -12,7 +12,6 @@
 #ifndef CHAOS_LAB_KEEPER_H
 #define CHAOS_LAB_KEEPER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

@@ -3,7 +3,6 @@
 #ifndef CHAOS_LAB_UNFLUSHED_H
 #define CHAOS_LAB_UNFLUSHED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

@@ -3,7 +3,6 @@
 #ifndef CHAOS_SCENARIO_ARGUMENTS_H
 #define CHAOS_SCENARIO_ARGUMENTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -7,7 +7,6 @@
 #ifndef CHAOS_SCENARIO_DATA_H
 #define CHAOS_SCENARIO_DATA_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

@@ -7,7 +7,6 @@
 #ifndef CHAOS_SCENARIO_LINEAR_H
 #define CHAOS_SCENARIO_LINEAR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #ifndef CHAOS_SCENARIO_RECORD_H
 #define CHAOS_SCENARIO_RECORD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,18 +12,16 @@
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report_impl.h"
 
-enum {
-    WIDTH = 1120,
-    LEFT = 118,
-    RIGHT = 1110,
-    TOP = 8,
-    NODE_ROW = 34,
-    SERVICE_ROW = 44,
-    TASK_ROW = 18,
-    VALUES_ROW = 26,
-    CLIENT_ROW = 86,
-    COLUMNS_MAX = 248, /* of the latency charts */
-};
+constexpr int WIDTH = 1120;
+constexpr int LEFT = 118;
+constexpr int RIGHT = 1110;
+constexpr int TOP = 8;
+constexpr int NODE_ROW = 34;
+constexpr int SERVICE_ROW = 44;
+constexpr int TASK_ROW = 18;
+constexpr int VALUES_ROW = 26;
+constexpr int CLIENT_ROW = 86;
+constexpr int COLUMNS_MAX = 248; /* of the latency charts */
 
 struct drawing {
     const struct record *r;

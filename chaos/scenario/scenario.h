@@ -19,7 +19,6 @@
 #ifndef CHAOS_SCENARIO_SCENARIO_H
 #define CHAOS_SCENARIO_SCENARIO_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

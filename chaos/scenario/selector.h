@@ -5,7 +5,6 @@
 #ifndef CHAOS_SCENARIO_SELECTOR_H
 #define CHAOS_SCENARIO_SELECTOR_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,7 @@
 /* chaos/scenario/words.c - Splitting and reading values. */
 #include "chaos/scenario/words.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -69,8 +70,7 @@ static int parse_bytes_text(const char *text, uint64_t *out)
     unit = strchr(units, rest[0]);
     if (unit == NULL || rest[1] != '\0')
         return ERR_INVALID;
-    return __builtin_mul_overflow(*out, UINT64_C(1) << (10 * (unit - units + 1)), out) ||
-                   *out > INT64_MAX
+    return ckd_mul(out, *out, UINT64_C(1) << (10 * (unit - units + 1))) || *out > INT64_MAX
                ? ERR_INVALID
                : 0;
 }

@@ -3,7 +3,6 @@
 #ifndef CHAOS_SCENARIO_WORDS_H
 #define CHAOS_SCENARIO_WORDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

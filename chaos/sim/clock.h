@@ -6,7 +6,6 @@
 #ifndef SIM_CLOCK_H
 #define SIM_CLOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

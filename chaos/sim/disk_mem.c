@@ -4,6 +4,7 @@
 #include "chaos/sim/disk_mem.h"
 
 #include <errno.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -320,7 +321,7 @@ static int write_bytes(struct disk_mem *d, const char *file, uint64_t offset, co
 
     if (rc < 0 || len == 0)
         return rc;
-    if (__builtin_add_overflow(offset, len, &end))
+    if (ckd_add(&end, offset, len))
         return -EINVAL;
     old_cap = n->cap;
     rc = grow_inode(d, n, end);

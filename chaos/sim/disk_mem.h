@@ -13,7 +13,6 @@
 #ifndef CHAOS_SIM_DISK_MEM_H
 #define CHAOS_SIM_DISK_MEM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

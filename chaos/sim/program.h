@@ -9,7 +9,6 @@
 #ifndef SIM_PROGRAM_H
 #define SIM_PROGRAM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

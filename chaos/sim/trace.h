@@ -5,7 +5,6 @@
 #ifndef SIM_TRACE_H
 #define SIM_TRACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

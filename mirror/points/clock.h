@@ -8,8 +8,6 @@
 #ifndef MIRROR_POINTS_CLOCK_H
 #define MIRROR_POINTS_CLOCK_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 
 /* The clock that timestamps rewind points. Initialise it with zeros. Each offset is a wall time

@@ -17,7 +17,6 @@
 #ifndef MIRROR_POINTS_POINT_FILE_H
 #define MIRROR_POINTS_POINT_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

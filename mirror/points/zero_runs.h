@@ -6,8 +6,6 @@
 #ifndef MIRROR_POINTS_ZERO_RUNS_H
 #define MIRROR_POINTS_ZERO_RUNS_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 
 /* Packs `in` into `out`, which must have room for `in.len` bytes. Returns the packed length, which

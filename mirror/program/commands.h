@@ -3,8 +3,6 @@
 #ifndef MIRROR_PROGRAM_COMMANDS_H
 #define MIRROR_PROGRAM_COMMANDS_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 #include "mirror/ext4.h"
 

@@ -222,7 +222,7 @@ struct fuse_session *device_open_session(const struct fuse_lowlevel_ops *ops, in
 /* fuse_session_receive_buf() would call perror(), past drop_message(), when an unmount aborts the read. */
 int device_handle_request(struct fuse_session *session)
 {
-    static _Alignas(uint64_t) uint8_t request[HEADERS_LEN_MAX + DEVICE_IO_LEN_MAX];
+    static alignas(uint64_t) uint8_t request[HEADERS_LEN_MAX + DEVICE_IO_LEN_MAX];
     const ssize_t len = read(fuse_session_fd(session), request, sizeof(request));
 
     if (len < 0) /* ENOENT: the request was interrupted */

@@ -6,8 +6,6 @@
 #ifndef MIRROR_PROTOCOL_ROUNDS_H
 #define MIRROR_PROTOCOL_ROUNDS_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 
 /* Two measurements, in bytes, from which Shoal estimates how much dirty data a volume has. They are

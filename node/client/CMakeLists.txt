@@ -22,6 +22,3 @@ shoal_library(node_cli DIR cli FOLDERS cluster containers images networks servic
   base_sys node_ui node_https node_backup node_object node_options node_cli_output node_cli_client node_cli_spec
   node_stack_file node_stack_plan node_stack_build node_stack_import node_stack_compose node_setup node_remote
   node_release LIBS PkgConfig::ARCHIVE)
-file(GLOB page_files CONFIGURE_DEPENDS ui/page/*)
-shoal_embed(ui/files.c PAGE_DIR ${CMAKE_CURRENT_SOURCE_DIR}/ui/page ${page_files})
-shoal_embed(setup/script.c MACHINE_FILE ${CMAKE_CURRENT_SOURCE_DIR}/setup/machine.sh)

@@ -11,10 +11,6 @@ shoal_library(node_backup DIR backup USES base base_sys node_object node_store n
   PURE_FILES restore.c)
 shoal_library(node_release DIR release PURE USES base)
 shoal_library(node_options DIR options USES base PURE_FILES args.c suggest.c)
-shoal_embed(https/scripts.c SCRIPTS_DIR ${CMAKE_CURRENT_SOURCE_DIR}/https
-  ${CMAKE_CURRENT_SOURCE_DIR}/https/start.sh ${CMAKE_CURRENT_SOURCE_DIR}/https/check.sh
-  ${CMAKE_CURRENT_SOURCE_DIR}/https/export.sh)
-shoal_embed(release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/packaging/shoal-install)
 if(APPLE) # only nodes use it
   set_source_files_properties(store/store_disk.c PROPERTIES HEADER_FILE_ONLY ON)
 endif()

@@ -7,7 +7,6 @@
 #ifndef OVERLAYNET_ADDRESS_EGRESS_SUBNET_H
 #define OVERLAYNET_ADDRESS_EGRESS_SUBNET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -3,7 +3,6 @@
 #ifndef OVERLAYNET_ADDRESS_IP_H
 #define OVERLAYNET_ADDRESS_IP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -26,7 +26,6 @@
 #ifndef OVERLAYNET_ADDRESS_IPAM_H
 #define OVERLAYNET_ADDRESS_IPAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef OVERLAYNET_CONTROL_SUCCESSION_H
 #define OVERLAYNET_CONTROL_SUCCESSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

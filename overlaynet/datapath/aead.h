@@ -10,7 +10,6 @@
 #ifndef OVERLAYNET_DATAPATH_AEAD_H
 #define OVERLAYNET_DATAPATH_AEAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,7 +19,7 @@
 /* A key prepared for use. Secret: aead_wipe(). */
 struct aead_key {
     enum aead_suite suite;
-    _Alignas(64) uint8_t schedule[1280]; /* intel-ipsec-mb 1.3 needs 1008, 2.0 needs 1264 */
+    alignas(64) uint8_t schedule[1280]; /* intel-ipsec-mb 1.3 needs 1008, 2.0 needs 1264 */
 };
 
 /* Finds the engines.  ERR_UNAVAILABLE (libsodium does not start), -ENOMEM */

@@ -47,8 +47,8 @@
 
 /* Bounded, one writer (the thread), one reader (the control thread). */
 struct datapath_ring {
-    _Alignas(64) _Atomic uint32_t head; /* next to read */
-    _Alignas(64) _Atomic uint32_t tail; /* next to write */
+    alignas(64) _Atomic uint32_t head; /* next to read */
+    alignas(64) _Atomic uint32_t tail; /* next to write */
     struct fabric_note notes[DATAPATH_NOTES];
 };
 

@@ -481,7 +481,7 @@ void datapath_read_hatch(struct datapath_thread *dp)
 
 void datapath_read_udp(struct datapath_thread *dp, int fd)
 {
-    _Alignas(struct cmsghdr) char controls[DATAPATH_MESSAGES][CMSG_SPACE(sizeof(int))];
+    alignas(struct cmsghdr) char controls[DATAPATH_MESSAGES][CMSG_SPACE(sizeof(int))];
     struct sockaddr_storage from[DATAPATH_MESSAGES];
     struct mmsghdr messages[DATAPATH_MESSAGES];
     struct iovec iov[DATAPATH_MESSAGES];

@@ -52,7 +52,7 @@ static bool send_message(int fd, const struct msghdr *m, int *out_errno)
 
 static bool send_with_offload(struct datapath_thread *dp, const struct datapath_burst *b)
 {
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(uint16_t))] = { 0 };
+    alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(uint16_t))] = { 0 };
     struct iovec iov = { .iov_base = b->bytes, .iov_len = b->len };
     struct msghdr m = message_for(b->path, &iov);
     struct cmsghdr *c;

@@ -14,7 +14,6 @@
 
 #include <netinet/in.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 
@@ -47,7 +46,7 @@ struct fabric_path {
 
 /* Keys to send under. Each data-path thread advances its own counter only. */
 struct fabric_tx_thread {
-    _Alignas(64) uint64_t counter;
+    alignas(64) uint64_t counter;
     uint64_t serial; /* names the key for ever: data-path threads keep prepared keys by it */
     uint8_t key[AEAD_KEY_LEN];
     bool spent_told;
@@ -133,7 +132,7 @@ struct fabric_counters {
 struct fabric_port {
     struct fabric_network *network;
     int tap_fd;
-    _Alignas(64) struct fabric_counters counters;
+    alignas(64) struct fabric_counters counters;
 };
 
 /* An encrypted network of this node. */

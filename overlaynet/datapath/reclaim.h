@@ -8,7 +8,6 @@
 #define OVERLAYNET_DATAPATH_RECLAIM_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -17,7 +16,7 @@
 #define RECLAIM_READERS_MAX 8
 
 struct reclaim_reader {
-    _Alignas(64) _Atomic uint64_t seen; /* epoch of this turn; 0 = holds nothing */
+    alignas(64) _Atomic uint64_t seen; /* epoch of this turn; 0 = holds nothing */
 };
 
 struct reclaim {

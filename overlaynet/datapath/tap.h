@@ -3,8 +3,6 @@
 #ifndef OVERLAYNET_DATAPATH_TAP_H
 #define OVERLAYNET_DATAPATH_TAP_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 
 /* Creates the device in the thread's network namespace, or takes over the one that an earlier run

@@ -3,7 +3,6 @@
 #ifndef OVERLAYNET_DATAPATH_UNDERLAY_H
 #define OVERLAYNET_DATAPATH_UNDERLAY_H
 
-#include <stdbool.h>
 #include <sys/socket.h>
 
 #include "base/attr.h"

@@ -6,7 +6,6 @@
 #ifndef OVERLAYNET_KERNEL_CONNTRACK_H
 #define OVERLAYNET_KERNEL_CONNTRACK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

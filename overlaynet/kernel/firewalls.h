@@ -9,8 +9,6 @@
 #ifndef OVERLAYNET_KERNEL_FIREWALLS_H
 #define OVERLAYNET_KERNEL_FIREWALLS_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 #include "base/errmsg.h"
 

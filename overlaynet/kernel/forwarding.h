@@ -11,8 +11,6 @@
 #ifndef OVERLAYNET_KERNEL_FORWARDING_H
 #define OVERLAYNET_KERNEL_FORWARDING_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 
 struct forwarding {

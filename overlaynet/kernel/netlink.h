@@ -7,7 +7,6 @@
 #ifndef OVERLAYNET_KERNEL_NETLINK_H
 #define OVERLAYNET_KERNEL_NETLINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -2,8 +2,6 @@
 #ifndef OVERLAYNET_KERNEL_NFT_LIST_H
 #define OVERLAYNET_KERNEL_NFT_LIST_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 #include "overlaynet/rules/firewall.h"
 

@@ -13,7 +13,6 @@
 #ifndef OVERLAYNET_KERNEL_PLUMB_H
 #define OVERLAYNET_KERNEL_PLUMB_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

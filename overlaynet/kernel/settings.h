@@ -6,8 +6,6 @@
 #ifndef OVERLAYNET_KERNEL_SETTINGS_H
 #define OVERLAYNET_KERNEL_SETTINGS_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 
 #define SETTING_NONE (-1)

@@ -3,7 +3,6 @@
 #ifndef OVERLAYNET_NAMES_DNS_MESSAGE_H
 #define OVERLAYNET_NAMES_DNS_MESSAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef OVERLAYNET_NAMES_SERVICES_TABLE_H
 #define OVERLAYNET_NAMES_SERVICES_TABLE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/embed.h"
 
 /* The maps of egress.nft. */
 #define PORTS4 "ports4"
@@ -14,7 +13,9 @@
 #define DROPPED_SET \
     " { type iface_index . iface_index; size 64; flags dynamic, timeout; timeout 10m; }\n"
 
-EMBED_TEXT(egress_nft, RULES_FILE);
+static const char egress_nft[] = {
+#embed "egress.nft" suffix(, 0)
+};
 
 static const char bound_maps[] =
     "  map bound4 { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n"

@@ -13,7 +13,6 @@
 #ifndef OVERLAYNET_RULES_EGRESS_H
 #define OVERLAYNET_RULES_EGRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -13,7 +13,6 @@
 #ifndef OVERLAYNET_RULES_FIREWALL_H
 #define OVERLAYNET_RULES_FIREWALL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -17,7 +17,6 @@
 #ifndef OVERLAYNET_RULES_NFT_BATCH_H
 #define OVERLAYNET_RULES_NFT_BATCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

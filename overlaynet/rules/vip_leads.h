@@ -6,7 +6,6 @@
 #ifndef OVERLAYNET_RULES_VIP_LEADS_H
 #define OVERLAYNET_RULES_VIP_LEADS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

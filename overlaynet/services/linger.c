@@ -42,7 +42,7 @@ static int resume(struct overlay_services *s)
     return rc < 0 ? rc : overlay_resume(s->cfg.overlay);
 }
 
-_Noreturn void overlay_services_linger(struct overlay_services *s)
+[[noreturn]] void overlay_services_linger(struct overlay_services *s)
 {
     struct overlay *o = s->cfg.overlay;
     uv_fs_event_t watch = { .data = o };

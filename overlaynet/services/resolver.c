@@ -21,7 +21,7 @@
 
 #define BACKLOG 16
 
-_Static_assert(OVERLAY_SERVERS_MAX <= NAME_SERVERS_MAX, "all servers of a container are asked");
+static_assert(OVERLAY_SERVERS_MAX <= NAME_SERVERS_MAX, "all servers of a container are asked");
 
 struct resolver {
     uv_loop_t *loop;

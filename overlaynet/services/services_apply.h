@@ -7,7 +7,6 @@
 #ifndef OVERLAYNET_SERVICES_SERVICES_APPLY_H
 #define OVERLAYNET_SERVICES_SERVICES_APPLY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

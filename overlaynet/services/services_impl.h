@@ -3,7 +3,6 @@
 #ifndef OVERLAYNET_SERVICES_SERVICES_IMPL_H
 #define OVERLAYNET_SERVICES_SERVICES_IMPL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

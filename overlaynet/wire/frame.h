@@ -6,7 +6,6 @@
 #ifndef OVERLAYNET_WIRE_FRAME_H
 #define OVERLAYNET_WIRE_FRAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

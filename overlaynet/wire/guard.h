@@ -12,7 +12,6 @@
 #ifndef OVERLAYNET_WIRE_GUARD_H
 #define OVERLAYNET_WIRE_GUARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "overlaynet/wire/frame.h"

@@ -3,7 +3,6 @@
 #ifndef OVERLAYNET_WIRE_NEIGH_H
 #define OVERLAYNET_WIRE_NEIGH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -12,8 +12,6 @@
 #ifndef OVERLAYNET_WIRE_PACE_H
 #define OVERLAYNET_WIRE_PACE_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 
 #define PACE_WINDOW_NS (200 * NS_PER_US)

@@ -15,7 +15,6 @@
 #ifndef OVERLAYNET_WIRE_PACKET_H
 #define OVERLAYNET_WIRE_PACKET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef OVERLAYNET_WIRE_PMTU_H
 #define OVERLAYNET_WIRE_PMTU_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef OVERLAYNET_WIRE_REPLAY_H
 #define OVERLAYNET_WIRE_REPLAY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,7 +14,6 @@
 #ifndef OVERLAYNET_WIRE_SEGMENT_H
 #define OVERLAYNET_WIRE_SEGMENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -25,7 +25,6 @@
 #ifndef OVERLAYNET_WIRE_SESSION_H
 #define OVERLAYNET_WIRE_SESSION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -32,9 +32,12 @@ else()
   client_takes(shoal_runtime_copy)
   target_sources(client_main PRIVATE node/tools/tree_transfer.c)
   set(built ${CMAKE_BINARY_DIR}/client/libraries)
+  if(NOT OUTSIDE_C_COMPILER)
+    set(OUTSIDE_C_COMPILER ${CMAKE_C_COMPILER})
+  endif()
   add_custom_target(client_libraries BYPRODUCTS ${built}/libcurl.a ${built}/libmicrohttpd.a
     COMMAND bash ${CMAKE_CURRENT_LIST_DIR}/libraries.sh ${built} ${CMAKE_SYSTEM_PROCESSOR}-linux-gnu
-      "${CMAKE_C_COMPILER} --sysroot=${CMAKE_SYSROOT}/" curl libmicrohttpd VERBATIM)
+      "${OUTSIDE_C_COMPILER} --sysroot=${CMAKE_SYSROOT}/" curl libmicrohttpd VERBATIM)
   add_dependencies(shoal-client client_libraries)
   target_link_libraries(shoal-client PRIVATE -Wl,--start-group ${archives} -Wl,--end-group
     ${built}/libcurl.a ${built}/libmicrohttpd.a archive ${outside} lzma z m)

@@ -22,7 +22,8 @@ build_libmicrohttpd() {
 }
 
 build_jansson() {
-    cmake -B build -G Ninja -DCMAKE_SYSTEM_NAME=Generic -DCMAKE_{AR="$AR",RANLIB="$RANLIB"} -DJANSSON_BUILD_DOCS=OFF
+    cmake -B build -G Ninja -DCMAKE_SYSTEM_NAME=Generic -DCMAKE_{AR="$AR",RANLIB="$RANLIB"} -DJANSSON_BUILD_DOCS=OFF \
+        -DCMAKE_POLICY_VERSION_MINIMUM=3.5
     cmake --build build --target jansson
     cp build/lib/libjansson.a "$dir"
 }

@@ -1,9 +1,10 @@
 # The flags of the compiler and the linker, by the options of the top CMakeLists.txt.
-if(CMAKE_VERSION VERSION_LESS 3.21) # which is the first to know C17
-  add_compile_options(-std=c17)
-else()
-  set(CMAKE_C_STANDARD 17)
+if(NOT (CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 16) AND
+   NOT (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 20))
+  message(FATAL_ERROR "Shoal needs GCC 16 or Clang 20, and ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_ID} "
+    "${CMAKE_C_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}, and name a newer compiler in the variable CC.")
 endif()
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_C_FLAGS_DEBUG "-Og ${SHOAL_DEBUG_INFO}")
@@ -14,6 +15,7 @@ add_compile_options(-Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wsh
   -Wswitch-enum -Wimplicit-fallthrough -Wnull-dereference -fno-strict-aliasing -fno-common)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wlogical-op -Wduplicated-cond)
+  add_compile_options(-fzero-init-padding-bits=all) # or { 0 } clears only the first member of a union
 endif()
 if(SHOAL_WERROR)
   add_compile_options(-Werror)

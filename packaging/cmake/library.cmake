@@ -3,7 +3,7 @@
 #   FOLDERS     further folders of the same library, from DIR
 #   USES        our own libraries that it may include: the architecture, checked by tests/lint
 #   LIBS        outside libraries
-#   PURE        strict C17 without _GNU_SOURCE; undefined symbols are checked against an allow-list
+#   PURE        strict C23 without _GNU_SOURCE; undefined symbols are checked against an allow-list
 #   PURE_FILES  the same for single files of a folder that also has drivers
 # A folder without .c files holds the headers that its subfolders implement, as runtime/ does.
 function(shoal_library name)
@@ -45,20 +45,4 @@ function(shoal_library name)
   list(TRANSFORM L_USES PREPEND shoal_)
   target_include_directories(shoal_${name} ${scope} ${CMAKE_SOURCE_DIR})
   target_link_libraries(shoal_${name} ${scope} ${L_USES} ${L_LIBS})
-endfunction()
-
-# shoal_embed(SOURCE MACRO FILE [ITS SOURCES..]): SOURCE takes in FILE with .incbin. ccache does not see
-# that, so a checksum of the file, or of what it is built from, is part of the compiler's command.
-function(shoal_embed source macro file)
-  set(inputs ${ARGN})
-  if(NOT inputs)
-    set(inputs ${file})
-  endif()
-  set(sums "")
-  foreach(input ${inputs})
-    file(MD5 ${input} sum)
-    string(APPEND sums ${sum})
-  endforeach()
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${inputs})
-  set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS "${macro}=\"${file}\";EMBEDDED=0x${sums}")
 endfunction()

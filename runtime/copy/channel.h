@@ -3,7 +3,6 @@
 #ifndef RUNTIME_COPY_CHANNEL_H
 #define RUNTIME_COPY_CHANNEL_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/attr.h"

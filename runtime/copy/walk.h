@@ -5,7 +5,6 @@
 #ifndef RUNTIME_COPY_WALK_H
 #define RUNTIME_COPY_WALK_H
 
-#include <stdbool.h>
 #include <sys/stat.h>
 
 #include "base/errmsg.h"

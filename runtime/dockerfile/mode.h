@@ -2,7 +2,6 @@
 #ifndef RUNTIME_DOCKERFILE_MODE_H
 #define RUNTIME_DOCKERFILE_MODE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* `text` is octal, or symbolic as for chmod(1) with a umask of 0; "" changes nothing. False: it is invalid. */

@@ -6,8 +6,6 @@
 #ifndef RUNTIME_HOST_APPARMOR_H
 #define RUNTIME_HOST_APPARMOR_H
 
-#include <stdbool.h>
-
 #include "base/errmsg.h"
 
 #define APPARMOR_DEFAULT "shoal-default"

@@ -5,8 +5,6 @@
 #ifndef RUNTIME_HOST_DIGEST_H
 #define RUNTIME_HOST_DIGEST_H
 
-#include <stdbool.h>
-
 #define OPENSSL_API_COMPAT 0x10101000L
 #include <openssl/sha.h>
 #include <sodium.h>

@@ -3,7 +3,6 @@
 #ifndef RUNTIME_HOST_OCI_H
 #define RUNTIME_HOST_OCI_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

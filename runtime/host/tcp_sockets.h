@@ -4,7 +4,6 @@
 #ifndef RUNTIME_HOST_TCP_SOCKETS_H
 #define RUNTIME_HOST_TCP_SOCKETS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

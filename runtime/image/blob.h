@@ -14,7 +14,6 @@
 #ifndef RUNTIME_IMAGE_BLOB_H
 #define RUNTIME_IMAGE_BLOB_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <time.h>
 

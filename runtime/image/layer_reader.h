@@ -3,7 +3,6 @@
 #ifndef RUNTIME_IMAGE_LAYER_READER_H
 #define RUNTIME_IMAGE_LAYER_READER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <archive.h>

@@ -214,7 +214,7 @@ static int make_special(struct unpacker *p, struct archive_entry *entry, int dir
         if (device == 0)
             return errmsg_set(p->f, ERR_MALFORMED,
                               "device 0:0 is not allowed in a layer; whiteouts begin with .wh.");
-        FALLTHROUGH;
+        [[fallthrough]];
     case AE_IFBLK:
     case AE_IFIFO:
         if (mknodat(dir, base, type | 0600, type == AE_IFIFO ? 0 : device) < 0)

@@ -3,8 +3,6 @@
 #ifndef RUNTIME_SERVE_HTPASSWD_H
 #define RUNTIME_SERVE_HTPASSWD_H
 
-#include <stdbool.h>
-
 #define HTPASSWD_HASH_MAX 384
 
 /* `text` is the file. False: no such user, or a hash that does not begin with "$". */

@@ -6,7 +6,6 @@
 #ifndef RUNTIME_SERVE_LOGINS_H
 #define RUNTIME_SERVE_LOGINS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef RUNTIME_SERVE_ROUTE_H
 #define RUNTIME_SERVE_ROUTE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum resource_kind {

@@ -3,7 +3,6 @@
 #ifndef RUNTIME_SPEC_CAPS_H
 #define RUNTIME_SPEC_CAPS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

@@ -6,8 +6,6 @@
 #ifndef RUNTIME_SPEC_NAMES_H
 #define RUNTIME_SPEC_NAMES_H
 
-#include <stdbool.h>
-
 /* The kernel's PATH_MAX and NAME_MAX, which strict C does not declare. */
 #define NORMAL_PATH_MAX 4096
 #define NORMAL_PART_MAX 255

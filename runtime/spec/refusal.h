@@ -6,7 +6,6 @@
 #ifndef RUNTIME_SPEC_REFUSAL_H
 #define RUNTIME_SPEC_REFUSAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/errmsg.h"

@@ -3,8 +3,6 @@
 #ifndef RUNTIME_SPEC_SECCOMP_H
 #define RUNTIME_SPEC_SECCOMP_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 #include "runtime/spec/caps.h"
 

@@ -10,7 +10,6 @@
 #ifndef RUNTIME_SPEC_SENT_COMPARE_H
 #define RUNTIME_SPEC_SENT_COMPARE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

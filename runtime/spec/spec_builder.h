@@ -6,7 +6,6 @@
 #ifndef RUNTIME_SPEC_SPEC_BUILDER_H
 #define RUNTIME_SPEC_SPEC_BUILDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include <jansson.h>

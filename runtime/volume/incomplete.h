@@ -6,8 +6,6 @@
 #ifndef RUNTIME_VOLUME_INCOMPLETE_H
 #define RUNTIME_VOLUME_INCOMPLETE_H
 
-#include <stdbool.h>
-
 #include "base/errmsg.h"
 
 #define INCOMPLETE_ATTRIBUTE "trusted.shoal_incomplete"

@@ -4,7 +4,6 @@
 #ifndef RUNTIME_VOLUME_MIRRORED_H
 #define RUNTIME_VOLUME_MIRRORED_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/errmsg.h"

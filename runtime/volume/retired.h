@@ -7,8 +7,6 @@
 #ifndef RUNTIME_VOLUME_RETIRED_H
 #define RUNTIME_VOLUME_RETIRED_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 
 NODISCARD int retired_set(const char *mountpoint); /* -ENOENT: no such volume */

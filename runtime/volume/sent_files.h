@@ -7,7 +7,6 @@
 #ifndef RUNTIME_VOLUME_SENT_FILES_H
 #define RUNTIME_VOLUME_SENT_FILES_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/attr.h"

@@ -4,7 +4,6 @@
 #define RUNTIME_VOLUME_SENT_IMAGE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <sys/stat.h>
 
 #include "base/attr.h"

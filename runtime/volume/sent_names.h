@@ -8,7 +8,6 @@
 #ifndef RUNTIME_VOLUME_SENT_NAMES_H
 #define RUNTIME_VOLUME_SENT_NAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

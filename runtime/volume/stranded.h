@@ -4,8 +4,6 @@
 #ifndef RUNTIME_VOLUME_STRANDED_H
 #define RUNTIME_VOLUME_STRANDED_H
 
-#include <stdbool.h>
-
 void stranded_set_all(const char *volumes_dir); /* logs its failures */
 bool stranded_is_set(const char *mountpoint);
 

@@ -4,8 +4,6 @@
 #ifndef RUNTIME_VOLUME_VOLUME_WAY_H
 #define RUNTIME_VOLUME_VOLUME_WAY_H
 
-#include <stdbool.h>
-
 enum volume_way {
     VOLUME_AS_STORED,
     VOLUME_REDEFINED, /* the task's options, or none, replace the stored ones */

@@ -40,7 +40,7 @@ has_no_warnings() { ! grep ': warning: ' "$DIR/$PART-install.log"; } # in the fi
 debian() {
     local test
     step root inside true && step install inside ./dev install && step tools install_tools "$TEST_PACKAGES" || return
-    [ "$PART" = debian11 ] || step warnings has_no_warnings # gcc 10 has false alarms
+    step warnings has_no_warnings
     for test in $TESTS; do
         SHOAL_SOURCE=/src SHOAL_BUILD=/src/build/release step "$test" inside bash "tests/e2e/$test.sh"
     done

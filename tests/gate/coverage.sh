@@ -3,9 +3,9 @@
 # every line's count, in lcov's format; BUILD/unreached.txt lists the functions that never ran.
 set -euo pipefail
 build=$1
-llvm-profdata merge -sparse --failure-mode=all -o "$build/tests.profdata" "${@:2}"
+llvm-profdata-22 merge -sparse --failure-mode=all -o "$build/tests.profdata" "${@:2}"
 mapfile -t programs < <(find "$build" -maxdepth 1 -type f -executable ! -name shoal -printf '-object=%p\n')
-llvm-cov export -format=lcov -instr-profile="$build/tests.profdata" -ignore-filename-regex="^$PWD/(tests|build)/" \
+llvm-cov-22 export -format=lcov -instr-profile="$build/tests.profdata" -ignore-filename-regex="^$PWD/(tests|build)/" \
     "$build/shoal" "${programs[@]}" >"$build/lines.info"
 
 awk -F '[:,]' -v root="$PWD/" -v unreached="$build/unreached.txt" '

@@ -4,10 +4,10 @@
 # headers that it includes, and the flags and versions of the compilers. The cache is shared by all
 # checkouts of a user.
 . "$(dirname "$0")/lib.sh"
-flags="-std=c17 -fsyntax-only -I. -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow
+flags="-std=c23 -fsyntax-only -I. -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow
  -Wundef -Wstrict-prototypes -Wcast-qual -Wpointer-arith -Werror -Wno-unused-macros"
 
-# headers of pure libraries get strict C17, others the extensions their folder is built with
+# headers of pure libraries get strict C23, others the extensions their folder is built with
 while IFS='|' read -r _ dir _ pure _; do
     extensions=-D_GNU_SOURCE
     [ "$pure" = "*" ] && extensions=-DSHOAL_STRICT
@@ -25,7 +25,7 @@ awk 'FILENAME == ARGV[1] { named[$1]; next } $1 in named' "$work/names" "$work/h
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/shoal-headers
 mkdir -p "$cache"
 find "$cache" -type f -mtime +30 -delete
-tool=$({ echo "$flags" && gcc --version && clang --version; } | sha256sum)
+tool=$({ echo "$flags" && gcc --version && clang-22 --version; } | sha256sum)
 flags+=" -isystem $SHOAL_BUILD/generated"
 
 sources '*.h' | xargs -d '\n' sha256sum >"$work/sums"
@@ -51,7 +51,7 @@ FILENAME == ARGV[2] { split($0, part, "\""); sub(/:.*/, "", part[1]); uses[part[
 
 check_header() { # FLAGS CACHE HEADER EXTENSIONS KEY
     local out
-    out=$(for cc in gcc clang; do
+    out=$(for cc in gcc clang-22; do
         # shellcheck disable=SC2086
         printf '#include "%s"\ntypedef int not_empty;\n' "$3" | "$cc" $1 "$4" -x c - 2>&1 |
             sed "s|<stdin>|$3 alone|" | grep -E 'error|warning' || true

@@ -48,7 +48,7 @@ compile() { # what CMake and ninja would have left in build/
     for library in base raft runtime; do
         for source in "$library"/*.c; do
             mkdir -p "build/CMakeFiles/shoal_$library.dir/$library"
-            gcc -std=c17 -D_GNU_SOURCE -I. -w -c "$source" -o "build/CMakeFiles/shoal_$library.dir/$source.o"
+            gcc -std=c23 -D_GNU_SOURCE -I. -w -c "$source" -o "build/CMakeFiles/shoal_$library.dir/$source.o"
         done
     done
 }
@@ -247,7 +247,7 @@ catches releases 'state_bbbbbbbb.sh' "a release without a test"
 # tidy needs a real build directory: what is found, what is remembered, what is forgotten again.
 fresh
 cat >CMakeLists.txt <<'C'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(scratch LANGUAGES C)
 include_directories(${CMAKE_SOURCE_DIR})
 add_compile_options(-Wall)

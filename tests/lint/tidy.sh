@@ -10,7 +10,7 @@
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/shoal-tidy
 mkdir -p "$cache"
 find "$cache" -type f -mtime +30 -delete
-tool=$(clang-tidy --version | sha256sum)$(sources .clang-tidy | xargs cat "${BASH_SOURCE[0]}" | sha256sum)
+tool=$(clang-tidy-22 --version | sha256sum)$(sources .clang-tidy | xargs cat "${BASH_SOURCE[0]}" | sha256sum)
 
 sources '*.c' | judged >"$work/sources"
 affected users '*.clang-tidy' <"$work/sources" >"$work/judged"
@@ -66,7 +66,8 @@ done <"$work/keys" >"$work/changed"
 tidy_one() { # BUILD CACHE SOURCE KEY CHECKS
     local out rc=0
     # A few functions have more paths than any limit, and would take most of the time with the default one.
-    out=$(clang-tidy -p "$1" --quiet --checks="$5" --extra-arg=-Wno-unknown-warning-option \
+    out=$(clang-tidy-22 -p "$1" --quiet --checks="$5" --extra-arg=-Wno-unknown-warning-option \
+        --removed-arg=-fzero-init-padding-bits=all \
         --extra-arg={-Xclang,-analyzer-config,-Xclang,max-nodes=75000} "$3" 2>/dev/null) || rc=$?
     out=$(printf '%s\n' "$out" | grep -E '(error|warning):' |
         sed "s|^$PWD/||; /^[^:]*\.h:/s|\$| (seen in $3)|") || true

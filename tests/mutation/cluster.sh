@@ -15,7 +15,7 @@ seconds=${SECONDS_MAX:-300}
 read -ra sets <<<"${SETS:-}"
 work=$(mktemp -d "${TMPDIR:-/tmp}/shoal-mutation.XXXXXX")
 trap 'rm -rf "$work"' EXIT INT TERM
-read -ra cc <<<"${CC:-cc} -std=c17 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -Og -g -fno-strict-aliasing -w"
+read -ra cc <<<"${CC:-cc} -std=c23 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -Og -g -fno-strict-aliasing -w"
 
 link=$(ninja -C "$build" -t commands sim_cluster | tail -1)
 link=${link#*&& }

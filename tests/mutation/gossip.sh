@@ -8,7 +8,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 ulimit -c 0
 tests="core parts merge seeds world" # the quickest first
-flags=(-std=c17 -O1 -g0 -w -D_GNU_SOURCE -I"$work" -I"$work/tests/unit/gossip")
+flags=(-std=c23 -O1 -g0 -w -D_GNU_SOURCE -I"$work" -I"$work/tests/unit/gossip")
 libs=(-lsodium -lcmocka -lm)
 mkdir -p "$work/tests/unit"
 cp -r "$SHOAL_SOURCE/gossip" "$SHOAL_SOURCE/base" "$work/"

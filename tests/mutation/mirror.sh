@@ -10,7 +10,7 @@ points=mirror/points
 sets=mirror/state/set.c
 failed=0
 
-compile() { cc -std=c17 -O1 -w -D_GNU_SOURCE "$checks" -I. -x c -c - -o "$work/${1//\//_}.o"; } # FILE <TEXT
+compile() { cc -std=c23 -O1 -w -D_GNU_SOURCE "$checks" -I. -x c -c - -o "$work/${1//\//_}.o"; } # FILE <TEXT
 compile_all() {
     for file in "$protocol"/*.c "$points"/*.c "$sets" mirror/state/points_command.c node/shared/object/volume_{mirror,points}.c \
         chaos/sim/mirror/*.c chaos/sim/{program,trace}.c; do

@@ -13,7 +13,7 @@ seeds=${SEEDS:-4000}
 seconds=${SECONDS_MAX:-40}
 work=$(mktemp -d "${TMPDIR:-/tmp}/shoal-mutation.XXXXXX")
 trap 'rm -rf "$work"' EXIT INT TERM
-cc="${CC:-cc} -std=c17 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -O1 -fno-strict-aliasing -w"
+cc="${CC:-cc} -std=c23 -D_GNU_SOURCE -DSHOAL_DCHECK=1 -O1 -fno-strict-aliasing -w"
 command -v ccache >/dev/null && cc="ccache $cc"
 units="conf log node progress quorum recall session"
 

@@ -8,7 +8,7 @@ mkdir -p "$work/tree/rules" "$work/tmp"
 cd "$work/tree"
 
 cat >CMakeLists.txt <<'T'
-cmake_minimum_required(VERSION 3.18)
+cmake_minimum_required(VERSION 4.4)
 project(tiny C)
 enable_testing()
 add_library(rules STATIC rules/rules.c rules/driver.c)

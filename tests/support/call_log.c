@@ -9,7 +9,6 @@
 #include <linux/aio_abi.h>
 #include <stdarg.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,7 +19,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define REAL(name) (__extension__(__typeof__(name) *) dlsym(RTLD_NEXT, #name))
+#define REAL(name) (__extension__(typeof(name) *) dlsym(RTLD_NEXT, #name))
 
 enum { FIRST_FD = 900 }; /* programs put their own descriptors at fixed low numbers */
 

@@ -9,8 +9,6 @@
 #ifndef TESTS_SUPPORT_CALL_LOG_H
 #define TESTS_SUPPORT_CALL_LOG_H
 
-#include <stdbool.h>
-
 /* Once in a process. Without this call, the log is the file that $SHOAL_CALL_LOG names, if any. */
 void call_log_open(const char *path);
 

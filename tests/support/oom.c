@@ -11,9 +11,9 @@ void *__wrap_malloc(size_t len);
 void *__wrap_calloc(size_t count, size_t size);
 void *__wrap_realloc(void *ptr, size_t len);
 
-static _Thread_local unsigned countdown; /* 0 = off */
-static _Thread_local bool failed;
-static _Thread_local unsigned long allocations;
+static thread_local unsigned countdown; /* 0 = off */
+static thread_local bool failed;
+static thread_local unsigned long allocations;
 
 unsigned long oom_allocations(void)
 {

@@ -14,8 +14,6 @@
 #ifndef TESTS_SUPPORT_OOM_H
 #define TESTS_SUPPORT_OOM_H
 
-#include <stdbool.h>
-
 void oom_fail_at(unsigned n); /* the n-th next allocation of this thread fails, once; 0 = none */
 bool oom_has_failed(void);    /* whether it has failed; also cancels oom_fail_at() */
 

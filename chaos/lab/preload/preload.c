@@ -8,7 +8,6 @@
 #include <fcntl.h>
 #include <spawn.h>
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,9 +46,9 @@ __attribute__((constructor)) static void load(void)
 }
 
 /* The next definition of a function: that of libc. */
-#define NEXT(name)                   \
-    static __typeof__(&(name)) next; \
-    if (next == NULL)                \
+#define NEXT(name)               \
+    static typeof(&(name)) next; \
+    if (next == NULL)            \
     *(void **)(&next) = dlsym(RTLD_NEXT, #name)
 
 /* Such a server reads no other variable. */

@@ -12,7 +12,6 @@
 #ifndef CHAOS_SCENARIO_SITES_TOPOLOGY_H
 #define CHAOS_SCENARIO_SITES_TOPOLOGY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

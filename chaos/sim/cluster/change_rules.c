@@ -79,6 +79,7 @@ void check_runs_once(struct computer *c, const struct sim_container *k)
             r->runs[i].iteration == k->run.iteration)
             world_fail(c->world, "%u: task %.6s repeats a job that must not be restarted", c->index,
                        k->task.text);
+    /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the program */
     r->runs = realloc(r->runs, (r->run_count + 1) * sizeof(*r->runs));
     CHECK(r->runs != NULL);
     r->runs[r->run_count++] = k->run;

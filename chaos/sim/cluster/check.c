@@ -120,7 +120,7 @@ static void check_raft_message(struct world *w, unsigned from, struct slice byte
         note_vote(w, &m);
 }
 
-__typeof__(link_send) __real_link_send, __wrap_link_send;
+typeof(link_send) __real_link_send, __wrap_link_send;
 
 int __wrap_link_send(struct links *l, const struct id *to, enum link_channel channel,
                      struct slice message)
@@ -169,7 +169,7 @@ void check_majority(const struct daemon *leader, const struct id *demoted)
 
 /* --- Refusals that a member only logs or counts: here every peer is our own code */
 
-__typeof__(link_drop) __real_link_drop, __wrap_link_drop;
+typeof(link_drop) __real_link_drop, __wrap_link_drop;
 
 void __wrap_link_drop(struct links *l, const struct id *node, int reason)
 {
@@ -181,7 +181,7 @@ void __wrap_link_drop(struct links *l, const struct id *node, int reason)
     __real_link_drop(l, node, reason);
 }
 
-__typeof__(gossip_step) __real_gossip_step, __wrap_gossip_step;
+typeof(gossip_step) __real_gossip_step, __wrap_gossip_step;
 
 int __wrap_gossip_step(struct gossip *g, const struct gossip_event *event, mono_ns now,
                        struct gossip_output *out)

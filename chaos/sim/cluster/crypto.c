@@ -10,7 +10,7 @@
 
 enum { REMEMBERED = 1 << 16 };
 
-__typeof__(crypto_sign_verify_detached) __real_crypto_sign_verify_detached,
+typeof(crypto_sign_verify_detached) __real_crypto_sign_verify_detached,
     __wrap_crypto_sign_verify_detached;
 
 /* All daemons check the same signatures, so the simulator remembers the hashes of valid ones. */
@@ -30,7 +30,7 @@ int __wrap_crypto_sign_verify_detached(const unsigned char *signature, const uns
     return 0;
 }
 
-__typeof__(crypto_scalarmult) __real_crypto_scalarmult, __wrap_crypto_scalarmult;
+typeof(crypto_scalarmult) __real_crypto_scalarmult, __wrap_crypto_scalarmult;
 
 int __wrap_crypto_scalarmult(unsigned char *shared, const unsigned char *secret,
                              const unsigned char *key)

@@ -64,8 +64,7 @@ const struct store *leading_store(struct world *w)
 
 /* --- What the world sees of a member */
 
-__typeof__(identity_save_membership) __real_identity_save_membership,
-    __wrap_identity_save_membership;
+typeof(identity_save_membership) __real_identity_save_membership, __wrap_identity_save_membership;
 
 /* This file makes a computer a node, and its removal ends that. */
 int __wrap_identity_save_membership(const char *dir, const struct identity *id)
@@ -96,7 +95,7 @@ int __wrap_identity_save_membership(const char *dir, const struct identity *id)
     return 0;
 }
 
-__typeof__(identity_save) __real_identity_save, __wrap_identity_save;
+typeof(identity_save) __real_identity_save, __wrap_identity_save;
 
 /* A restore saves the membership by this, and the linker wraps no call within a file. */
 int __wrap_identity_save(const char *dir, const struct identity *id)

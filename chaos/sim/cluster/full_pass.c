@@ -6,8 +6,8 @@
 #include "chaos/sim/cluster/sim.h"
 #include "node/manager/orchestrator/service.h"
 
-__typeof__(control_new) __real_control_new, __wrap_control_new;
-__typeof__(service_reconcile) __real_service_reconcile, __wrap_service_reconcile;
+typeof(control_new) __real_control_new, __wrap_control_new;
+typeof(service_reconcile) __real_service_reconcile, __wrap_service_reconcile;
 
 int __wrap_control_new(const struct control_config *cfg, struct control **out)
 {

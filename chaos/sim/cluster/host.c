@@ -40,7 +40,7 @@ unsigned uv_available_parallelism(void)
 }
 #endif
 
-__typeof__(sysconf) __real_sysconf, __wrap_sysconf;
+typeof(sysconf) __real_sysconf, __wrap_sysconf;
 
 /* With an older libuv, processors are counted this way. */
 long __wrap_sysconf(int name)
@@ -48,7 +48,7 @@ long __wrap_sysconf(int name)
     return name == _SC_NPROCESSORS_ONLN ? PROCESSORS : __real_sysconf(name);
 }
 
-__typeof__(uname) __wrap_uname;
+typeof(uname) __wrap_uname;
 
 int __wrap_uname(struct utsname *out)
 {
@@ -63,21 +63,21 @@ uint64_t uv_get_total_memory(void)
     return memory != 0 ? memory : UINT64_C(8) << 30;
 }
 
-__typeof__(host_address_broadcast) __wrap_host_address_broadcast;
+typeof(host_address_broadcast) __wrap_host_address_broadcast;
 
 int __wrap_host_address_broadcast(UNUSED const char *address, UNUSED char out[HOST_ADDRESS_LEN])
 {
     return ERR_NOT_FOUND; /* computers do not move */
 }
 
-__typeof__(host_networks_read) __wrap_host_networks_read;
+typeof(host_networks_read) __wrap_host_networks_read;
 
 int __wrap_host_networks_read(UNUSED struct str_list *out)
 {
     return 0; /* those of the real machine would change the run */
 }
 
-__typeof__(host_address_has_ip6) __wrap_host_address_has_ip6;
+typeof(host_address_has_ip6) __wrap_host_address_has_ip6;
 
 bool __wrap_host_address_has_ip6(void)
 {

@@ -175,7 +175,7 @@ static void strike_soon(struct joiner *j, struct computer *victim)
     adversary_strike(victim, prng_below(&j->prng, 8 * (o->delay_us + o->disk_us) + 1) * NS_PER_US);
 }
 
-__typeof__(enroll_on_request) __real_enroll_on_request, __wrap_enroll_on_request;
+typeof(enroll_on_request) __real_enroll_on_request, __wrap_enroll_on_request;
 
 void __wrap_enroll_on_request(void *ctx, const struct link_enrollment *request)
 {

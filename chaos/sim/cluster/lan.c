@@ -55,7 +55,7 @@ static void deliver(const struct computer *from, struct computer *to, enum neigh
     }
 }
 
-__typeof__(send) __real_send, __wrap_send;
+typeof(send) __real_send, __wrap_send;
 
 /* A frame that is no announcement is a probe. */
 ssize_t __wrap_send(int fd, const void *frame, size_t len, int flags)
@@ -117,7 +117,7 @@ enum neigh_claim lan_read(UNUSED int fd, UNUSED const struct ifaddrs *all,
     return claim;
 }
 
-__typeof__(fd_close) __real_fd_close, __wrap_fd_close;
+typeof(fd_close) __real_fd_close, __wrap_fd_close;
 
 void __wrap_fd_close(int fd)
 {
@@ -129,7 +129,7 @@ void __wrap_fd_close(int fd)
 
 /* --- The kernel */
 
-__typeof__(getifaddrs) __wrap_getifaddrs;
+typeof(getifaddrs) __wrap_getifaddrs;
 
 /* lan_find() needs no list, and that of the real machine would change the run. */
 int __wrap_getifaddrs(struct ifaddrs **out)

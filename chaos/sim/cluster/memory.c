@@ -3,8 +3,7 @@
  * A run allocates millions of them in one thread, and merging and splitting them in the C library
  * is a large part of its time. Large blocks, and those that libraries allocate, stay the C library's.
  * Builds with sanitizers leave this file out. */
-#include <stdalign.h>
-#include <stdbool.h>
+#include <stdckdint.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -100,7 +99,7 @@ void *__wrap_calloc(size_t count, size_t size)
     size_t len;
     void *p;
 
-    if (__builtin_mul_overflow(count, size, &len) || len > SMALL_MAX)
+    if (ckd_mul(&len, count, size) || len > SMALL_MAX)
         return __real_calloc(count, size);
     p = __wrap_malloc(len);
     return p == NULL ? NULL : memset(p, 0, len);

@@ -3,7 +3,6 @@
 #ifndef SIM_CLUSTER_VOLUMES_H
 #define SIM_CLUSTER_VOLUMES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/id.h"

@@ -14,7 +14,6 @@
 #ifndef SIM_CLUSTER_WORLD_H
 #define SIM_CLUSTER_WORLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

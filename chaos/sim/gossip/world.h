@@ -9,7 +9,6 @@
 #ifndef CHAOS_SIM_GOSSIP_WORLD_H
 #define CHAOS_SIM_GOSSIP_WORLD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/collections/heap.h"

@@ -166,6 +166,7 @@ static struct canon_entry *canon_at(struct world *w, raft_index index)
 
         while (cap <= index)
             cap *= 2;
+        /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the program */
         w->canon = realloc(w->canon, cap * sizeof(*w->canon));
         CHECK(w->canon != NULL);
         memset(w->canon + w->canon_cap, 0, (cap - w->canon_cap) * sizeof(*w->canon));

@@ -11,7 +11,6 @@
 #ifndef SIM_RAFT_WORLD_H
 #define SIM_RAFT_WORLD_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "base/units.h"

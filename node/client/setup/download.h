@@ -2,8 +2,6 @@
 #ifndef NODE_CLIENT_SETUP_DOWNLOAD_H
 #define NODE_CLIENT_SETUP_DOWNLOAD_H
 
-#include <stdbool.h>
-
 #include "base/buf.h"
 #include "base/errmsg.h"
 

@@ -4,11 +4,12 @@
 
 #include <stdio.h>
 
-#include "base/embed.h"
 #include "base/text/encoding.h"
 #include "node/shared/release/installer.h"
 
-EMBED_TEXT(machine_text, MACHINE_FILE);
+static const char machine_text[] = {
+#embed "machine.sh" suffix(, 0)
+};
 
 static void put_variable(struct buf *out, const char *name, const char *value)
 {

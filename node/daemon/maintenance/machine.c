@@ -10,7 +10,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/embed.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
@@ -28,7 +27,9 @@
 #define COMMAND_MS        20000
 #define INSTALLED         "installed" /* guard.sh's result on success */
 
-EMBED_TEXT(guard_text, GUARD_FILE);
+static const char guard_text[] = {
+#embed "guard.sh" suffix(, 0)
+};
 
 static enum command_outcome fail(struct errmsg *why, const char *format, ...) PRINTF_LIKE(2, 3);
 static enum command_outcome fail(struct errmsg *why, const char *format, ...)

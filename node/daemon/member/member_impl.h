@@ -62,8 +62,7 @@ FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
     X(S, 5, STRUCT, member_file, former, NULL, OPTIONAL)                                      \
     X(S, 6, BOOL, ANY, lost_was_manager, NULL, OPTIONAL) /* at the choice of a manager */
 FIELDS_STRUCT(takeover_file, TAKEOVER_FILE_FIELDS);
-_Static_assert(sizeof(struct node_keys) == 4 * CLUSTER_KEY_LEN,
-               "the file has the keys as they are");
+static_assert(sizeof(struct node_keys) == 4 * CLUSTER_KEY_LEN, "the file has the keys as they are");
 
 struct takeover_run {
     struct takeover_file file; /* without a cluster: there is none */

@@ -3,7 +3,6 @@
 #ifndef NODE_DAEMON_MEMBER_MEMBER_STRAIN_H
 #define NODE_DAEMON_MEMBER_MEMBER_STRAIN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/units.h"

@@ -11,7 +11,6 @@
 #ifndef NODE_MANAGER_DISPATCHER_PACE_H
 #define NODE_MANAGER_DISPATCHER_PACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/units.h"

@@ -80,7 +80,7 @@ void explain_update(struct explainer *e, const struct slots *slots)
 
     e->out->outcome = v.state;
     explain_text(e, &e->out->outcome_reason, "%s", v.reason);
-    switch (u == NULL ? UPDATE_NONE : u->state) {
+    switch ((enum update_state)(u == NULL ? UPDATE_NONE : u->state)) {
     case UPDATE_UPDATING:
         explain_running(e, slots, WHY_UPDATING);
         return;

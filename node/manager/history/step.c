@@ -25,7 +25,7 @@ static void check_invariants(const struct event *e, const struct notice *last)
                   e->mark > last->mark));
 }
 
-static bool gets(const struct receiver *r, enum audience audience)
+static bool receives(const struct receiver *r, enum audience audience)
 {
     return r->format != RECEIVER_HEARTBEAT &&
            (audience & (r->format == RECEIVER_WEBHOOK ? TO_PROGRAMS : TO_PEOPLE)) != 0;
@@ -85,7 +85,7 @@ void step_record(const struct step *s, struct event *e)
     n.order = MAX((uint64_t)MAX(s->seen->now, 0),
                   h->notices.count == 0 ? 0 : h->notices.items[h->notices.count - 1].order + 1);
     for (size_t i = 0; i < receivers->count; i++)
-        if (gets(&receivers->items[i], e->audience))
+        if (receives(&receivers->items[i], e->audience))
             owed[n.owed.count++] = receivers->items[i].number;
     /* Reusing the ID updates the previous notice. Otherwise a frequent event, such as a task that
      * keeps crashing, would push everything else out of the history. */

@@ -430,7 +430,7 @@ static void evaluate_update(struct plan *p, const struct census *c, struct chang
                  u == NULL ? "the canaries are starting" : str_or_empty(u->message));
         return;
     }
-    switch (u == NULL ? UPDATE_NONE : u->state) {
+    switch ((enum update_state)(u == NULL ? UPDATE_NONE : u->state)) {
     case UPDATE_NONE:
         evaluate_tasks(p, c, v);
         return;

@@ -21,7 +21,7 @@ struct node_tally {
     uint64_t fetcher; /* the number of the slot that pre-pulls there; 0: none */
     size_t commands;  /* to pre-pull */
 };
-_Static_assert(offsetof(struct node_tally, tasks) == 0, "the scheduler reads a tally as a size_t");
+static_assert(offsetof(struct node_tally, tasks) == 0, "the scheduler reads a tally as a size_t");
 
 /* They hold until one of the slot's tasks or nodes changes, or the service does, or `wake_at` comes. */
 struct slot_facts {

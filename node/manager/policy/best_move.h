@@ -7,7 +7,6 @@
 #ifndef NODE_MANAGER_POLICY_BEST_MOVE_H
 #define NODE_MANAGER_POLICY_BEST_MOVE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

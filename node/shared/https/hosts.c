@@ -2,7 +2,6 @@
 #include "node/shared/https/hosts.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/err.h"

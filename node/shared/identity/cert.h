@@ -11,7 +11,6 @@
 #ifndef NODE_SHARED_IDENTITY_CERT_H
 #define NODE_SHARED_IDENTITY_CERT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

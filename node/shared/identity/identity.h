@@ -12,7 +12,6 @@
 #ifndef NODE_SHARED_IDENTITY_IDENTITY_H
 #define NODE_SHARED_IDENTITY_IDENTITY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

@@ -7,7 +7,6 @@
 #ifndef NODE_SHARED_IDENTITY_TOKEN_H
 #define NODE_SHARED_IDENTITY_TOKEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

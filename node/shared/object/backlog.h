@@ -4,7 +4,6 @@
 #ifndef NODE_SHARED_OBJECT_BACKLOG_H
 #define NODE_SHARED_OBJECT_BACKLOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* A daemon's unfinished work.

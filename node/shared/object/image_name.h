@@ -2,8 +2,6 @@
 #ifndef NODE_SHARED_OBJECT_IMAGE_NAME_H
 #define NODE_SHARED_OBJECT_IMAGE_NAME_H
 
-#include <stdbool.h>
-
 /* Returns whether `image` names the placeholder registry "shoal.alt" (CLUSTER_REGISTRY). Shoal
  * gives such names to the container images that it builds during a deploy. */
 bool image_name_is_built(const char *image);

@@ -2,7 +2,6 @@
 #ifndef NODE_SHARED_OBJECT_KERNEL_MODULES_H
 #define NODE_SHARED_OBJECT_KERNEL_MODULES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/slice.h"

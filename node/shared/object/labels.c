@@ -15,8 +15,8 @@
 
 #define KEY_LEN_MAX 100 /* that is shown and compared */
 
-_Static_assert(SERVICE_TASKS_MAX == 65536, "LABEL_IS_REPLICAS spells the number out");
-_Static_assert(CAPABILITY_COUNT <= 64, "a set of capabilities is a uint64_t");
+static_assert(SERVICE_TASKS_MAX == 65536, "LABEL_IS_REPLICAS spells the number out");
+static_assert(CAPABILITY_COUNT <= 64, "a set of capabilities is a uint64_t");
 
 #define AS_DEF(k, p, f, o, h, s, ...) \
     { .key = (k),                     \

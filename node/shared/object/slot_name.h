@@ -7,8 +7,6 @@
 #ifndef NODE_SHARED_OBJECT_SLOT_NAME_H
 #define NODE_SHARED_OBJECT_SLOT_NAME_H
 
-#include <stdbool.h>
-
 #define SLOT_NAME_MAX 80
 
 /* Writes the host name template for a service's tasks, such as "shop-web-{{.Task.Slot}}". `service`

@@ -12,7 +12,6 @@
 #ifndef NODE_SHARED_OPTIONS_ARGS_H
 #define NODE_SHARED_OPTIONS_ARGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -1,9 +1,9 @@
 /* node/shared/release/installer.c - Embeds the script packaging/shoal-install in the program. */
 #include "node/shared/release/installer.h"
 
-#include "base/embed.h"
-
-EMBED_TEXT(installer_text, INSTALLER_FILE);
+static const char installer_text[] = {
+#embed "../../../packaging/shoal-install" suffix(, 0)
+};
 
 const char *release_installer(void)
 {

@@ -9,7 +9,6 @@
 #ifndef NODE_SHARED_RELEASE_RELEASE_H
 #define NODE_SHARED_RELEASE_RELEASE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -1,7 +1,6 @@
 /* node/shared/remote/api_url.c - Parses the address of a node's API: a socket's path, ssh:// or tcp://. */
 #include "node/shared/remote/api_url.h"
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

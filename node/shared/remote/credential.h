@@ -3,7 +3,6 @@
 #ifndef NODE_SHARED_REMOTE_CREDENTIAL_H
 #define NODE_SHARED_REMOTE_CREDENTIAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/attr.h"

@@ -6,7 +6,6 @@
 #define NODE_SHARED_REMOTE_RELAY_H
 
 #include <openssl/ssl.h>
-#include <stdbool.h>
 
 #include "base/attr.h"
 #include "base/pump.h"

@@ -3,7 +3,6 @@
 
 #include <setjmp.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -19,7 +18,7 @@ struct check {
 
 static const int faults[] = { SIGBUS, SIGSEGV, SIGFPE };
 static struct sigaction usual[ARRAY_LEN(faults)];
-static _Thread_local struct check *running;
+static thread_local struct check *running;
 
 static void restore_handlers(void)
 {

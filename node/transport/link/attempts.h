@@ -6,7 +6,6 @@
 #ifndef NODE_TRANSPORT_LINK_ATTEMPTS_H
 #define NODE_TRANSPORT_LINK_ATTEMPTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/units.h"

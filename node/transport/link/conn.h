@@ -16,7 +16,6 @@
 #ifndef NODE_TRANSPORT_LINK_CONN_H
 #define NODE_TRANSPORT_LINK_CONN_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>

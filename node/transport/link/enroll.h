@@ -17,7 +17,6 @@
 #define NODE_TRANSPORT_LINK_ENROLL_H
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

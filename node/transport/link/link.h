@@ -38,7 +38,6 @@
 #ifndef NODE_TRANSPORT_LINK_LINK_H
 #define NODE_TRANSPORT_LINK_LINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

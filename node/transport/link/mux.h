@@ -17,7 +17,6 @@
 #ifndef NODE_TRANSPORT_LINK_MUX_H
 #define NODE_TRANSPORT_LINK_MUX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

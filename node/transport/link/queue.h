@@ -3,7 +3,6 @@
 #ifndef NODE_TRANSPORT_LINK_QUEUE_H
 #define NODE_TRANSPORT_LINK_QUEUE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

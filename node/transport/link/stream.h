@@ -6,7 +6,6 @@
 #ifndef NODE_TRANSPORT_LINK_STREAM_H
 #define NODE_TRANSPORT_LINK_STREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -13,8 +13,6 @@
 #ifndef NODE_WORKER_FLOATING_HOLDING_H
 #define NODE_WORKER_FLOATING_HOLDING_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 
 #define HOLDING_LEASE_S 10 /* the kernel deletes an address that is not renewed */

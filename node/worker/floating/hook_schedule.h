@@ -6,8 +6,6 @@
 #ifndef NODE_WORKER_FLOATING_HOOK_SCHEDULE_H
 #define NODE_WORKER_FLOATING_HOOK_SCHEDULE_H
 
-#include <stdbool.h>
-
 #include "base/outside.h"
 
 struct hook_schedule {        /* starts as zeros */

@@ -6,7 +6,6 @@
 #ifndef NODE_WORKER_HOST_API_SOCKET_H
 #define NODE_WORKER_HOST_API_SOCKET_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "base/attr.h"

@@ -3,8 +3,6 @@
 #ifndef NODE_WORKER_HOST_DAEMON_OPTIONS_H
 #define NODE_WORKER_HOST_DAEMON_OPTIONS_H
 
-#include <stdbool.h>
-
 #include "base/log.h"
 #include "node/worker/space/space_rules.h"
 

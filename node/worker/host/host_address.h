@@ -3,7 +3,6 @@
 #ifndef NODE_WORKER_HOST_HOST_ADDRESS_H
 #define NODE_WORKER_HOST_HOST_ADDRESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -3,8 +3,6 @@
 #ifndef NODE_WORKER_HOST_JOURNAL_H
 #define NODE_WORKER_HOST_JOURNAL_H
 
-#include <stdbool.h>
-
 /* False also when the variable was inherited, but `fd` was redirected since. */
 bool journal_reads(int fd);
 

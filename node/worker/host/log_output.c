@@ -17,7 +17,7 @@
 static bool is_socket;
 static atomic_bool is_mid_line; /* a terminal took only a part of the last one */
 static atomic_uint_fast64_t dropped;
-static _Thread_local uint64_t reporting; /* the number in the line that is being written */
+static thread_local uint64_t reporting; /* the number in the line that is being written */
 
 /* O_NONBLOCK would also affect the shell or program that shares the open file, so it is opened anew. */
 static void reopen_without_blocking(void)

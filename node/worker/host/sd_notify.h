@@ -3,8 +3,6 @@
 #ifndef NODE_WORKER_HOST_SD_NOTIFY_H
 #define NODE_WORKER_HOST_SD_NOTIFY_H
 
-#include <stdbool.h>
-
 /* Whether a service manager has started this process, and waits for its state. */
 bool sd_notify_is_expected(void);
 

@@ -2,7 +2,6 @@
 #ifndef NODE_WORKER_HOST_WATCHDOG_H
 #define NODE_WORKER_HOST_WATCHDOG_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 struct watchdog {

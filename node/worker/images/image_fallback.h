@@ -7,8 +7,6 @@
 #ifndef NODE_WORKER_IMAGES_IMAGE_FALLBACK_H
 #define NODE_WORKER_IMAGES_IMAGE_FALLBACK_H
 
-#include <stdbool.h>
-
 struct image_fallback {
     int err; /* of runtime_image_distribution(); -EREMOTEIO: it is there, but overloaded or broken */
     bool is_hub, has_login, has_digest;

@@ -20,7 +20,6 @@
 #ifndef NODE_WORKER_IMAGES_IMAGE_SEARCH_H
 #define NODE_WORKER_IMAGES_IMAGE_SEARCH_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/attr.h"

@@ -10,7 +10,6 @@
 #ifndef NODE_WORKER_PEER_FINDER_H
 #define NODE_WORKER_PEER_FINDER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/id.h"

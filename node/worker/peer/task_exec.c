@@ -32,26 +32,28 @@ static bool is_refusal(int reason)
 
 static void explain_loss(struct task_exec *t, int reason)
 {
+    const struct id node = t->node; /* a copy, or gcc fears that it overlaps the message */
+
     t->err = reason < 0 ? reason : ERR_MALFORMED;
     t->exit_code = EXIT_CODE_LOST;
     if (reason == ERR_FULL)
         (void)snprintf(t->message, sizeof(t->message),
                        "node %s is at its limit of %d remote commands; stop one or retry later",
-                       t->node.text, TASK_EXEC_SERVED_MAX);
+                       node.text, TASK_EXEC_SERVED_MAX);
     else if (t->err == -ENOMEM)
         (void)snprintf(
             t->message, sizeof(t->message),
             "out of memory relaying input or output, here or on node %s; the command was killed",
-            t->node.text);
+            node.text);
     else if (t->err == ERR_UNSUPPORTED)
         (void)snprintf(t->message, sizeof(t->message),
-                       "node %s is too old for this command; upgrade it", t->node.text);
+                       "node %s is too old for this command; upgrade it", node.text);
     else if (is_refusal(t->err))
-        (void)snprintf(t->message, sizeof(t->message), "node %s refused the command: %s",
-                       t->node.text, err_text(t->err));
+        (void)snprintf(t->message, sizeof(t->message), "node %s refused the command: %s", node.text,
+                       err_text(t->err));
     else
         (void)snprintf(t->message, sizeof(t->message),
-                       "lost connection to node %s (%s); the command %s", t->node.text,
+                       "lost connection to node %s (%s); the command %s", node.text,
                        err_text(t->err), t->detach ? "may be running" : "was killed");
 }
 

@@ -3,7 +3,6 @@
 #ifndef NODE_WORKER_SPACE_SPACE_RULES_H
 #define NODE_WORKER_SPACE_SPACE_RULES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,8 +3,6 @@
 #ifndef NODE_WORKER_STORAGE_BTRFS_H
 #define NODE_WORKER_STORAGE_BTRFS_H
 
-#include <stdbool.h>
-
 /* For the thread of a background job, which it leaves in a mount namespace of its own: there `dir`/data shows a
  * snapshot of `data_dir`. False: it is not on btrfs, has subvolumes, or the snapshot has failed. */
 bool btrfs_snapshot(const char *data_dir, const char *dir);

@@ -2,7 +2,6 @@
  * strange is simply left to it. */
 #include "node/worker/task_api/request_line.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 static bool skip(const char **at, const char *prefix)

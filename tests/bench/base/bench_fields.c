@@ -462,7 +462,7 @@ static double measure(void (*run)(struct subject *), struct subject *s)
 
         for (int i = 0; i < CALLS; i++)
             run(s);
-        best = MIN(best, (processor_seconds() - start) / CALLS);
+        best = MIN(best, (processor_seconds() - start) / (double)CALLS);
     }
     return best;
 }

@@ -5,7 +5,6 @@
  * majority and applied. One thread and epoll, so that the load takes as little as possible of the
  * machine that the daemons run on. Prints: writes/s, p50, p99 and max in ms, failures. */
 #include <errno.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +31,7 @@ static uint32_t *times_us;
 static size_t time_count;
 static unsigned long failures;
 
-static _Noreturn void stop(const char *what)
+[[noreturn]] static void stop(const char *what)
 {
     perror(what);
     exit(1);

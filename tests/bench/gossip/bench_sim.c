@@ -35,6 +35,7 @@ static void add(struct samples *s, double v)
 {
     if (s->count == s->cap) {
         s->cap = s->cap == 0 ? 64 : s->cap * 2;
+        /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the program */
         s->list = realloc(s->list, s->cap * sizeof(*s->list));
         CHECK(s->list != NULL);
     }

@@ -15,7 +15,6 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -161,7 +160,7 @@ static void ask(void *ctx)
 /* --- The three members. */
 
 /* Answers requests; with a log, once they are durable. */
-static NORETURN void serve(int fd, struct bare_log *log)
+[[noreturn]] static void serve(int fd, struct bare_log *log)
 {
     uint8_t request[REQUEST_BYTES], answer[ANSWER_BYTES] = { 0 };
 
@@ -174,7 +173,7 @@ static NORETURN void serve(int fd, struct bare_log *log)
     _exit(0);
 }
 
-static NORETURN void lead(int client, const int followers[FOLLOWERS], struct bare_log *log)
+[[noreturn]] static void lead(int client, const int followers[FOLLOWERS], struct bare_log *log)
 {
     uint8_t request[REQUEST_BYTES], answer[ANSWER_BYTES] = { 0 };
     uint64_t sent = 0, acked[FOLLOWERS] = { 0 };

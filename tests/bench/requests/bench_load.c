@@ -14,7 +14,6 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,7 +170,7 @@ static double percentile(double share)
 
     while (i < BUCKETS - 1 && rest >= atomic_load(&times[i]))
         rest -= atomic_load(&times[i++]);
-    return (double)(i + 1) * BUCKET_US / 1000;
+    return (double)(i + 1) * (double)BUCKET_US / 1000;
 }
 
 static double longest(void)
@@ -180,7 +179,7 @@ static double longest(void)
 
     while (i > 0 && atomic_load(&times[i]) == 0)
         i--;
-    return (double)(i + 1) * BUCKET_US / 1000;
+    return (double)(i + 1) * (double)BUCKET_US / 1000;
 }
 
 static bool parse_target(const char *text)

@@ -120,7 +120,7 @@ static double run_turn(const struct server *s, size_t len)
     run_batch(s, near, far, len);
     spent = used_ns() - start;
     close_pair(near, far);
-    return BATCH * 1e9 / spent;
+    return (double)BATCH * 1e9 / spent;
 }
 
 static int compare(const void *a, const void *b)

@@ -3,10 +3,10 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 export LC_ALL=C
-compile() { "$1" -std=c17 -D_GNU_SOURCE -I. -fsyntax-only -x c - 2>&1; } # COMPILER
+compile() { "$1" -std=c23 -D_GNU_SOURCE -I. -fsyntax-only -x c - 2>&1; } # COMPILER
 table=node/daemon/api/routes/routes.c
 
-for cc in gcc clang; do
+for cc in gcc clang-22; do
     command -v $cc >/dev/null || continue
     if errors=$(sed 's/handle_version, ACCESS_DISCOVER/handle_version/' $table | compile $cc); then
         echo "FAILED: $cc compiles a row without a role"

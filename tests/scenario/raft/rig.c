@@ -243,6 +243,7 @@ static void hold_write(struct rig_node *n, const struct raft_write_op *op)
 {
     struct raft_write_op *copy;
 
+    /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): a failure ends the program */
     n->held = realloc(n->held, (n->held_count + 1) * sizeof(*n->held));
     CHECK(n->held != NULL);
     copy = &n->held[n->held_count++];

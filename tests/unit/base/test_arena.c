@@ -1,7 +1,6 @@
 /* The arena: allocations are zeroed, aligned and do not overlap; limit and overflow are checked. */
 #include "base/collections/arena.h"
 
-#include <stdalign.h>
 #include <stdint.h>
 
 #include "base/prng.h"

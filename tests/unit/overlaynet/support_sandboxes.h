@@ -5,8 +5,6 @@
 #ifndef TESTS_SUPPORT_SANDBOXES_H
 #define TESTS_SUPPORT_SANDBOXES_H
 
-#include <stdbool.h>
-
 #include <uv.h>
 
 #include "overlaynet/services.h"

@@ -35,7 +35,7 @@ static int open_at(int type, const char *address, bool listens)
         if (type == SOCK_STREAM)
             assert_int_equal(listen(fd, 8), 0);
     } else {
-        (void)connect(fd, (const struct sockaddr *)&addr, sizeof(addr)); /* TCP: in progress */
+        IGNORE(connect(fd, (const struct sockaddr *)&addr, sizeof(addr))); /* TCP: in progress */
     }
     return fd;
 }

@@ -2,7 +2,6 @@
 #ifndef SUPPORT_RUNTIME_H
 #define SUPPORT_RUNTIME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include <uv.h>

@@ -3,7 +3,6 @@
 #define NODE_CLIENT_CLI_CLIENT_CLIENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

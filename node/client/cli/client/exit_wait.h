@@ -3,8 +3,6 @@
 #ifndef NODE_CLIENT_CLI_CLIENT_EXIT_WAIT_H
 #define NODE_CLIENT_CLI_CLIENT_EXIT_WAIT_H
 
-#include <stdbool.h>
-
 #include "base/attr.h"
 
 /* A request that is answered later; returns its connection, or an error that has been printed.

@@ -3,7 +3,6 @@
 #define NODE_CLIENT_CLI_CLIENT_UPGRADE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "base/attr.h"
 

@@ -2,7 +2,6 @@
 #ifndef NODE_CLIENT_CLI_OUTPUT_LISTING_H
 #define NODE_CLIENT_CLI_OUTPUT_LISTING_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/fields/fields.h"

@@ -1,7 +1,6 @@
 /* Shows what a command waits for: in place on a terminal, and line by line elsewhere. */
 #include "node/client/cli/output/progress_display.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "node/client/cli/output/printable.h"

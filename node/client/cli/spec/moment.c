@@ -4,6 +4,7 @@
  * stored as if it were UTC. */
 #include "node/client/cli/spec/moment.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -131,8 +132,7 @@ static bool from_zone(wall_ns reading, const char *zone, wall_ns *out)
     if (*zone == '\0')
         return from_local(reading, -1, out);
     return from_own_zone(reading, zone, out) ||
-           (read_offset(zone, &offset) && !__builtin_sub_overflow(reading, offset, out) &&
-            *out > 0);
+           (read_offset(zone, &offset) && !ckd_sub(out, reading, offset) && *out > 0);
 }
 
 /* --- Dates and times of day */

@@ -2,8 +2,6 @@
 #ifndef NODE_CLIENT_CLI_SPEC_MOMENT_H
 #define NODE_CLIENT_CLI_SPEC_MOMENT_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 
 #define MOMENT_FORMS \

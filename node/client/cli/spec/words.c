@@ -1,7 +1,6 @@
 /* Splits command lines into words, and other texts at their commas. */
 #include "node/client/cli/spec/words.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -408,7 +408,7 @@ bool import_move(struct import *m)
     struct import_steps steps = { 0 };
     bool has_moved = true;
 
-    _Static_assert(ARRAY_LEN(actions) == IMPORT_MOVED, "each step needs an action");
+    static_assert(ARRAY_LEN(actions) == IMPORT_MOVED, "each step needs an action");
     for (const struct import *o = m->first; o < m->end; o++)
         steps.shares_files = steps.shares_files || json_is_true(at(o->plan, "SharesFiles"));
     while (!import_has_ended(&steps)) {

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <stdckdint.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -293,7 +294,7 @@ static void move_to_main(const char *sidecar, json_t *from, json_t *to)
         json_t *reserved = spec_object(to, "TaskTemplate.Resources.Reservations");
         json_int_t sum;
 
-        if (__builtin_add_overflow(number_at(reserved, m.key), json_integer_value(m.value), &sum))
+        if (ckd_add(&sum, number_at(reserved, m.key), json_integer_value(m.value)))
             sum = INT64_MAX;
         spec_put(reserved, m.key, json_integer(sum));
     }

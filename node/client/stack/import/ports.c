@@ -203,7 +203,7 @@ static bool accepts(const char *address, json_int_t port)
         struct sockaddr_storage peer;
         socklen_t len = sizeof(peer);
 
-        (void)connect(watch.fd, found->ai_addr, found->ai_addrlen); /* checked by getpeername() */
+        IGNORE(connect(watch.fd, found->ai_addr, found->ai_addrlen)); /* checked by getpeername() */
         (void)poll(&watch, 1, CONNECT_MS);
         has_accepted = getpeername(watch.fd, (struct sockaddr *)&peer, &len) == 0;
     }

@@ -4,7 +4,6 @@
 #ifndef NODE_CLIENT_STACK_IMPORT_PROC_TEXT_H
 #define NODE_CLIENT_STACK_IMPORT_PROC_TEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/slice.h"

@@ -15,8 +15,6 @@
 #ifndef NODE_CLIENT_STACK_IMPORT_STEPS_H
 #define NODE_CLIENT_STACK_IMPORT_STEPS_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 
 enum import_step {

@@ -2,8 +2,6 @@
 #ifndef NODE_CLIENT_STACK_PLAN_PROGRESS_H
 #define NODE_CLIENT_STACK_PLAN_PROGRESS_H
 
-#include <stdbool.h>
-
 #include "base/units.h"
 
 #define STACK_EXPLAIN_NS (5 * NS_PER_S) /* until the first explanation; then ever longer */

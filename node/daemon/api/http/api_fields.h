@@ -8,7 +8,6 @@
 #ifndef NODE_DAEMON_API_HTTP_API_FIELDS_H
 #define NODE_DAEMON_API_HTTP_API_FIELDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/errmsg.h"

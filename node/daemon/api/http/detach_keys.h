@@ -6,7 +6,6 @@
 #ifndef NODE_DAEMON_API_HTTP_DETACH_KEYS_H
 #define NODE_DAEMON_API_HTTP_DETACH_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #include "node/daemon/api/http/platform.h"
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/utsname.h>

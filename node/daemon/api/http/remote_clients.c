@@ -15,9 +15,9 @@
 #include "node/shared/object/api_access.h"
 #include "node/shared/remote/tls.h"
 
-_Static_assert(LISTENER_SESSIONS_MAX + LISTENER_GUESTS_MAX + 2 * ANONYMOUS_CLIENTS_MAX <
-                   STREAMS_LIMIT_MIN,
-               "the socket stays usable");
+static_assert(LISTENER_SESSIONS_MAX + LISTENER_GUESTS_MAX + 2 * ANONYMOUS_CLIENTS_MAX <
+                  STREAMS_LIMIT_MIN,
+              "the socket stays usable");
 
 static struct remote_client *find(struct api *api, int fd)
 {

@@ -7,7 +7,6 @@
 #define NODE_DAEMON_API_HTTP_REMOTE_CLIENTS_H
 
 #include <microhttpd.h>
-#include <stdbool.h>
 
 #include "base/collections/list.h"
 #include "base/errmsg.h"

@@ -1,5 +1,6 @@
 /* node/daemon/api/http/request.c - Takes a request of the API from its headers to its handler, and
  * provides the functions with which handlers read it. */
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -442,7 +443,7 @@ bool moment_parse(const char *text, wall_ns *out)
     }
     if (duration_parse(slice_of_str(text), &ago) < 0)
         return false;
-    if (__builtin_sub_overflow(clock_wall(), ago, out))
+    if (ckd_sub(out, clock_wall(), ago))
         *out = INT64_MAX;
     return true;
 }
@@ -463,7 +464,7 @@ bool request_moment_days(const struct request *r, const char *name, wall_ns *out
         return true;
     if (duration_parse_days(slice_of_str(request_query(r, name)), &ago) < 0)
         return false;
-    if (__builtin_sub_overflow(clock_wall(), ago, out))
+    if (ckd_sub(out, clock_wall(), ago))
         *out = INT64_MAX;
     return true;
 }

@@ -3,8 +3,6 @@
 #ifndef NODE_DAEMON_API_HTTP_ROUTE_H
 #define NODE_DAEMON_API_HTTP_ROUTE_H
 
-#include <stdbool.h>
-
 #include "node/shared/object/role.h"
 
 struct api;

@@ -5,7 +5,6 @@
 #ifndef NODE_DAEMON_API_HTTP_TLS_LISTENER_H
 #define NODE_DAEMON_API_HTTP_TLS_LISTENER_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "base/attr.h"

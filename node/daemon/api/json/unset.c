@@ -2,7 +2,6 @@
  * "not set". tests/e2e/docker/answers.txt has all that an answer must have. */
 #include "node/daemon/api/json/unset.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/fields/jansson_compat.h"

@@ -2,7 +2,6 @@
 #ifndef NODE_DAEMON_API_ROUTES_ROUTES_H
 #define NODE_DAEMON_API_ROUTES_ROUTES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "node/daemon/api/http/route.h"

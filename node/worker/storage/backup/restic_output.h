@@ -5,8 +5,6 @@
 #ifndef NODE_WORKER_STORAGE_BACKUP_RESTIC_OUTPUT_H
 #define NODE_WORKER_STORAGE_BACKUP_RESTIC_OUTPUT_H
 
-#include <stdbool.h>
-
 #include "base/slice.h"
 #include "base/units.h"
 

@@ -91,7 +91,7 @@ static int bind_confined(const char *dir, struct errmsg *f)
 /* `other` may be NULL. */
 static int confine(const char *dir, const char *other, struct errmsg *f)
 {
-    static _Thread_local bool is_confined;
+    static thread_local bool is_confined;
     int rc;
 
     if (is_confined)

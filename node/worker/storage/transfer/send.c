@@ -193,7 +193,8 @@ static int send_changes(struct sender *s, const struct changes *found, FILE *lis
     const struct rsync_pass rest = { .which = RSYNC_DIFFERING, .list_fd = -1, .has_holes = true };
     int first = 0, second;
 
-    rewind(list);
+    if (fseek(list, 0, SEEK_SET) < 0)
+        return err_errno();
     if (found->is_everything)
         first = send_files(s, &contents, found->bytes);
     else if (found->count > 0)

@@ -107,7 +107,7 @@ static void carry_out(struct disk_request request)
 /* The second write of each kind goes to space that the host has recorded, which the kernel takes without a thread. */
 TEST(test_writes_become_durable_with_aio_and_with_threads)
 {
-    static _Alignas(MIRROR_SECTOR_LEN) uint8_t written[MIRROR_SECTOR_LEN], found[MIRROR_SECTOR_LEN];
+    static alignas(MIRROR_SECTOR_LEN) uint8_t written[MIRROR_SECTOR_LEN], found[MIRROR_SECTOR_LEN];
     struct disk_request write = { .verb = VERB_WRITE, .len = sizeof(written), .data = written };
 
     open_image();

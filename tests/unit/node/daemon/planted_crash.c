@@ -7,10 +7,9 @@
 #include "runtime/runtime.h"
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming): the linker's names */
-__typeof__(policies_reconcile) __real_policies_reconcile, __wrap_policies_reconcile;
-__typeof__(runtime_container_create) __real_runtime_container_create,
-    __wrap_runtime_container_create;
-__typeof__(image_platforms_hide) __real_image_platforms_hide, __wrap_image_platforms_hide;
+typeof(policies_reconcile) __real_policies_reconcile, __wrap_policies_reconcile;
+typeof(runtime_container_create) __real_runtime_container_create, __wrap_runtime_container_create;
+typeof(image_platforms_hide) __real_image_platforms_hide, __wrap_image_platforms_hide;
 
 /* Not SIGSEGV, which a sanitizer would report. */
 static void crash_at(const struct str_list *env, const char *variable)

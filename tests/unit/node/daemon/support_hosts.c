@@ -84,8 +84,8 @@ static void on_failed(void *ctx, const char *why)
 static void fill_options(struct host_node *n, size_t number)
 {
     (void)snprintf(n->address, sizeof(n->address), "127.0.0.%u", (unsigned)number & 255);
-    (void)snprintf(n->listen, sizeof(n->listen), "%s:2377", n->address);
-    (void)snprintf(n->gossip, sizeof(n->gossip), "%s:7946", n->address);
+    (void)snprintf(n->listen, sizeof(n->listen), "%.15s:2377", n->address);
+    (void)snprintf(n->gossip, sizeof(n->gossip), "%.15s:7946", n->address);
     (void)snprintf(n->state_dir, sizeof(n->state_dir), "%s/%zu-state", n->hosts->dir, number);
     (void)snprintf(n->run_dir, sizeof(n->run_dir), "%s/%zu-run", n->hosts->dir, number);
     (void)snprintf(n->cgroup, sizeof(n->cgroup), "/shoal-test-%d-%zu", (int)getpid(), number);

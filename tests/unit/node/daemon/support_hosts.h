@@ -3,8 +3,6 @@
 #ifndef TESTS_UNIT_NODE_DAEMON_SUPPORT_HOSTS_H
 #define TESTS_UNIT_NODE_DAEMON_SUPPORT_HOSTS_H
 
-#include <stdbool.h>
-
 #include "node/daemon/api/api.h"
 #include "node/daemon/member/member.h"
 #include "node/manager/role/manager.h"

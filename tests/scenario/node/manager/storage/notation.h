@@ -15,7 +15,7 @@ struct text {
 void text_add(struct text *t, const char *format, ...) PRINTF_LIKE(2, 3);
 
 extern const char *present_row; /* for the message of give_up() */
-_Noreturn void give_up(const char *format, ...) PRINTF_LIKE(1, 2);
+[[noreturn]] void give_up(const char *format, ...) PRINTF_LIKE(1, 2);
 
 /* Ids sort as their names do. */
 struct id id_named(const char *name);

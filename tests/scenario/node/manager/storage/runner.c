@@ -146,7 +146,8 @@ static bool rewrite(const struct script *s, const char *path)
 
     CHECK(scratch != NULL);
     (void)run_script(s, REWRITE, scratch);
-    rewind(scratch);
+    if (fseek(scratch, 0, SEEK_SET) < 0)
+        give_up("cannot read the scratch file");
     file = fopen(path, "w");
     CHECK(file != NULL);
     while ((c = fgetc(scratch)) != EOF)

@@ -134,8 +134,9 @@ static inline void check(const struct row *rows, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct fixture f;
+        const int rc = load(&f, &rows[i], COMPOSE_MEMORY_MAX);
 
-        expect_outcome(&f, load(&f, &rows[i], COMPOSE_MEMORY_MAX));
+        expect_outcome(&f, rc);
         compose_deinit(&f.c);
     }
 }

@@ -21,7 +21,7 @@ static void print(struct listing *t, enum listing_format format, char *out, size
     assert_int_equal(fflush(stdout), 0);
     assert_true(dup2(shown, STDOUT_FILENO) >= 0);
     assert_int_equal(close(shown), 0);
-    rewind(file);
+    assert_int_equal(fseek(file, 0, SEEK_SET), 0);
     out[fread(out, 1, len - 1, file)] = '\0';
     assert_int_equal(fclose(file), 0);
 }

@@ -3,8 +3,6 @@
 #ifndef TESTS_UNIT_NODE_MANAGER_ROLE_SUPPORT_MANAGERS_H
 #define TESTS_UNIT_NODE_MANAGER_ROLE_SUPPORT_MANAGERS_H
 
-#include <stdbool.h>
-
 #include "node/manager/role/manager.h"
 #include "node/shared/identity/ca.h"
 #include "tests/support/loop.h"

@@ -3,7 +3,6 @@
 #ifndef TESTS_UNIT_NODE_TRANSPORT_LINK_SUPPORT_CLUSTER_H
 #define TESTS_UNIT_NODE_TRANSPORT_LINK_SUPPORT_CLUSTER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

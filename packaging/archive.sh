@@ -20,6 +20,8 @@ Each has the licence that PACKAGE.copyright states. \`apt-get source SOURCE=VERS
 
 LIBRARY PACKAGE SOURCE=VERSION
 TEXT
+LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu # Debian's libstdc++, also beside that of a newer compiler
+export LD_LIBRARY_PATH
 libraries=$(ldd "$prefix/bin/shoal" "$prefix/lib/shoal/shoal-mirror" | grep -v ':$' | grep -o '/[^ ]*' | sort -u)
 # dpkg is asked once, and without patterns, which are slow. It lists a file either with /usr or without.
 path_of() { realpath "$@" | sed 's|^/usr||'; }

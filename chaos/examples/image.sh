@@ -51,7 +51,8 @@ if [ "$name" = wordpress ]; then # these names have no version, so that configur
 fi
 # shellcheck disable=SC2086
 for program in $(cd all && echo $programs $modules); do
-    LD_LIBRARY_PATH=$(echo "$work"/all/usr/lib/*-linux-*) ldd "all/$program" | grep -o '/[^ ]*' || true # static ones have none
+    LD_LIBRARY_PATH=$(echo "$work"/all/usr/lib/*-linux-*):/lib/$(uname -m)-linux-gnu ldd "all/$program" |
+        grep -o '/[^ ]*' || true # static ones have none
 done | sort -u | while read -r library; do
     install -D "$library" "root/${library#"$work"/all/}"
 done

@@ -7,6 +7,8 @@
 # of this file: it takes everything away when the script ends, also after a failure or Ctrl-C, unless
 # KEEP is set. What a guard could not take away because it was killed itself, the next script does.
 
+. "$(dirname "${BASH_SOURCE[0]}")/lib_ldd.sh"
+
 : "${SHOAL_BUILD:?build directory}"
 SHOAL=$SHOAL_BUILD/shoal
 DAEMON_OPTIONS=() # of every daemon

@@ -10,6 +10,7 @@
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 cd "$(dirname "$0")"
+. ../e2e/lib_ldd.sh
 : "${SHOAL_BUILD:?build directory}"
 
 PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd tar curl jq ip nft sysctl
@@ -52,7 +53,7 @@ make_root() {
     add_modules
     cp --parents /etc/{mke2fs.conf,protocols} "$root"
     printf '%s\n' root:x:0:0:root:/:/bin/sh tcpdump:x:1:1::/: >"$root/etc/passwd"
-    cp ../e2e/lib_{cluster,volume}.sh "$root/tests/e2e"
+    cp ../e2e/lib_{cluster,ldd,volume}.sh "$root/tests/e2e"
     install -D ../e2e/cluster/demo.sh "$root/tests/e2e/cluster/demo.sh"
     cp -r guest "$root/tests/kernel"
     sed -n 's/^OOMScoreAdjust=//p' ../../packaging/shoal.service >"$root/etc/daemon-oom-score"

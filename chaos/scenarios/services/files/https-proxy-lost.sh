@@ -9,7 +9,7 @@ mkdir -p "$out" "$root"/{bin,etc,www/cgi-bin}
 for program in busybox caddy curl; do
     path=$(command -v $program) || { echo "$program is not installed" >&2; exit 1; }
     cp "$path" "$root/bin"
-    ldd "$path" 2>/dev/null | grep -o '/[^ ]*' | xargs -r cp --parents -t "$root"
+    LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu ldd "$path" 2>/dev/null | grep -o '/[^ ]*' | xargs -r cp --parents -t "$root"
 done
 for applet in sh wget httpd; do ln -s busybox "$root/bin/$applet"; done
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=app.test \

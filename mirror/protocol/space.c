@@ -75,14 +75,22 @@ uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns
     t->overhead = MIN(t->overhead, excess);
     if (now < t->pauses_until || excess - t->overhead < least || most_to_trim(f) == 0)
         return 0;
-    t->files_at_start = f->files;
+    t->held_at_start = f->held;
+    t->most_files = f->files;
     return most_to_trim(f);
 }
 
-/* Files that were deleted meanwhile may have been missed, and cause another trim. */
+void trimming_follow(struct trimming *t, const struct space_facts *f)
+{
+    t->most_files = MAX(t->most_files, f->files);
+}
+
+/* Files that were deleted meanwhile may have been missed, and cause another trim. They may be newer than its start,
+ * so what the image has gained since then is no overhead. */
 void trimming_end(struct trimming *t, const struct space_facts *f, bool is_complete, mono_ns now)
 {
+    trimming_follow(t, f);
     if (is_complete)
-        t->overhead = MAX((int64_t)f->held - (int64_t)MAX(t->files_at_start, f->files), 0);
+        t->overhead = (int64_t)above(MIN(f->held, t->held_at_start), t->most_files);
     t->pauses_until = is_complete && is_disk_short(f) ? 0 : now + TRIM_PAUSE_NS;
 }

@@ -39,12 +39,14 @@ uint64_t space_conversion_allowance(uint64_t room, uint64_t files, uint64_t held
 struct trimming {
     /* What the image holds beyond its files although it is trimmed, such as the journal. */
     int64_t overhead;
-    uint64_t files_at_start;
+    uint64_t held_at_start, most_files; /* of the last trim */
     mono_ns pauses_until;
 };
 
 /* Returns how many bytes to trim now, or 0. Call it only while no trim runs. */
 uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns now);
+/* Call it now and then while a trim runs. */
+void trimming_follow(struct trimming *t, const struct space_facts *f);
 /* `is_complete`: it has found nothing more to trim. */
 void trimming_end(struct trimming *t, const struct space_facts *f, bool is_complete, mono_ns now);
 

@@ -32,8 +32,10 @@ static void trim(struct copy *c, const char *target, const struct space_facts *f
     const int state = process_child_poll(&c->trimmer, &why);
     uint64_t most;
 
-    if (state > 0)
+    if (state > 0) {
+        trimming_follow(&c->trimming, f);
         return;
+    }
     if (has_run)
         trimming_end(&c->trimming, f, c->trimmer.exit_code != MIRROR_EXIT_HAS_MORE, clock_mono());
     if (state < 0 && c->trimmer.exit_code != MIRROR_EXIT_HAS_MORE)

@@ -130,6 +130,22 @@ TEST(test_a_trim_is_repeated_only_for_what_it_may_have_missed)
     assert_true(begins(&t, 636, 400, 30));
 }
 
+TEST(test_a_file_that_comes_and_goes_during_a_trim_causes_another)
+{
+    const struct space_facts between = facts(9000, 700, 64, 600);
+    struct trimming unseen = { 0 }, seen = { 0 };
+
+    assert_true(begins(&unseen, 200, 100, 0));
+    end(&unseen, 900, 100, /*is_complete=*/true, 1);
+    assert_true(begins(&unseen, 900, 100, 10));
+
+    /* The trim frees as much as the file takes. */
+    assert_true(begins(&seen, 700, 100, 0));
+    trimming_follow(&seen, &between);
+    end(&seen, 700, 100, /*is_complete=*/true, 1);
+    assert_true(begins(&seen, 700, 100, 10));
+}
+
 TEST(test_without_points_a_little_is_trimmed_well_before_the_reserve)
 {
     const struct space_facts low = facts(2063, 104, 64, 100), ample = facts(2064, 104, 64, 100);
@@ -158,6 +174,7 @@ int main(void)
         cmocka_unit_test(test_trimming_spares_the_points_unless_the_disk_is_short),
         cmocka_unit_test(test_with_little_room_a_trim_takes_small_steps_that_a_rewind_can_undo),
         cmocka_unit_test(test_a_trim_is_repeated_only_for_what_it_may_have_missed),
+        cmocka_unit_test(test_a_file_that_comes_and_goes_during_a_trim_causes_another),
         cmocka_unit_test(test_without_points_a_little_is_trimmed_well_before_the_reserve),
         cmocka_unit_test(test_a_reservation_is_met_by_the_image_and_its_margin_together),
     };

@@ -9,6 +9,8 @@
 /* mirror/program/trim.c checks its limit only between ranges of this length. */
 #define TRIM_OVERRUN  (8 * MIRROR_EXTENT_LEN)
 #define TRIM_PAUSE_NS (5 * NS_PER_S)
+/* Files that are deleted this soon after a refused write are taken to be deleted for their space. */
+#define REFUSAL_COUNTS_NS (600 * NS_PER_S)
 
 static uint64_t above(uint64_t n, uint64_t limit)
 {
@@ -44,10 +46,11 @@ uint64_t space_conversion_allowance(uint64_t room, uint64_t files, uint64_t held
 }
 
 /* Below its reserve a disk deletes points. If all of them would not bring it back there, or if writes are
- * being refused, they go anyway, so a trim costs none. Without points it never does. */
-static bool is_disk_short(const struct space_facts *f)
+ * being refused, they go anyway, so a trim costs none. Without points it never does.
+ * Deleted points may lift the disk just above its reserve, so a refusal still counts for a while. */
+static bool is_disk_short(const struct trimming *t, const struct space_facts *f, mono_ns now)
 {
-    if (!f->keeps_points)
+    if (!f->keeps_points || now < t->refusal_counts_until)
         return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;
     return f->disk_free + f->points_used <= f->disk_reserve ||
            f->disk_free <= space_floor(f->disk_reserve);
@@ -57,12 +60,12 @@ static bool is_disk_short(const struct space_facts *f)
  *   - The points stay within half of their budget. That may be the image's size, which a trim lowers.
  *   - The disk has room to fill the holes again.
  * That room may never grow, so a little is used too, less what the trim may take beyond its limit. */
-static uint64_t most_to_trim(const struct space_facts *f)
+static uint64_t most_to_trim(const struct trimming *t, const struct space_facts *f, mono_ns now)
 {
     const uint64_t most = MIN(f->points_budget / 3, above(f->disk_free, f->disk_reserve));
     const uint64_t left = above(most, f->points_used);
 
-    if (!f->keeps_points || is_disk_short(f))
+    if (!f->keeps_points || is_disk_short(t, f, now))
         return UINT64_MAX;
     return left < (uint64_t)TRIM_MIN ? above(left, TRIM_OVERRUN) : left;
 }
@@ -70,18 +73,20 @@ static uint64_t most_to_trim(const struct space_facts *f)
 uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns now)
 {
     const int64_t excess = MAX((int64_t)f->held - (int64_t)f->files, 0);
-    const int64_t least = is_disk_short(f) ? TRIM_MIN_SHORT : TRIM_MIN;
+    const int64_t least = is_disk_short(t, f, now) ? TRIM_MIN_SHORT : TRIM_MIN;
 
     t->overhead = MIN(t->overhead, excess);
-    if (now < t->pauses_until || excess - t->overhead < least || most_to_trim(f) == 0)
+    if (now < t->pauses_until || excess - t->overhead < least || most_to_trim(t, f, now) == 0)
         return 0;
     t->held_at_start = f->held;
     t->most_files = f->files;
-    return most_to_trim(f);
+    return most_to_trim(t, f, now);
 }
 
-void trimming_follow(struct trimming *t, const struct space_facts *f)
+void trimming_follow(struct trimming *t, const struct space_facts *f, mono_ns now)
 {
+    if (f->is_full && !f->is_limited)
+        t->refusal_counts_until = now + REFUSAL_COUNTS_NS;
     t->most_files = MAX(t->most_files, f->files);
 }
 
@@ -89,8 +94,8 @@ void trimming_follow(struct trimming *t, const struct space_facts *f)
  * so what the image has gained since then is no overhead. */
 void trimming_end(struct trimming *t, const struct space_facts *f, bool is_complete, mono_ns now)
 {
-    trimming_follow(t, f);
+    trimming_follow(t, f, now);
     if (is_complete)
         t->overhead = (int64_t)above(MIN(f->held, t->held_at_start), t->most_files);
-    t->pauses_until = is_complete && is_disk_short(f) ? 0 : now + TRIM_PAUSE_NS;
+    t->pauses_until = is_complete && is_disk_short(t, f, now) ? 0 : now + TRIM_PAUSE_NS;
 }

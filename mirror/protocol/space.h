@@ -12,6 +12,7 @@ struct space_facts {
     uint64_t reserved;                /* for both together, by the command */
     bool is_limited;                  /* the files may not take more than that */
     uint64_t files;                   /* in use in the volume's file system */
+    bool is_full;                     /* it shows no free space, and so refuses writes */
     bool keeps_points;
     uint64_t points_used, points_budget;
 };
@@ -41,12 +42,13 @@ struct trimming {
     int64_t overhead;
     uint64_t held_at_start, most_files; /* of the last trim */
     mono_ns pauses_until;
+    mono_ns refusal_counts_until;
 };
 
 /* Returns how many bytes to trim now, or 0. Call it only while no trim runs. */
 uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns now);
-/* Call it now and then while a trim runs. */
-void trimming_follow(struct trimming *t, const struct space_facts *f);
+/* Call it with each measurement, also while a trim runs. */
+void trimming_follow(struct trimming *t, const struct space_facts *f, mono_ns now);
 /* `is_complete`: it has found nothing more to trim. */
 void trimming_end(struct trimming *t, const struct space_facts *f, bool is_complete, mono_ns now);
 

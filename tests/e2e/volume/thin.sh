@@ -34,6 +34,10 @@ taken() { du -smc "$(volumes_of "$1")"/.mirrors/*/"$2" | tail -n 1 | cut -f 1; }
 takes_under() { [ "$(taken "$1" "$2")" -lt "$3" ]; }
 shows_under() { [ "$(shown_free)" -lt "$1" ]; }
 has_room_again() { [ "$(disk_free "$holder")" -gt 200 ] && [ "$(shown_free)" -gt 200 ]; }
+stays_full() {
+    ! in_db 'busybox dd if=/dev/urandom bs=1M count=2000 >>/db/flood' 2>/dev/null && [ "$(disk_free "$holder")" -lt 60 ] &&
+        [ "$(taken "$holder" .)" -lt $(($(taken "$holder" image) + $(taken "$holder" margin) + 10)) ]
+}
 fill_disk() { # HOST: also the blocks that are kept for root
     fallocate -l "$(df --output=avail -B1 "$WORK/$1/state" | tail -n 1)" "$WORK/$1/state/ballast" || true
     head -c 1200M /dev/zero >>"$WORK/$1/state/ballast" 2>/dev/null || true
@@ -99,6 +103,7 @@ tasks=$(containers "$holder")
 expect_error 'No space left' write flood 2000
 [ "$(disk_free "$holder")" -ge 10 ] || fail "h$holder has $(disk_free "$holder") MiB left"
 expect_match_within 30 'volume blog_db .*soon cannot grow' shoal 1 doctor
+expect_within 60 stays_full # deleted points make room at first
 expect_exit 0 in_db 'rm /db/flood'
 expect_within 60 has_room_again
 expect_exit 0 write more 100

@@ -9,6 +9,9 @@
 #include "node/worker/storage/replication/mirror.h"
 #include "node/worker/storage/reserve.h"
 
+/* After a refused write, the kernel releases some space that it had set aside for it. */
+#define FULL_BELOW (8 * MIB)
+
 /* The volume is measured before the disk. A write between the two then counts twice, and not never. */
 static struct space_facts measure(const struct copy *c, const struct ext4_state *fs)
 {
@@ -22,7 +25,8 @@ static struct space_facts measure(const struct copy *c, const struct ext4_state 
                                  .margin = sizes.margin,
                                  .reserved = c->report.command.mirror->reserved,
                                  .is_limited = c->report.command.mirror->is_limited,
-                                 .files = fs->used };
+                                 .files = fs->used,
+                                 .is_full = fs->is_mounted && fs->available < FULL_BELOW };
 }
 
 static void trim(struct copy *c, const char *target, const struct space_facts *f)
@@ -32,10 +36,9 @@ static void trim(struct copy *c, const char *target, const struct space_facts *f
     const int state = process_child_poll(&c->trimmer, &why);
     uint64_t most;
 
-    if (state > 0) {
-        trimming_follow(&c->trimming, f);
+    trimming_follow(&c->trimming, f, clock_mono());
+    if (state > 0)
         return;
-    }
     if (has_run)
         trimming_end(&c->trimming, f, c->trimmer.exit_code != MIRROR_EXIT_HAS_MORE, clock_mono());
     if (state < 0 && c->trimmer.exit_code != MIRROR_EXIT_HAS_MORE)

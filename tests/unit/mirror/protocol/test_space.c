@@ -141,9 +141,33 @@ TEST(test_a_file_that_comes_and_goes_during_a_trim_causes_another)
 
     /* The trim frees as much as the file takes. */
     assert_true(begins(&seen, 700, 100, 0));
-    trimming_follow(&seen, &between);
+    trimming_follow(&seen, &between, 0);
     end(&seen, 700, 100, /*is_complete=*/true, 1);
     assert_true(begins(&seen, 700, 100, 10));
+}
+
+TEST(test_after_a_refused_write_deleted_files_are_trimmed_while_the_disk_is_tight)
+{
+    static const struct {
+        bool is_full, is_limited;
+        uint64_t disk_free, minutes_later, most;
+    } rows[] = { { true, false, 1010, 9, UINT64_MAX }, { false, false, 1010, 9, 0 },
+                 { true, true, 1010, 9, 0 },           { true, false, 1010, 10, 0 },
+                 { true, false, 2063, 9, UINT64_MAX }, { true, false, 2064, 9, 1064 * MIB } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct space_facts full = facts(1010, 5000, 64, 5000),
+                           after = facts(rows[i].disk_free, 5000, 64, 100);
+        struct trimming t = { 0 };
+
+        full.is_full = rows[i].is_full;
+        full.is_limited = rows[i].is_limited;
+        after.keeps_points = true;
+        after.points_budget = 6000 * (uint64_t)MIB;
+        trimming_follow(&t, &full, 0);
+        assert_int_equal(trimming_begin(&t, &after, rows[i].minutes_later * 60 * NS_PER_S),
+                         rows[i].most);
+    }
 }
 
 TEST(test_without_points_a_little_is_trimmed_well_before_the_reserve)
@@ -175,6 +199,8 @@ int main(void)
         cmocka_unit_test(test_with_little_room_a_trim_takes_small_steps_that_a_rewind_can_undo),
         cmocka_unit_test(test_a_trim_is_repeated_only_for_what_it_may_have_missed),
         cmocka_unit_test(test_a_file_that_comes_and_goes_during_a_trim_causes_another),
+        cmocka_unit_test(
+            test_after_a_refused_write_deleted_files_are_trimmed_while_the_disk_is_tight),
         cmocka_unit_test(test_without_points_a_little_is_trimmed_well_before_the_reserve),
         cmocka_unit_test(test_a_reservation_is_met_by_the_image_and_its_margin_together),
     };

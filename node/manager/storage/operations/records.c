@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/claims/obstacle.h"
+#include "node/manager/storage/claims/task_group.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/operations/cancel.h"
 #include "node/manager/storage/stack_backup/operations.h"
@@ -100,17 +101,38 @@ static int derive_restore(const struct operation_view *w, const struct volume *v
                : moments_warn(w->store, v->name, AFTER_RESTORE, &op->details);
 }
 
+/* The mirrors of a group change their node together. */
+static int warn_of_lost_points(const struct operation_view *w, const struct volume *v,
+                               struct operation *op)
+{
+    struct group g;
+    struct plan p;
+    int rc = 0;
+
+    plan_init(&p, w->store, (struct control_time){ .wall = w->now }, NULL);
+    g = group_by_tasks(&p, v);
+    for (size_t i = 0; i < g.count && rc == 0 && op->details.count < OPERATION_DETAILS_MAX; i++) {
+        const struct volume *each =
+            id_equal(&g.volumes[i], &v->id) ? v : plan_get_volume(&p, &g.volumes[i]);
+        struct errmsg text;
+
+        if (volume_is_mirrored(each) && !id_is_none(&each->mirror->points.short_without) &&
+            volume_warn_of_lost_points(each, w->now, &text))
+            rc = str_list_append(&op->details, text.text);
+    }
+    rc = rc < 0 ? rc : p.err;
+    plan_deinit(&p);
+    return rc;
+}
+
 static int derive_mirror(const struct operation_view *w, const struct volume *v,
                          struct operation *op)
 {
     int rc = operation_of_mirror(op, v);
-    struct errmsg text;
 
-    if (rc < 0 || op->state != OUTCOME_DONE || !str_is_empty(op->instance) ||
-        id_is_none(&v->mirror->points.short_without) ||
-        !volume_warn_of_lost_points(v, w->now, &text))
-        return rc;
-    return str_list_append(&op->details, text.text);
+    return rc < 0 || w->is_listing || op->state != OUTCOME_DONE || !str_is_empty(op->instance)
+               ? rc
+               : warn_of_lost_points(w, v, op);
 }
 
 static int derive(const struct operation_view *w, const struct volume *v, struct operation *op)

@@ -306,6 +306,18 @@ static void accept_old_holder(struct plan *p, struct volume *v, struct id node)
     str_clear(&holder->error);
 }
 
+/* A user's choice of a node deletes a former mirror that is awaited for its points. */
+static void note_points_given_up(struct plan *p, const struct group *g)
+{
+    struct volume *v;
+
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++)
+        if (volume_is_mirrored(v))
+            points_note_leaving_mirror(&v->mirror->points, spare_returns_with_points(v->mirror)
+                                                               ? v->mirror->set.spare.node_id
+                                                               : (struct id){ "" });
+}
+
 int mirror_request(struct plan *p, const struct volume *seen, const struct node *on,
                    const struct mirror_request *r, struct errmsg *why)
 {
@@ -356,9 +368,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return errmsg_set(
             why, ERR_CONFLICT,
             "its holder has a fault, so the mirror cannot be replaced; see `shoal volume status`");
-    points_note_leaving_mirror(&v->mirror->points, spare_returns_with_points(v->mirror)
-                                                       ? v->mirror->set.spare.node_id
-                                                       : (struct id){ "" });
+    note_points_given_up(p, &g);
     mirror_place_group(p, &g, on->id, SPARE_FOR_USER);
     return 0;
 }

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/manager/operations/operations.h"
+#include "node/manager/storage/hooks.h"
 #include "node/manager/storage/requests.h"
 #include "node/shared/object/operation.h"
 #include "node/shared/object/point_marks.h"
@@ -216,6 +217,32 @@ TEST(test_points_from_before_an_upgrade_expire_before_any_is_packed)
     store_as(OBJECT_VOLUME, volume_object(&v));
     run(5);
     assert_true(mirror_of("a")->points.packs);
+}
+
+TEST(test_naming_a_mirror_warns_of_the_points_of_all_volumes_that_go_with_it)
+{
+    struct operation op = { 0 };
+    struct volume_mirror m;
+    struct volume v;
+
+    begin_with_points();
+    set_down(&t.l, t.third, true);
+    v = *claim_of(&t.l.w, "b"); /* borrows */
+    m = *v.mirror;
+    m.set.spare = (struct mirror_copy){ .id = service, .node_id = t.l.w.nodes[t.third] };
+    m.spare.cause = SPARE_FOR_RETURN;
+    m.spare.needs_mirror = m.points.is_short = true;
+    v.mirror = &m;
+    store_as(OBJECT_VOLUME, volume_object(&v));
+    assert_int_equal(ask("a", (struct mirror_request){ .node = t.l.w.nodes[t.mirror].text }), 0);
+    assert_int_equal(operation_init(&op, OPERATION_MIRROR, "a", ""), 0);
+    assert_int_equal(
+        operation_of_volume(&(struct operation_view){ .store = t.l.w.store, .now = t.l.w.now.wall },
+                            claim_of(&t.l.w, "a"), &op),
+        0);
+    assert_int_equal(op.details.count, 1);
+    assert_non_null(strstr(op.details.items[0], "volume b can now go back only to"));
+    fields_deinit(&operation_type, &op);
 }
 
 TEST(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo)
@@ -507,6 +534,8 @@ int main(void)
                                   end),
         cmocka_unit_test(test_an_undo_that_exceeds_the_room_may_cost_earlier_points),
         cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
+        cmocka_unit_test_teardown(
+            test_naming_a_mirror_warns_of_the_points_of_all_volumes_that_go_with_it, end),
         cmocka_unit_test_teardown(test_no_undo_point_is_taken_before_a_mount_under_way_is_undone,
                                   end),
         cmocka_unit_test_teardown(test_a_check_of_the_file_system_waits_for_the_end_of_a_rewind,

@@ -161,7 +161,7 @@ FIELDS_STRUCT(spare_status, SPARE_STATUS_FIELDS);
     X(S, 8, U64, ANY, remaining, NULL, OPTIONAL)     /* bytes to compare */                                   \
     X(S, 9, U64, ANY, comparison, NULL, OPTIONAL)    /* the last one that has ended */                        \
     X(S, 10, U64, ANY, mended, NULL, OPTIONAL)       /* bytes that differed in it */                          \
-    X(S, 11, BOOL, ANY, is_attached, NULL, OPTIONAL) /* the kernel has it as a block device */                \
+    X(S, 11, BOOL, ANY, is_attached, NULL, OPTIONAL) /* as a block device, or about to be */                  \
     X(S, 12, BOOL, ANY, is_mounted, NULL, OPTIONAL)                                                           \
     X(S, 13, U64, ANY, room, NULL, OPTIONAL) /* bytes that are allocated */                                   \
     X(S, 14, I32, ANY, dial_error, NULL, OPTIONAL)                                                            \

@@ -226,9 +226,10 @@ static void warn_of_points_away(const struct store *s, const struct volume *v,
     duration_format(label_number(&store_the_cluster(s)->spec.labels, LABEL_MIRROR_REPLACE_DELAY),
                     delay);
     finding_add_with(out, FINDING_POINTS_AWAY, &v->id, PARTICULARS(node_name(former), v->name),
-                     "the older points of volume %s are only on node %s, which is down. They are "
+                     "the older points of volume %s are only on node %s, %s. They are "
                      "awaited for %s in all, and then deleted",
-                     v->name, node_name(former), delay);
+                     v->name, node_name(former),
+                     node_is_down(former) ? "which is down" : "whose copy has a fault", delay);
 }
 
 /* Without a spare, it is the comparison with the holder that counts. */
@@ -268,7 +269,8 @@ static void check_points(const struct store *s, const struct volume *v, struct c
             "the mirror of volume %s stays on the drained node %s, because no other "
             "copy could take its points. They are lost if that node is removed, or stays off",
             v->name, node_name(other));
-    else if (spare_returns_with_points(v->mirror) && former != NULL && node_is_down(former))
+    else if (spare_returns_with_points(v->mirror) && former != NULL &&
+             (node_is_down(former) || !str_is_empty(v->mirror->spare.view.error)))
         warn_of_points_away(s, v, former, out);
     else if (points_will_fall_short(points))
         warn_of_reach(v, out);

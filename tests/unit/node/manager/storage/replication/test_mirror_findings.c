@@ -167,6 +167,8 @@ TEST(test_points_that_fall_short_are_named_with_the_cause)
         SILENT(LOW_HOLDER),
         SAYS("z1" YIELDED "v1.needs_mirror h3.state=down", POINTS_AWAY,
              "only on node h3, which is down. They are awaited for 10m"),
+        SAYS("z1" YIELDED "v1.needs_mirror h3 v1.spare.view.error=full", POINTS_AWAY,
+             "only on node h3, whose copy has a fault"),
         SILENT(YIELDED "v1.needs_mirror h3"),
         SILENT(YIELDED "v1.needs_mirror"),
         SILENT(YIELDED "h3.state=down"),

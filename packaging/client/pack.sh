@@ -14,7 +14,8 @@ pack_linux() {
     echo "The program contains these libraries of $(. /etc/os-release && echo "$PRETTY_NAME")." \
         '`apt-get source SOURCE=VERSION` fetches their source code.'
     cat "$build/client/libraries/sources"
-    sed -n 's|^LOAD \(/.*\.a\)$|\1|p' "$build/client/map" | xargs realpath | grep -v /libgcc | xargs dpkg-query -S |
+    # The compiler's own libraries need no notice.
+    sed -n 's|^LOAD \(/.*\.a\)$|\1|p' "$build/client/map" | xargs realpath | grep -v /lib/gcc | xargs dpkg-query -S |
         sed 's/: .*//' | sort -u | while read -r package; do
         cp "${SYSROOT:-}/usr/share/doc/${package%:*}/copyright" "$licences/${package%:*}.copyright"
         dpkg-query -W -f '${source:Package}=${source:Version}\n' "$package"

@@ -12,11 +12,13 @@ RELEASES=$(xargs <"$SOURCE/tests/gate/releases.txt")
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/shoal-released
 
 # The build type None adds no flags, so there is no optimisation and no debug information. Each is built
-# once, so ccache would only add its own cost. The releases rely on { 0 } clearing a whole union, as before GCC 15.
+# once, so ccache would only add its own cost.
+# The releases were written for GCC 12, which allows implicit declarations, and clears a whole union with { 0 }.
 build() { # COMMIT DIRECTORY
     rm -rf "$2/source" "$2/build" && mkdir "$2/source" &&
         git -C "$SOURCE" archive "$1" | tar -C "$2/source" -x &&
-        cmake -G Ninja -S "$2/source" -B "$2/build" -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS='-pipe -fzero-init-padding-bits=unions' &&
+        cmake -G Ninja -S "$2/source" -B "$2/build" -DCMAKE_BUILD_TYPE=None \
+            -DCMAKE_C_FLAGS='-pipe -fpermissive -fzero-init-padding-bits=unions' &&
         CCACHE_DISABLE=1 cmake --build "$2/build" --target shoal --parallel "$(nproc)" &&
         { [ ! -e "$2/build/shoal-mirror" ] || mv "$2/build/shoal-mirror" "$2/shoal-mirror"; } &&
         mv "$2/build/shoal" "$2/shoal" && rm -rf "$2/source" "$2/build"

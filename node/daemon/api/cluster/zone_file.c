@@ -18,7 +18,7 @@ int zone_file_attach(struct service_spec *spec)
         cron_zone(str_or(str_map_get(&spec->labels, LABEL_SCHEDULE),
                          str_or_empty(str_map_get(&spec->labels, LABEL_FOLLOW_WINDOW))));
     char inline_name[NAME_LEN_MAX + 2];
-    char path[sizeof(ZONE_DIR) + NAME_LEN_MAX];
+    char path[sizeof(ZONE_DIR) + sizeof(inline_name)];
     uint8_t bytes[TIME_ZONE_LEN_MAX];
     size_t len;
     FILE *f;

@@ -45,13 +45,18 @@ uint64_t space_conversion_allowance(uint64_t room, uint64_t files, uint64_t held
     return above(room, above(files, held));
 }
 
+static bool is_disk_tight(const struct space_facts *f)
+{
+    return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;
+}
+
 /* Below its reserve a disk deletes points. If all of them would not bring it back there, or if writes are
  * being refused, they go anyway, so a trim costs none. Without points it never does.
  * Deleted points may lift the disk just above its reserve, so a refusal still counts for a while. */
 static bool is_disk_short(const struct trimming *t, const struct space_facts *f, mono_ns now)
 {
     if (!f->keeps_points || now < t->refusal_counts_until)
-        return f->disk_free < 2 * f->disk_reserve + MIRROR_MARGIN;
+        return is_disk_tight(f);
     return f->disk_free + f->points_used <= f->disk_reserve ||
            f->disk_free <= space_floor(f->disk_reserve);
 }
@@ -85,7 +90,9 @@ uint64_t trimming_begin(struct trimming *t, const struct space_facts *f, mono_ns
 
 void trimming_follow(struct trimming *t, const struct space_facts *f, mono_ns now)
 {
-    if (f->is_full && !f->is_limited)
+    if (!is_disk_tight(f))
+        t->refusal_counts_until = 0;
+    else if (f->is_full && !f->is_limited)
         t->refusal_counts_until = now + REFUSAL_COUNTS_NS;
     t->most_files = MAX(t->most_files, f->files);
 }

@@ -170,6 +170,19 @@ TEST(test_after_a_refused_write_deleted_files_are_trimmed_while_the_disk_is_tigh
     }
 }
 
+TEST(test_a_refusal_no_longer_counts_once_the_disk_has_recovered)
+{
+    struct space_facts full = facts(1010, 5000, 64, 5000), later = facts(1010, 5000, 64, 100);
+    const struct space_facts recovered = facts(2064, 100, 64, 100);
+    struct trimming t = { 0 };
+
+    full.is_full = later.keeps_points = true;
+    later.points_budget = 6000 * (uint64_t)MIB;
+    trimming_follow(&t, &full, 0);
+    trimming_follow(&t, &recovered, 1);
+    assert_int_equal(trimming_begin(&t, &later, 2), 0);
+}
+
 TEST(test_without_points_a_little_is_trimmed_well_before_the_reserve)
 {
     const struct space_facts low = facts(2063, 104, 64, 100), ample = facts(2064, 104, 64, 100);
@@ -201,6 +214,7 @@ int main(void)
         cmocka_unit_test(test_a_file_that_comes_and_goes_during_a_trim_causes_another),
         cmocka_unit_test(
             test_after_a_refused_write_deleted_files_are_trimmed_while_the_disk_is_tight),
+        cmocka_unit_test(test_a_refusal_no_longer_counts_once_the_disk_has_recovered),
         cmocka_unit_test(test_without_points_a_little_is_trimmed_well_before_the_reserve),
         cmocka_unit_test(test_a_reservation_is_met_by_the_image_and_its_margin_together),
     };

@@ -130,7 +130,7 @@ json_t *import_ports_observe(struct client *docker, const json_t *project, const
 
 /* --- The stack */
 
-struct wait {
+struct port_wait {
     const struct import_ports *p;
     bool (*answers)(const struct import_ports *p, const json_t *service, const json_t *port);
     const char *advice;
@@ -244,7 +244,7 @@ static bool answers_on_node(const struct import_ports *p, const json_t *service,
 
 /* Returns the first entry of the port list that does not answer, or NULL if all answer. The list
  * still owns the entry. */
-static const json_t *find_silent(const struct wait *w)
+static const json_t *find_silent(const struct port_wait *w)
 {
     EACH_ITEM (port, w->p->list) {
         json_auto_t *service = NULL;
@@ -259,7 +259,7 @@ static const json_t *find_silent(const struct wait *w)
 
 static int look_for_answers(struct waiter *waiter)
 {
-    struct wait *w = waiter->ctx;
+    struct port_wait *w = waiter->ctx;
     const json_t *silent = find_silent(w);
     const mono_ns waited = clock_mono() - w->began;
     const struct path name =
@@ -280,7 +280,7 @@ static int look_for_answers(struct waiter *waiter)
     return WAIT_AGAIN;
 }
 
-static bool await(struct wait *w)
+static bool await(struct port_wait *w)
 {
     w->began = clock_mono();
     return wait_without_id(&(struct waiter){ .look = look_for_answers, .ctx = w }) == EXIT_OK;
@@ -288,7 +288,7 @@ static bool await(struct wait *w)
 
 bool import_ports_await_tasks(struct import_ports p)
 {
-    return await(&(struct wait){
+    return await(&(struct port_wait){
         .p = &p,
         .answers = answers_in_task,
         .advice =
@@ -298,7 +298,8 @@ bool import_ports_await_tasks(struct import_ports p)
 
 bool import_ports_await_published(struct import_ports p)
 {
-    return await(&(struct wait){ .p = &p,
-                                 .answers = answers_on_node,
-                                 .advice = "Run `shoal doctor`, and read the service's logs" });
+    return await(
+        &(struct port_wait){ .p = &p,
+                             .answers = answers_on_node,
+                             .advice = "Run `shoal doctor`, and read the service's logs" });
 }

@@ -183,7 +183,7 @@ json_t *import_sites_observe(struct client *docker, const json_t *project, const
 
 /* --- The stack */
 
-struct wait {
+struct site_wait {
     const struct import_ports *p;
     bool is_inside;
     size_t next; /* the sites before it have answered */
@@ -219,7 +219,7 @@ static bool is_published_here(const struct import_ports *p, const json_t *site)
 
 static int look_for_answers(struct waiter *waiter)
 {
-    struct wait *w = waiter->ctx;
+    struct site_wait *w = waiter->ctx;
 
     for (; w->next < json_array_size(w->p->list); w->next++) {
         const json_t *site = json_array_get(w->p->list, w->next);
@@ -249,7 +249,7 @@ static int look_for_answers(struct waiter *waiter)
 
 static bool await(const struct import_ports *p, bool is_inside)
 {
-    struct wait w = { p, is_inside, 0, clock_mono() };
+    struct site_wait w = { p, is_inside, 0, clock_mono() };
 
     return wait_without_id(&(struct waiter){ .look = look_for_answers, .ctx = &w }) == EXIT_OK;
 }

@@ -236,6 +236,7 @@ class Lab:
     def link(self, test, objects):
         """Returns the test's program with these objects in front of the libraries. It replaces the last one."""
         words = shlex.split(re.search(r"&& (.*) &&", self.links[test.program])[1])
+        words = [word for word in words if "--dependency-file" not in word]  # that file belongs to the build
         at = words.index("-o")
         words[at + 1:at + 2] = [self.work / "program", "-s", *objects]
         subprocess.run(words, cwd=BUILD, check=True)

@@ -74,6 +74,6 @@ endif()
 # Each test is a program of its own: gold links them three times as fast. Releases use the default linker.
 include(CheckLinkerFlag)
 check_linker_flag(C -fuse-ld=gold HAS_GOLD)
-if(HAS_GOLD AND NOT SHOAL_HARDEN AND NOT APPLE)
+if(HAS_GOLD AND NOT SHOAL_HARDEN AND NOT SHOAL_FUZZ AND NOT APPLE) # gold warns about the symbols of clang's ASan
   add_link_options(-fuse-ld=gold)
 endif()

@@ -69,7 +69,7 @@ trap 'rm -rf "$SCRATCH"' EXIT
 chmod 755 "$SCRATCH"
 git clone -q --shared --no-checkout . "$SCRATCH/tree"
 git -C "$SCRATCH/tree" checkout -q --detach "$RELEASE"
-cat "$HERE/../e2e/lib_ldd.sh" "$HERE/lib_sentences.sh" >>"$SCRATCH/tree/tests/e2e/lib_cluster.sh"
+{ grep '^ldd()' "$HERE/../e2e/lib_cluster.sh" && cat "$HERE/lib_sentences.sh"; } >>"$SCRATCH/tree/tests/e2e/lib_cluster.sh"
 
 export HERE RELEASE SCRATCH
 export -f run_script judge corrections

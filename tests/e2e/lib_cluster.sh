@@ -7,14 +7,16 @@
 # of this file: it takes everything away when the script ends, also after a failure or Ctrl-C, unless
 # KEEP is set. What a guard could not take away because it was killed itself, the next script does.
 
-. "$(dirname "${BASH_SOURCE[0]}")/lib_ldd.sh"
-
 : "${SHOAL_BUILD:?build directory}"
 SHOAL=$SHOAL_BUILD/shoal
 DAEMON_OPTIONS=() # of every daemon
 
 # Before cluster_up: the daemons' pauses take only this share of their time (base/time/timer_scale.h).
 scale_timers() { export SHOAL_TEST_TIMER_PERCENT=$1; } # PERCENT
+
+# For scripts that copy a program's libraries into a root file system. A newer compiler may have put its own
+# libstdc++ first in the linker's cache, in a folder that the root's loader does not search.
+ldd() { LD_LIBRARY_PATH=${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}/lib/$(uname -m)-linux-gnu command ldd "$@"; }
 
 say() { printf '%s\n' "$*"; }
 skip() { say "skipped: $*"; exit 77; }

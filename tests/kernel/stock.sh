@@ -10,7 +10,6 @@
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 cd "$(dirname "$0")"
-. ../e2e/lib_ldd.sh
 : "${SHOAL_BUILD:?build directory}"
 
 PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd tar curl jq ip nft sysctl
@@ -27,7 +26,8 @@ root=$work/root
 
 add_programs() { # DIRECTORY PROGRAM..: with their libraries
     cp -L "${@:2}" "$root$1"
-    { ldd "${@:2}" 2>/dev/null || true; } | grep -oP '\s\K/\S+' | sort -u | xargs cp -L --parents -t "$root"
+    { LD_LIBRARY_PATH=/lib/x86_64-linux-gnu ldd "${@:2}" 2>/dev/null || true; } |
+        grep -oP '\s\K/\S+' | sort -u | xargs cp -L --parents -t "$root"
 }
 
 # Only the modules that `shoal doctor` looks for, so the test fails if Shoal needs another one.
@@ -53,7 +53,7 @@ make_root() {
     add_modules
     cp --parents /etc/{mke2fs.conf,protocols} "$root"
     printf '%s\n' root:x:0:0:root:/:/bin/sh tcpdump:x:1:1::/: >"$root/etc/passwd"
-    cp ../e2e/lib_{cluster,ldd,volume}.sh "$root/tests/e2e"
+    cp ../e2e/lib_{cluster,volume}.sh "$root/tests/e2e"
     install -D ../e2e/cluster/demo.sh "$root/tests/e2e/cluster/demo.sh"
     cp -r guest "$root/tests/kernel"
     sed -n 's/^OOMScoreAdjust=//p' ../../packaging/shoal.service >"$root/etc/daemon-oom-score"

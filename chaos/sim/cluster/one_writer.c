@@ -1,6 +1,7 @@
 /* chaos/sim/cluster/one_writer.c - One writer, whatever the faults. Two tasks of a slot, or with one
- * claimed volume, never run on one computer unless the service asked for start-first. A claimed volume
- * is never in use on two computers unless a user has unbound it. */
+ * claimed volume, never run on one computer unless the service asked for start-first. Even then, two tasks
+ * of a slot never run on one claimed volume. A claimed volume is never in use on two computers unless a user
+ * has unbound it. */
 #include <string.h>
 
 #include "chaos/sim/cluster/sim.h"
@@ -39,7 +40,7 @@ static void check_writers_on(const struct computer *at, struct computer *c,
             continue; /* its user goes on without waiting for the holder */
         if (at != c && c->world->mirrors != NULL)
             continue; /* a former holder can acknowledge no write, which mirror_user.c checks */
-        if (at == c ? stops_first(c->world, &k->service)
+        if (at == c ? other->slot == k->slot || stops_first(c->world, &k->service)
                     : !volumes_were_unbound(c->world, name, MIN(k->epoch, other->epoch)))
             world_fail(c->world, "%u: two writers of %s: task %.6s starts while %.6s runs on %u",
                        c->index, name, k->task.text, other->task.text, at->index);

@@ -29,10 +29,6 @@
 #define TO_GET_EARLIER_DATA                                                                       \
     "if you need that data, `shoal stack restore --at TIME --as NAME {STACK}` makes a copy with " \
     "it"
-#define TO_STOP_FIRST                                                      \
-    "use the order stop-first, or set the label " LABEL_VOLUME_TWO_WRITERS \
-    "=true if two writers are "                                            \
-    "safe"
 #define TO_MIRROR                                                                               \
     "set `survive: true` in `x-shoal` at the top of the Compose file, or give the service the " \
     "label " LABEL_SURVIVE "=true"
@@ -458,8 +454,6 @@
       "The repository of a volume has backups of earlier data.", \
       "`shoal volume restore --replace {VOLUME}` brings that data back; `shoal volume backup " \
       "{VOLUME}` continues with the present data") \
-    F(FINDING_TWO_WRITERS, "volume_writers", SEVERITY_WARNING, \
-      "An update would run two tasks on one volume.", TO_STOP_FIRST) \
     F(FINDING_STACK_NO_BACKUP, "stack_backup", SEVERITY_NOTE, \
       "A stack with `survive: true` has no stack backup.", \
       "add `backup` to `x-shoal` at the top of the stack's Compose file") \

@@ -21,12 +21,12 @@ static bool is_moving(struct plan *p, const struct service *s, const struct slot
     return deadline == 0 || !plan_is_due(p, deadline);
 }
 
-/* Returns how many more moves may begin now. */
+/* Returns how many more stop-first moves may begin now. */
 static size_t room_to_move(struct plan *p, const struct service *s, const struct slots *slots)
 {
     size_t room = s->spec.update == NULL ? 1 : (size_t)s->spec.update->parallelism;
 
-    if (room == 0 || service_is_job(&s->spec) || replace_starts_first(p, s, REPLACE_DRAIN))
+    if (room == 0 || service_is_job(&s->spec))
         return SIZE_MAX;
     for (size_t i = 0; i < slots->count && room > 0; i++)
         room -= is_moving(p, s, &slots->items[i]);
@@ -64,7 +64,8 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
         if (cause == REPLACE_NO_CAUSE)
             continue;
         if (id_is_none(&slot->older) && room == 0 && cause != REPLACE_SHUTDOWN &&
-            cause != REPLACE_VOLUME && cause != REPLACE_CONDITION)
+            cause != REPLACE_VOLUME &&
+            !replace_starts_first(p, s, plan_get_task(p, &slot->live), cause))
             continue;
         if (!plan_step(p))
             return;

@@ -16,7 +16,8 @@
  *   - A slot has at most two tasks that are meant to run.
  *   - Only an update may put both tasks on one node.
  *   - A task that may keep data stops before its successor starts, because two writers could
- *     corrupt the data. The exceptions are a service that asks for start-first, and a lost node.
+ *     corrupt the data. The exceptions are a lost node, and a service that asks for start-first if
+ *     writers.h allows it.
  *   - If the old task's node now requires the task to leave, that cause overrides the cause that
  *     began the replacement. */
 #include "node/manager/orchestrator/replace.h"
@@ -24,6 +25,7 @@
 #include <errno.h>
 
 #include "node/manager/orchestrator/handover.h"
+#include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/reason.h"
@@ -50,7 +52,7 @@ static bool leaves_for_condition(struct plan *p, const struct service *s, const 
 {
     if (t->status.state < TASK_RUNNING)
         return t->desired_state >= TASK_RUNNING && replace_is_stranded(p, s, t);
-    return node_has_effect(n, EFFECT_EVACUATE) && replace_starts_first(p, s, REPLACE_DRAIN) &&
+    return node_has_effect(n, EFFECT_EVACUATE) && replace_starts_first(p, s, t, REPLACE_DRAIN) &&
            !replace_keeps_data(p, &t->spec);
 }
 
@@ -141,16 +143,17 @@ bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
 
 /* When a task moves to another node, the service's update order applies. A service without update
  * settings moves start-first, so that it loses no request, unless it keeps data. */
-bool replace_starts_first(struct plan *p, const struct service *s, enum replace_cause cause)
+bool replace_starts_first(struct plan *p, const struct service *s, const struct task *old,
+                          enum replace_cause cause)
 {
     if (cause == REPLACE_CONDITION)
         return true;
     if (service_is_job(&s->spec) || cause == REPLACE_LOST || cause == REPLACE_VOLUME)
         return false;
     if (cause == REPLACE_UPDATE)
-        return update_starts_first(s);
+        return update_starts_first(s) && writers_may_overlap(p, &s->spec, old);
     if (s->spec.update != NULL)
-        return s->spec.update->order == ORDER_START_FIRST;
+        return s->spec.update->order == ORDER_START_FIRST && writers_may_overlap(p, &s->spec, old);
     return !replace_keeps_data(p, &s->spec.task);
 }
 
@@ -209,7 +212,8 @@ void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
     /* A task that moves keeps its pending restart delay. An update does not wait for that delay. */
     const struct restart when =
         cause == REPLACE_UPDATE ? (struct restart){ 0 } : restart_inherit(p, s, old);
-    bool starts_first = when.at == 0 && !task_is_dead(p, old) && replace_starts_first(p, s, cause);
+    bool starts_first =
+        when.at == 0 && !task_is_dead(p, old) && replace_starts_first(p, s, old, cause);
     const struct service next = service_for_repair(s, cause == REPLACE_UPDATE ? NULL : old);
     struct task *t;
 

@@ -54,8 +54,9 @@ struct replacement replace_state(struct plan *p, const struct service *s, const 
 /* It mounts a named volume or a writable host path. Sets only p->err. */
 bool replace_keeps_data(struct plan *p, const struct task_spec *spec);
 
-/* Whether the new task starts before the old one stops. */
-bool replace_starts_first(struct plan *p, const struct service *s, enum replace_cause cause);
+/* Whether the new task starts before `old` stops. */
+bool replace_starts_first(struct plan *p, const struct service *s, const struct task *old,
+                          enum replace_cause cause);
 
 /* When the task has run for the monitor time; 0: it is not ready in the store. */
 wall_ns replace_proven_at(const struct plan *p, const struct service *s, const struct task *t);

@@ -432,7 +432,8 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     out->unrouted += !task_serves(p, t);
     /* With start-first, the old task is kept for the monitor time, and the delay begins
      * afterwards. */
-    note_delay(p, s, t->running_since + (update_starts_first(s) ? monitor_of(c) : 0), out);
+    note_delay(p, s, t->running_since + (t->sharing == TASK_SHARING_BESIDE ? monitor_of(c) : 0),
+               out);
     out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
 }
 
@@ -650,7 +651,8 @@ static bool must_hold(struct plan *p, const struct service *s, const struct slot
     if ((schedule_found_no_node(old) && id_is_none(&slot->older) && update_obstacle(s) == NULL) ||
         task_state_is_terminal(old->status.state) || schedule_fits_successor(p, s, old, why))
         return false;
-    return !update_starts_first(s) || old->status.state != TASK_RUNNING || task_is_dead(p, old);
+    return !replace_starts_first(p, s, old, REPLACE_UPDATE) || old->status.state != TASK_RUNNING ||
+           task_is_dead(p, old);
 }
 
 /* Whether a start-first update has begun a task that has no node yet. */

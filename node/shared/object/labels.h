@@ -297,8 +297,8 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_PORTS_CLOSED, LABEL_ON_SERVICE, "false", "", "", \
       "keep the ports in ingress mode closed until the first change of the service, as `stack import` does", LABEL_IS_FLAG) \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
-      "two tasks may safely write to the service's volumes at once, so start-first causes no " \
-      "warning", \
+      "two tasks may safely write to the service's volumes and host paths at once, so start-first " \
+      "also applies to a task that is their only writer", \
       LABEL_IS_FLAG) \
     X(LABEL_VOLUME_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
       "longest time for which the tasks may be stopped or frozen to move or copy their volumes", \

@@ -67,7 +67,7 @@ expect_error 'h2 is not down' shoal 1 volume failover --yes data
 say "-- --off and the removal of a volume delete its complete copy"
 expect_exit 0 shoal 1 volume standby --off data
 expect_within 30 has_no_copies 1
-expect_success 'both write to volume scratch' shoal 1 service create --update-order start-first \
+expect_exit 0 shoal 1 service create \
     --name brief --constraint node.hostname==h2 --stop-signal KILL \
     --mount type=volume,source=scratch,target=/data web:1 sleep 1d
 expect_exit 0 shoal 1 volume standby scratch h1

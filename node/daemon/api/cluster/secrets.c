@@ -11,6 +11,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
+#include "node/manager/orchestrator/writers.h"
 #include "node/manager/policy/removed.h"
 #include "node/shared/object/text/template.h"
 
@@ -127,6 +128,16 @@ static bool is_template(unsigned kind, const struct object *o)
                                   : object_config(o)->spec.templating) != NULL;
 }
 
+static int warn_of_order(struct request *r, const char *service)
+{
+    const struct service_spec *spec =
+        &object_service(store_find_name(request_store(r), OBJECT_SERVICE, service))->spec;
+    struct str_list texts = {};
+
+    return warnings_add_all(r, writers_warn(request_store(r), spec, spec->update, &texts), &texts,
+                            service);
+}
+
 /* Not in Docker. */
 static void rotate(struct request *r, unsigned kind)
 {
@@ -147,6 +158,8 @@ static void rotate(struct request *r, unsigned kind)
     if (rc == 0 && kind == OBJECT_SECRET)
         rc = certificates_warn_of_rotation(r, object_name(kind, o), bytes_slice(&next.data),
                                            &result.services);
+    for (size_t i = 0; rc == 0 && i < result.services.count; i++)
+        rc = warn_of_order(r, result.services.items[i]);
     fields_deinit(&next_version_type, &next);
     if (rc == 0)
         rc = fields_to_json(&rotated_type, &result, FIELDS_JSON_PLAIN, &answer);

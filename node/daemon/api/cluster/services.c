@@ -20,11 +20,11 @@
 #include "node/manager/explain/node_report.h"
 #include "node/manager/images/follow/follow.h"
 #include "node/manager/orchestrator/followed.h"
+#include "node/manager/orchestrator/writers.h"
 #include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/stack_backup/life.h"
 #include "node/manager/storage/stack_backup/stack_backup.h"
 #include "node/manager/storage/survival/exposure.h"
-#include "node/manager/storage/volumes/findings.h"
 #include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
 
@@ -167,7 +167,8 @@ static int warn_of_backups(struct request *r, const struct service *s,
 static int warn_of_spec(struct request *r, const struct service_spec *spec)
 {
     struct str_list texts = { 0 };
-    int rc = warnings_add_all(r, two_writers_warn(request_store(r), spec, &texts), &texts, NULL);
+    int rc = warnings_add_all(r, writers_warn(request_store(r), spec, spec->update, &texts), &texts,
+                              NULL);
 
     if (rc == 0)
         rc = warnings_add_all(r, exposure_warn(request_store(r), spec, &texts), &texts, NULL);
@@ -181,12 +182,16 @@ static int warn_of_spec(struct request *r, const struct service_spec *spec)
 
 static int warn_of_rollback(struct request *r, const struct service *s)
 {
+    const struct service_spec *spec = s->previous_spec;
     struct str_list texts = { 0 };
+    int rc;
 
-    if (s->previous_spec == NULL)
+    if (spec == NULL)
         return 0;
-    return warnings_add_all(
-        r, exposure_warn_of_rollback(request_store(r), s->previous_spec, &texts), &texts, NULL);
+    rc = writers_warn(request_store(r), spec, spec->rollback, &texts);
+    if (rc == 0)
+        rc = exposure_warn_of_rollback(request_store(r), spec, &texts);
+    return warnings_add_all(r, rc, &texts, NULL);
 }
 
 int services_keep_backups(struct request *r)

@@ -18,12 +18,12 @@
 #include "node/manager/explain/denied.h"
 #include "node/manager/explain/names.h"
 #include "node/manager/orchestrator/followed.h"
+#include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/stack_backup/life.h"
 #include "node/manager/storage/stack_backup/stack_backup.h"
 #include "node/manager/storage/survival/exposure.h"
-#include "node/manager/storage/volumes/findings.h"
 #include "node/manager/storage/volumes/first_use.h"
 #include "node/shared/object/answers.h"
 #include "node/shared/object/capability.h"
@@ -179,8 +179,8 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     if (rc == 0)
         rc = warnings_of_service(r, s->spec, s->name);
     if (rc == 0)
-        rc = warnings_add_all(r, two_writers_warn(request_store(r), s->spec, &texts), &texts,
-                              s->name);
+        rc = warnings_add_all(r, writers_warn(request_store(r), s->spec, s->spec->update, &texts),
+                              &texts, s->name);
     if (rc == 0)
         rc = warnings_add_all(r, exposure_warn(request_store(r), s->spec, &texts), &texts, s->name);
     if (rc == 0)

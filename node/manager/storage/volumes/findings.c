@@ -1,4 +1,4 @@
-/* Reports volumes whose data is lost, standby copies that fail, copies that nodes keep, and two writers. */
+/* Reports volumes whose data is lost, standby copies that fail, and copies that nodes keep. */
 #include "node/manager/storage/volumes/findings.h"
 
 #include <errno.h>
@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/time/time_text.h"
-#include "node/manager/orchestrator/update.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/needs.h"
@@ -341,71 +340,6 @@ static void check_standby_set(const struct store *s, const struct volume *v,
     plan_deinit(&p);
 }
 
-static bool starts_first(const struct service_spec *spec)
-{
-    struct port_list ports =
-        spec->endpoint == NULL ? (struct port_list){ 0 } : spec->endpoint->ports;
-
-    return update_config_starts_first(spec->update, &ports) ||
-           update_config_starts_first(spec->rollback, &ports);
-}
-
-/* Leaves `out` empty if there is no such danger. */
-static int describe_writers(const struct store *s, const struct service_spec *spec,
-                            struct errmsg *out)
-{
-    struct wanted_volumes all;
-    struct plan p;
-    int rc;
-
-    *out = (struct errmsg){ "" };
-    if (!starts_first(spec) || service_is_job(spec) ||
-        label_is_true(&spec->labels, LABEL_VOLUME_TWO_WRITERS))
-        return 0;
-    plan_init(&p, s, (struct control_time){ 0 }, NULL);
-    all = volumes_of_slot(&p, &(struct service){ .spec = *spec }, 1);
-    for (size_t i = 0; i < all.count && out->text[0] == '\0'; i++) {
-        const struct wanted_volume *w = &all.items[i];
-
-        if (!w->is_read_only && !w->is_of_replicas && !w->is_cache)
-            errmsg_set(
-                out, 0,
-                "with start-first%s, the old and the new task both write to volume %s, which "
-                "can corrupt a database",
-                spec->rollback == NULL || spec->rollback->order != ORDER_START_FIRST ? ""
-                : spec->update != NULL && spec->update->order == ORDER_START_FIRST
-                    ? " for updates and rollbacks"
-                    : " for rollbacks",
-                w->name);
-    }
-    rc = p.err;
-    plan_deinit(&p);
-    return rc;
-}
-
-int two_writers_warn(const struct store *s, const struct service_spec *spec, struct str_list *out)
-{
-    struct errmsg danger, warning;
-    int rc = describe_writers(s, spec, &danger);
-
-    if (rc < 0 || danger.text[0] == '\0')
-        return rc;
-    errmsg_set(&warning, 0, "%s; " TO_STOP_FIRST, danger.text);
-    return str_list_append(out, warning.text);
-}
-
-static void check_writers(const struct store *s, const struct service *service,
-                          struct cluster_health *out)
-{
-    struct errmsg danger;
-
-    if (describe_writers(s, &service->spec, &danger) < 0)
-        out->err = -ENOMEM;
-    else if (danger.text[0] != '\0' && !service->pending_delete)
-        finding_add(out, FINDING_TWO_WRITERS, &service->id, "service %s: %s", service->spec.name,
-                    danger.text);
-}
-
 int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
@@ -435,7 +369,5 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
         check_copies(s, n, now, out);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         check_kept_copies(s, n, now, out);
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        check_writers(s, service, out);
     return out->err;
 }

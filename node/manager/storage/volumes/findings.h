@@ -4,10 +4,6 @@
 
 #include "node/manager/storage/hooks.h"
 
-/* Appends a warning if start-first would run two tasks of the service on a claimed volume.  -ENOMEM */
-NODISCARD int two_writers_warn(const struct store *s, const struct service_spec *spec,
-                               struct str_list *out);
-
 /* Each returns a text such as "1.9 MB, created 3 days ago". `event` is what happened at the time `at`. */
 struct data_facts {
     char text[96];

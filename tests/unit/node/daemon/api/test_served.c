@@ -218,7 +218,7 @@ TEST(test_refusals_about_membership_name_their_cause)
 static bool warns_of_writers(struct world *w, const char *path, const char *body)
 {
     struct answer a = ask(w, "POST", path, body);
-    bool warns = strstr(a.body, "both write to volume rows") != NULL;
+    bool warns = strstr(a.body, "only writer of volume rows") != NULL;
 
     if (a.status >= 300)
         fail_msg("%s: %s", path, a.body);
@@ -226,17 +226,14 @@ static bool warns_of_writers(struct world *w, const char *path, const char *body
     return warns;
 }
 
-TEST(test_an_update_and_a_deploy_warn_of_two_writers)
+TEST(test_a_new_service_is_told_that_it_will_stop_first)
 {
-    char path[64];
     struct world w;
 
     world_open_member(&w);
     world_upgrade(&w);
     assert_false(warns_of_writers(&w, "/services/create", DATABASE("db", "stop-first")));
-    (void)snprintf(path, sizeof(path), "/services/db/update?version=%d",
-                   (int)store_find_name(w.store, OBJECT_SERVICE, "db")->version.index);
-    assert_true(warns_of_writers(&w, path, DATABASE("db", "start-first")));
+    assert_true(warns_of_writers(&w, "/services/create", DATABASE("other", "start-first")));
     assert_true(warns_of_writers(&w, "/stacks/shop/deploy", SHOP("start-first")));
     world_close(&w);
 }
@@ -252,7 +249,7 @@ int main(void)
         cmocka_unit_test(test_info_names_the_host_and_its_drivers),
         cmocka_unit_test(test_a_data_path_address_of_zeros_counts_as_none),
         cmocka_unit_test(test_refusals_about_membership_name_their_cause),
-        cmocka_unit_test(test_an_update_and_a_deploy_warn_of_two_writers),
+        cmocka_unit_test(test_a_new_service_is_told_that_it_will_stop_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -233,9 +233,9 @@ static size_t count_notices(const char *kind, enum finding_kind code)
 
 TEST(test_a_storm_of_problems_is_counted_and_hides_no_other_code)
 {
-    static const enum finding_kind storms[] = { FINDING_JOB_FAILED,  FINDING_LABEL,
-                                                FINDING_TWO_WRITERS, FINDING_MIRROR_FULL,
-                                                FINDING_TRIAL_LATE,  FINDING_REPLACED_DATA };
+    static const enum finding_kind storms[] = { FINDING_JOB_FAILED,     FINDING_LABEL,
+                                                FINDING_AWAITS_RESTORE, FINDING_MIRROR_FULL,
+                                                FINDING_TRIAL_LATE,     FINDING_REPLACED_DATA };
 
     begin("250 problems of one code, and then of six codes");
     for (unsigned k = 0; k < ARRAY_LEN(storms); k++) {

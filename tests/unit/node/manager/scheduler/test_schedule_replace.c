@@ -15,7 +15,9 @@
 #define ONE_EACH   ",'Placement':{'MaxReplicas':1}"
 #define HOST_PORT \
     ",'EndpointSpec':{'Ports':[{'TargetPort':80,'PublishedPort':80,'PublishMode':'host'}]}"
-#define START_FIRST  ",'UpdateConfig':{'Parallelism':1,'Order':'start-first'}"
+#define START_FIRST                                            \
+    ",'UpdateConfig':{'Parallelism':1,'Order':'start-first'}," \
+    "'Labels':{'" LABEL_VOLUME_TWO_WRITERS "':'true'}"
 #define ALL_AT_ONCE  ",'UpdateConfig':{'Parallelism':0}"
 #define REPLICAS_MAX 6
 

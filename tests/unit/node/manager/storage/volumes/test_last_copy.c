@@ -266,41 +266,6 @@ TEST(test_a_failed_adoption_leaves_no_claim)
     world_deinit(&w);
 }
 
-static bool warns_of_writers(const char *members, const char *of_mount)
-{
-    struct str_list texts = { 0 };
-    char spec[512];
-    bool warns;
-
-    world_init_current(&w, 1);
-    (void)snprintf(spec, sizeof(spec),
-                   "'Name':'db',%s'TaskTemplate':{'ContainerSpec':{'Mounts':[{%s'Type':'volume','"
-                   "Source':'a','Target':'/a'}]}}",
-                   members, of_mount);
-    assert_int_equal(create_from(&w, spec, &service), 0);
-    assert_int_equal(two_writers_warn(w.store, &store_service(w.store, &service)->spec, &texts), 0);
-    warns = doctor_finds(FINDING_TWO_WRITERS);
-    assert_int_equal(texts.count, warns);
-    if (texts.count > 0)
-        assert_int_equal(strstr(texts.items[0], "rollback") != NULL,
-                         strstr(members, "Rollback") != NULL);
-    str_list_clear(&texts);
-    world_deinit(&w);
-    return warns;
-}
-
-#define START_FIRST "'UpdateConfig':{'Order':'start-first'},"
-
-TEST(test_start_first_on_a_written_volume_is_warned_of_until_a_label_allows_it)
-{
-    assert_true(warns_of_writers(START_FIRST, ""));
-    assert_true(warns_of_writers("'RollbackConfig':{'Order':'start-first'},", ""));
-    assert_false(warns_of_writers("", ""));
-    assert_false(warns_of_writers(START_FIRST, "'ReadOnly':true,"));
-    assert_false(
-        warns_of_writers(START_FIRST "'Labels':{'" LABEL_VOLUME_TWO_WRITERS "':'true'},", ""));
-}
-
 TEST(test_a_task_from_a_backup_counts_once_its_node_has_reported)
 {
     struct service_counts count;
@@ -336,7 +301,6 @@ int main(void)
         cmocka_unit_test(test_no_failover_is_advised_to_a_copy_that_its_node_lacks),
         cmocka_unit_test(test_an_adoption_waits_for_its_node_and_keeps_the_former_data),
         cmocka_unit_test(test_a_failed_adoption_leaves_no_claim),
-        cmocka_unit_test(test_start_first_on_a_written_volume_is_warned_of_until_a_label_allows_it),
         cmocka_unit_test(test_a_task_from_a_backup_counts_once_its_node_has_reported),
     };
 

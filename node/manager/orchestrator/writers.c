@@ -1,0 +1,210 @@
+/* Finds the data that only one slot of a service writes to. Two tasks of such a slot must not run at
+ * once, because a database that expects to be alone corrupts its files.
+ *
+ * The number of replicas does not show whether they share data: on each node, the same name may mean
+ * another directory. So data counts as shared only while a task of another slot writes to it, on the
+ * same node or through a file server. */
+#include "node/manager/orchestrator/writers.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "node/manager/orchestrator/update.h"
+#include "node/manager/storage/storage.h"
+#include "node/shared/https/proxy.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/sources.h"
+#include "node/shared/object/text/template.h"
+
+/* Each text describes a mount, such as "volume db-1", followed by a line with its device. Two mounts
+ * show the same files if their texts are equal, and they are on one node or both remote. */
+struct written_data {
+    struct str_list local, remote;
+};
+
+static bool differs_for_each_task(const char *template)
+{
+    return strstr(template, ".Task.ID") != NULL || strstr(template, ".Task.Name") != NULL;
+}
+
+static int add_mount(const struct task *t, const struct node *n, const struct mount *m,
+                     struct written_data *out)
+{
+    static const struct node unplaced;
+    const struct template_context context = { .task = t,
+                                              .node_id = &t->node_id,
+                                              .node = &(n == NULL ? &unplaced : n)->description };
+    const char *device = mount_has_options(m)
+                             ? str_map_get(&m->volume_options->driver_config->options, "device")
+                             : "";
+    struct source source;
+    const bool is_outside = source_of_mount(m, &source);
+    const struct source_report *report = is_outside ? source_on(n, source.name) : NULL;
+    const bool is_remote =
+        source.kind == SOURCE_IS_SERVER || (report != NULL && !str_is_empty(report->server));
+    struct buf text;
+    int rc;
+
+    if (!source.keeps_data ||
+        (!is_outside && (!mount_is_named_volume(m) || mount_has_options(m))) ||
+        str_is_empty(m->source) || differs_for_each_task(m->source))
+        return 0;
+    buf_init(&text, 4 * OBJECT_TEXT_LEN_MAX);
+    rc = buf_append_str(&text, m->type == MOUNT_BIND ? "host path " : "volume ");
+    if (rc == 0)
+        rc = template_expand(&context, slice_of_str(m->source), &text, &(struct errmsg){});
+    if (rc == 0)
+        rc = buf_append_byte(&text, '\n');
+    if (rc == 0)
+        rc = template_expand(&context, slice_of_str(str_or_empty(device)), &text,
+                             &(struct errmsg){});
+    if (rc == 0)
+        rc = buf_append_byte(&text, '\0');
+    if (rc == 0)
+        rc = str_list_append(is_remote ? &out->remote : &out->local, (const char *)text.ptr);
+    buf_deinit(&text);
+    return rc == -ENOMEM ? rc : 0; /* no node starts a task with an invalid template */
+}
+
+/* The caller owns the result: data_clear(). */
+static struct written_data data_of(struct plan *p, const struct task *t)
+{
+    const struct node *n = store_node(p->store, &t->node_id);
+    struct written_data all = {};
+    struct sidecar_list sidecars;
+
+    if (sidecars_read(&t->spec, &sidecars, &(struct errmsg){}) == -ENOMEM)
+        p->err = -ENOMEM;
+    for (size_t i = 0; i <= sidecars.count; i++) {
+        const struct task_container *c =
+            i == MAIN_CONTAINER ? t->spec.container : &sidecars.items[i - 1].container;
+
+        for (size_t k = 0; c != NULL && k < c->mounts.count; k++)
+            if (add_mount(t, n, &c->mounts.items[k], &all) < 0)
+                p->err = -ENOMEM;
+    }
+    sidecars_clear(&sidecars);
+    return all;
+}
+
+static void data_clear(struct written_data *data)
+{
+    str_list_clear(&data->local);
+    str_list_clear(&data->remote);
+}
+
+static bool is_same_slot(const struct task *a, const struct task *b)
+{
+    return a->slot == b->slot && (a->slot != 0 || id_equal(&a->node_id, &b->node_id));
+}
+
+static bool may_be_writing(const struct task *t)
+{
+    return t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state);
+}
+
+static bool is_shared(struct plan *p, const struct task *t, const char *data, bool is_remote)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, p->store, &t->service_id, other) {
+        struct written_data its;
+        bool writes;
+
+        if (other->status.state != TASK_RUNNING || is_same_slot(t, other) ||
+            !(is_remote || id_equal(&t->node_id, &other->node_id)))
+            continue;
+        its = data_of(p, other);
+        writes = str_list_has(is_remote ? &its.remote : &its.local, data);
+        data_clear(&its);
+        if (writes)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the name of data that `t` writes to, and no other slot does; "" if there is none. */
+static struct errmsg own_data(struct plan *p, const struct task *t)
+{
+    struct written_data all = data_of(p, t);
+    struct errmsg name = {};
+
+    for (size_t i = 0; i < all.local.count + all.remote.count && name.text[0] == '\0'; i++) {
+        const bool is_remote = i >= all.local.count;
+        const char *data = is_remote ? all.remote.items[i - all.local.count] : all.local.items[i];
+
+        if (!is_shared(p, t, data, is_remote))
+            errmsg_set(&name, 0, "%.*s", (int)strcspn(data, "\n"), data);
+    }
+    data_clear(&all);
+    return name;
+}
+
+/* Returns the name of some data that a task of `next` writes to, unless two writers are safe; else "".
+ * Any data counts, because two different mounts may lead to the same files. The HTTPS proxy locks the
+ * files of its certificates. */
+static struct errmsg guarded_data(struct plan *p, const struct service_spec *next)
+{
+    const struct task first = {
+        .service_name = next->name, .labels = next->labels, .slot = 1, .spec = next->task
+    }; /* borrows */
+
+    if (label_is_true(&next->labels, LABEL_VOLUME_TWO_WRITERS) || https_is_proxy(next))
+        return (struct errmsg){};
+    return own_data(p, &first);
+}
+
+/* Besides `old`, the slot may have a task that is still stopping, or the unproven task of an earlier
+ * update. */
+bool writers_may_overlap(struct plan *p, const struct service_spec *next, const struct task *old)
+{
+    struct store_iter it;
+
+    if (guarded_data(p, next).text[0] == '\0')
+        return true;
+    STORE_EACH_OF_SERVICE (&it, p->store, &old->service_id, t)
+        if (is_same_slot(t, old) && may_be_writing(t) && own_data(p, t).text[0] != '\0')
+            return false;
+    return true;
+}
+
+static struct errmsg data_that_stops_first(struct plan *p, const struct service_spec *next)
+{
+    const struct service *s = object_service(store_find_name(p->store, OBJECT_SERVICE, next->name));
+    struct errmsg data = guarded_data(p, next);
+    struct store_iter it;
+
+    if (data.text[0] == '\0' || (s == NULL && service_replicas(next) <= 1))
+        return data;
+    if (s != NULL)
+        STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+            if (may_be_writing(t) && (data = own_data(p, t)).text[0] != '\0')
+                return data;
+    return (struct errmsg){};
+}
+
+int writers_warn(const struct store *store, const struct service_spec *next,
+                 const struct update_config *config, struct str_list *out)
+{
+    const struct port_list ports =
+        next->endpoint == NULL ? (struct port_list){} : next->endpoint->ports;
+    struct errmsg data, warning;
+    struct plan p;
+    int rc;
+
+    if (str_is_empty(next->name) || service_is_job(next) ||
+        !update_config_starts_first(config, &ports))
+        return 0;
+    plan_init(&p, store, (struct control_time){}, NULL);
+    data = data_that_stops_first(&p, next);
+    rc = p.err;
+    plan_deinit(&p);
+    if (rc < 0 || data.text[0] == '\0')
+        return rc;
+    errmsg_set(&warning, 0,
+               "the old task stops first despite the order start-first, because it is the only "
+               "writer of %.300s. If two writers are safe, set the label " LABEL_VOLUME_TWO_WRITERS
+               "=true",
+               data.text);
+    return str_list_append(out, warning.text);
+}

@@ -1,0 +1,19 @@
+/* node/manager/orchestrator/writers.h - Keeps start-first from giving a second writer to data that has
+ * only one. Pure.
+ *
+ * Data is a named volume or a host path that a container of the task may write to. Caches, sockets,
+ * devices and tmpfs mounts are not data. */
+#ifndef NODE_MANAGER_ORCHESTRATOR_WRITERS_H
+#define NODE_MANAGER_ORCHESTRATOR_WRITERS_H
+
+#include "node/manager/plan/plan.h"
+
+/* Returns whether a task of `next` may run beside `old`, whose slot it takes over. Sets only p->err. */
+bool writers_may_overlap(struct plan *p, const struct service_spec *next, const struct task *old);
+
+/* Appends a warning if `config`, the update or rollback settings of `next`, asks for start-first, but a
+ * slot of the service will stop first. `config` may be NULL.  -ENOMEM */
+NODISCARD int writers_warn(const struct store *store, const struct service_spec *next,
+                           const struct update_config *config, struct str_list *out);
+
+#endif /* NODE_MANAGER_ORCHESTRATOR_WRITERS_H */

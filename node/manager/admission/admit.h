@@ -84,8 +84,16 @@ NODISCARD int admit_grant_revoke(struct admit *a, const char *name);
  * struct secret_spec or config_spec accordingly. */
 NODISCARD int admit_data_create(struct admit *a, unsigned kind, const void *spec,
                                 struct id *out_id);
+/* Who sends the data in an update. An update never changes the data; it succeeds only if the sender has
+ * nothing new. */
+enum data_sender {
+    SENDER_OTHER,
+    SENDER_DIFF,   /* compares a stack's file */
+    SENDER_DEPLOY, /* the same, and the file is recorded as the one that was last sent */
+};
+/* Returns 1 if the data was accepted only because there is no record of the file that was last sent. */
 NODISCARD int admit_data_update(struct admit *a, unsigned kind, const struct id *id,
-                                uint64_t version, const void *spec);
+                                uint64_t version, const void *spec, enum data_sender sender);
 NODISCARD int admit_data_remove(struct admit *a, unsigned kind, const struct id *id);
 
 #define ROTATED_FIELDS(X, S)                                                                     \

@@ -114,11 +114,49 @@ int admit_data_create(struct admit *a, unsigned kind, const void *spec, struct i
 
 /* --- Update */
 
-/* Clients that read a secret and send it back have no data to send. */
-static bool only_labels_differ(const struct data_spec *old, const struct data_spec *new)
+static struct bytes *file_digest_of(unsigned kind, const struct data_object *o)
 {
-    return strcmp(new->name, old->name) == 0 &&
-           (new->data.len == 0 || slice_equal(bytes_slice(&new->data), bytes_slice(&old->data)));
+    return unconst(kind == OBJECT_SECRET ? &object_secret(&o->head)->spec.file_digest
+                                         : &object_config(&o->head)->spec.file_digest);
+}
+
+static struct slice digest_file(const struct bytes *data, uint8_t out[FILE_DIGEST_LEN])
+{
+    (void)crypto_generichash(out, FILE_DIGEST_LEN, data->ptr, data->len, NULL, 0);
+    return slice_of(out, FILE_DIGEST_LEN);
+}
+
+static bool was_rotated(unsigned kind, const struct data_object *o)
+{
+    return rotation_of(kind, &o->head)->count > 0 || file_digest_of(kind, o)->len > 0;
+}
+
+enum sent_data {
+    SENT_PRESENT,
+    SENT_REPLACED,   /* a rotation has replaced it since it was last sent */
+    SENT_UNRECORDED, /* it is either that or new */
+    SENT_NEW,
+};
+
+/* Clients that read a secret and send it back have no data to send. */
+static enum sent_data judge_data(unsigned kind, const struct data_object *o,
+                                 const struct bytes *data)
+{
+    const struct slice last = bytes_slice(file_digest_of(kind, o));
+    uint8_t digest[FILE_DIGEST_LEN];
+
+    if (data->len == 0 || slice_equal(bytes_slice(data), bytes_slice(&o->spec.data)))
+        return SENT_PRESENT;
+    if (slice_equal(last, digest_file(data, digest)))
+        return SENT_REPLACED;
+    return was_rotated(kind, o) && last.len == 0 ? SENT_UNRECORDED : SENT_NEW;
+}
+
+static int record_file(unsigned kind, struct data_object *o, const struct bytes *data)
+{
+    uint8_t digest[FILE_DIGEST_LEN];
+
+    return bytes_set(file_digest_of(kind, o), digest_file(data, digest));
 }
 
 static int copy_labels(const struct str_map *from, struct str_map *to)
@@ -132,11 +170,12 @@ static int copy_labels(const struct str_map *from, struct str_map *to)
 }
 
 int admit_data_update(struct admit *a, unsigned kind, const struct id *id, uint64_t version,
-                      const void *new_spec)
+                      const void *new_spec, enum data_sender sender)
 {
     const struct data_object *stored = find_data(a, kind, id);
     const struct data_spec *spec = new_spec;
     struct data_object *copy;
+    enum sent_data sent;
     int rc;
 
     if (stored == NULL)
@@ -144,16 +183,20 @@ int admit_data_update(struct admit *a, unsigned kind, const struct id *id, uint6
     rc = check_version(a, &stored->head.version, version);
     if (rc < 0)
         return rc;
-    if (!only_labels_differ(&stored->spec, spec))
+    sent = judge_data(kind, stored, &spec->data);
+    if (strcmp(spec->name, stored->spec.name) != 0 || sent == SENT_NEW ||
+        (sent == SENT_UNRECORDED && sender == SENDER_OTHER))
         return refuse(a, ERR_INVALID, "only updates to Labels are allowed");
     copy = (struct data_object *)(void *)object_copy(kind, &stored->head);
     if (copy == NULL)
         return -ENOMEM;
     rc = copy_labels(&spec->labels, &copy->spec.labels);
+    if (rc == 0 && sender == SENDER_DEPLOY && spec->data.len > 0 && was_rotated(kind, stored))
+        rc = record_file(kind, copy, &spec->data);
     if (rc == 0)
         rc = transaction_update(a->out, kind, &copy->head);
     object_free(kind, &copy->head);
-    return rc;
+    return rc < 0 ? rc : sent == SENT_UNRECORDED;
 }
 
 /* --- Rotate */
@@ -201,6 +244,8 @@ static int create_next(struct admit *a, unsigned kind, const struct data_object 
     rotation->count++;
     sodium_memzero(next->spec.data.ptr, next->spec.data.len);
     rc = bytes_set(&next->spec.data, data);
+    if (rc == 0 && !was_rotated(kind, old))
+        rc = record_file(kind, next, &old->spec.data);
     if (rc == 0)
         rc = transaction_create(a->out, kind, &next->head);
     object_free(kind, &next->head);

@@ -479,8 +479,8 @@ static const struct rule {
       "name labels driver options enable_ipv6 internal attachable ipam scope check_duplicate",
       check_network },
     { &ipam_options_type, "driver", NULL },
-    { &secret_spec_type, "name labels data templating", NULL },
-    { &config_spec_type, "name labels data templating", NULL },
+    { &secret_spec_type, "name labels data templating file_digest", NULL },
+    { &config_spec_type, "name labels data templating file_digest", NULL },
     { NULL, "", NULL }, /* any other type: none of its fields may be set */
 };
 

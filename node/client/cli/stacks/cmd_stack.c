@@ -164,7 +164,7 @@ static bool show_plan(struct stack_api *api, struct stack_plan *plan,
     if (plan->wanted == NULL || !stack_read_logins(api, plan->wanted, a) ||
         !stack_plan_make(api, plan))
         return false;
-    if (plan->restarts)
+    if (plan->is_deploy)
         plan_restarts(plan, &status->support.given_up);
     stack_plan_print(plan);
     if (stack_plan_is_empty(plan))
@@ -240,7 +240,7 @@ bool stack_deploy(struct stack_api *api, const json_t *wanted,
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
         struct stack_plan plan = { .wanted = json_deep_copy(wanted),
                                    .prunes = s.settings.prunes,
-                                   .restarts = true };
+                                   .is_deploy = true };
         struct stack_status status;
 
         last = (replaces ? stack_status_read

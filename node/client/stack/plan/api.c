@@ -143,7 +143,9 @@ static bool fetch_collection(struct stack_api *api, const char *collection, json
     EACH_ITEM (object, list) {
         json_t *spec = spec_of(object.value);
 
-        if (text_is(stack, "Name", stack_label(spec, STACK_LABEL)))
+        /* The managers delete the versions that a rotation has replaced, and no deploy returns to one. */
+        if (text_is(stack, "Name", stack_label(spec, STACK_LABEL)) &&
+            at(object.value, "Rotation.ReplacedBy") == NULL)
             (void)json_object_set(spec_at(stack, collection), text_at(spec, "Name"), spec);
     }
     return true;

@@ -39,37 +39,66 @@ const char *stack_plan_base_name(const json_t *spec)
     return *base != '\0' ? base : text_at(spec, "Name");
 }
 
-/* The API never returns a secret's data, but it accepts an update only if the data is the same. That
- * spares us a hash in a label, from which a weak password could be guessed. */
-static bool compare_secret(struct stack_api *api, const char *name, json_t *data, bool *is_same)
+/* Whether the stack's services use another version of the same secret or config, and not `name`. */
+static bool is_superseded(const struct stack_plan *plan, const char *collection, const char *name)
 {
-    json_auto_t *secret = stack_api_get(api, "secrets", name, "");
+    const char *base = stack_plan_base_name(stack_get(plan->current, collection, name));
+    json_auto_t *used = stack_plan_references(plan->current);
+
+    EACH_FIELD (other, at(plan->current, collection)) {
+        if (strcmp(stack_plan_base_name(other.value), base) == 0 &&
+            stack_get(used, collection, other.key) != NULL)
+            return stack_get(used, collection, name) == NULL;
+    }
+    return false;
+}
+
+/* Sets *out_fits to whether the version `name` stands for a file with `data`: it has that data, or it had
+ * until `secret update` replaced it.
+ *
+ * The API never returns a secret's data, but it accepts an update only in those cases. That spares us a hash
+ * in a label, from which a weak password could be guessed. */
+static bool compare_version(struct stack_api *api, const struct stack_plan *plan,
+                            const char *collection, const char *name, json_t *data, bool *out_fits)
+{
+    json_auto_t *held = stack_api_get(api, collection, name, "");
+    const bool is_rotated = number_at(held, "Rotation.Count") > 0;
+    char suffix[64];
     int status;
 
-    if (secret == NULL)
+    *out_fits = false;
+    if (held == NULL)
         return false;
-    spec_put(secret, "Spec.Data", json_incref(data));
-    status = stack_api_update(api, "secrets", secret, at(secret, "Spec"));
-    *is_same = exit_of(status) == EXIT_OK;
+    /* If the file returns to an earlier version, the tasks must get the file's data, which a rotated version
+     * no longer has. */
+    if (is_rotated && is_superseded(plan, collection, name))
+        return true;
+    *out_fits = !is_rotated && json_equal(at(held, "Spec.Data"), data);
+    if (*out_fits)
+        return true;
+    spec_put(held, "Spec.Data", json_incref(data));
+    (void)snprintf(suffix, sizeof(suffix), "/update?version=%lld&deploy=%s",
+                   (long long)number_at(held, "Version.Index"), plan->is_deploy ? "apply" : "plan");
+    status = stack_api_post(api, collection, text_at(held, "ID"), suffix, at(held, "Spec"), NULL);
+    *out_fits = exit_of(status) == EXIT_OK;
     return status == 400 || stack_api_check(api, status, name);
 }
 
-/* The name of the version that has the data of `spec`, or else of a new one. Returns owned. */
+/* The name of the version that stands for the data of `spec`, or else of a new one. Returns owned. */
 static json_t *choose_version(struct stack_api *api, const struct stack_plan *plan,
                               const char *collection, json_t *spec)
 {
     const char *base = text_at(spec, "Name");
 
     EACH_FIELD (held, at(plan->current, collection)) {
-        bool is_same = json_equal(at(held.value, "Data"), at(spec, "Data"));
+        bool fits;
 
         if (strcmp(stack_plan_base_name(held.value), base) != 0 ||
             !text_is(held.value, "Templating.Name", text_at(spec, "Templating.Name")))
             continue;
-        if (at(held.value, "Data") == NULL &&
-            !compare_secret(api, held.key, spec_at(spec, "Data"), &is_same))
+        if (!compare_version(api, plan, collection, held.key, spec_at(spec, "Data"), &fits))
             return NULL;
-        if (is_same)
+        if (fits)
             return json_string(held.key);
     }
     return stack_get(plan->current, collection, base) == NULL

@@ -5,9 +5,11 @@
 #include "node/client/stack/plan/api.h"
 
 struct stack_plan {
-    json_t *wanted;   /* set by the caller; owned */
-    bool prunes;      /* set by the caller: what is not wanted is removed */
-    bool restarts;    /* set by the caller: a service that has given up counts as changed */
+    json_t *wanted; /* set by the caller; owned */
+    bool prunes;    /* set by the caller: what is not wanted is removed */
+    /* Set by the caller: the plan is for a deploy. A service that has given up then counts as changed, and
+     * the managers record the files of rotated secrets and configs. */
+    bool is_deploy;
     bool is_rollback; /* set by the caller: `wanted` is an earlier revision */
     json_t *current;
     json_t *created; /* collection -> name -> spec, without services */

@@ -3,6 +3,8 @@
  *
  * A secret's data never leaves the managers this way: its field is SECRET, so JSON leaves it
  * out. A config's data does. */
+#include <string.h>
+
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/daemon/api/cluster/certificates.h"
@@ -101,6 +103,28 @@ static void create(struct request *r, unsigned kind)
                              json_array_size(r->warnings) > 0 ? r->warnings : NULL));
 }
 
+/* The parameter `deploy` is not in Docker. */
+static enum data_sender sender_of(const struct request *r)
+{
+    const char *step = str_or_empty(request_query(r, "deploy"));
+
+    return strcmp(step, "apply") == 0  ? SENDER_DEPLOY
+           : strcmp(step, "plan") == 0 ? SENDER_DIFF
+                                       : SENDER_OTHER;
+}
+
+static json_t *warning_of_unrecorded(unsigned kind, const char *name)
+{
+    const char *what = object_kind_text(kind);
+
+    return json_pack(
+        "{s:[o]}", "Warnings",
+        json_sprintf("keeps the data of `%s update`, because the version of Shoal that ran that "
+                     "command did not record the earlier file. If the file is newer, run `shoal %s "
+                     "update %s FILE`",
+                     what, what, name));
+}
+
 static void update(struct request *r, unsigned kind)
 {
     const struct object *o = request_object(r, kind);
@@ -112,9 +136,10 @@ static void update(struct request *r, unsigned kind)
     if (o == NULL || !request_version(r, &version) || !request_parse(r, spec_type(kind), &spec))
         return;
     request_admit(r, &a);
-    rc = admit_data_update(&a, kind, &o->id, version, &spec);
+    rc = admit_data_update(&a, kind, &o->id, version, &spec, sender_of(r));
     fields_deinit(spec_type(kind), &spec);
-    request_commit(r, rc, MHD_HTTP_OK, NULL);
+    request_commit(r, rc, MHD_HTTP_OK,
+                   rc == 1 ? warning_of_unrecorded(kind, object_name(kind, o)) : NULL);
 }
 
 #define NEXT_VERSION_FIELDS(X, S) \

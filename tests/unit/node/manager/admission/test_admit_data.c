@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
-#include "tests/unit/node/manager/support_cluster.h"
+#include "tests/unit/node/manager/support_volume.h"
 
 struct twin {
     const char *what;
@@ -44,16 +44,23 @@ static int create(struct world *w, const struct twin *t, const struct request *r
     return rc;
 }
 
-static int update(struct world *w, const struct twin *t, const struct id *id, uint64_t version,
-                  const struct request *r)
+static int send_as(struct world *w, const struct twin *t, const struct id *id, uint64_t version,
+                   const struct request *r, enum data_sender sender)
 {
     struct request copy = *r;
     struct bytes data = { (uint8_t *)copy.data, strlen(copy.data) };
     struct secret_spec secret = { .name = copy.name, .labels = copy.labels, .data = data };
     struct config_spec config = { .name = copy.name, .labels = copy.labels, .data = data };
+    const int rc = admit_data_update(world_admit(w), t->kind, id, version,
+                                     t->kind == OBJECT_SECRET ? (void *)&secret : &config, sender);
 
-    return world_apply(w, admit_data_update(world_admit(w), t->kind, id, version,
-                                            t->kind == OBJECT_SECRET ? (void *)&secret : &config));
+    return world_apply(w, MIN(rc, 0));
+}
+
+static int update(struct world *w, const struct twin *t, const struct id *id, uint64_t version,
+                  const struct request *r)
+{
+    return send_as(w, t, id, version, r, SENDER_OTHER);
 }
 
 static int discard(struct world *w, const struct twin *t, const struct id *id)
@@ -209,13 +216,91 @@ TEST(test_without_memory_nothing_is_changed)
         struct admit *a = world_admit(&w);
 
         oom_fail_at(++n);
-        rc = admit_data_update(a, OBJECT_SECRET, &id, w.index, &spec);
+        rc = admit_data_update(a, OBJECT_SECRET, &id, w.index, &spec, SENDER_OTHER);
         assert_true(rc == (oom_has_failed() ? -ENOMEM : 0));
         if (rc < 0)
             assert_int_equal(a->out->changes.count, 0);
     } while (rc < 0);
     assert_true(n > 3);
     assert_int_equal(world_apply(&w, rc), 0);
+    world_deinit(&w);
+}
+
+static void rotate(struct world *w, const struct twin *t, struct id *id, const char *data)
+{
+    struct rotated result;
+
+    assert_int_equal(
+        world_apply(w, admit_data_rotate(world_admit(w), t->kind, id, slice_of_str(data), &result)),
+        0);
+    *id = result.id;
+    fields_deinit(&rotated_type, &result);
+}
+
+static bool accepts(struct world *w, const struct twin *t, const struct id *id, const char *data,
+                    enum data_sender sender)
+{
+    struct request r = { .name = "key" };
+
+    (void)snprintf(r.data, sizeof(r.data), "%s", data);
+    return send_as(w, t, id, store_get(w->store, t->kind, id)->version.index, &r, sender) >= 0;
+}
+
+static struct slice data_of(const struct world *w, const struct twin *t, const struct id *id)
+{
+    const struct object *o = store_get(w->store, t->kind, id);
+
+    return bytes_slice(t->kind == OBJECT_SECRET ? &object_secret(o)->spec.data
+                                                : &object_config(o)->spec.data);
+}
+
+TEST(test_the_file_that_was_last_sent_leaves_a_rotation_alone)
+{
+    for (const struct twin *t = twins; t < twins + ARRAY_LEN(twins); t++) {
+        struct world w;
+        struct id id;
+
+        world_init_current(&w, 1);
+        assert_int_equal(create(&w, t, &(struct request){ .name = "key", .data = "a" }, &id), 0);
+        rotate(&w, t, &id, "b");
+        rotate(&w, t, &id, "c");
+        assert_true(accepts(&w, t, &id, "a", SENDER_OTHER));
+        assert_true(accepts(&w, t, &id, "a", SENDER_DEPLOY));
+        assert_true(slice_equal(data_of(&w, t, &id), slice_of_str("c")));
+        assert_false(accepts(&w, t, &id, "b", SENDER_DEPLOY));
+
+        assert_true(accepts(&w, t, &id, "c", SENDER_DIFF)); /* which records nothing */
+        assert_true(accepts(&w, t, &id, "a", SENDER_DEPLOY));
+        assert_true(accepts(&w, t, &id, "c", SENDER_DEPLOY));
+        assert_false(accepts(&w, t, &id, "a", SENDER_DEPLOY));
+        rotate(&w, t, &id, "d");
+        assert_true(accepts(&w, t, &id, "c", SENDER_DEPLOY));
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_rotation_without_a_record_stays_and_the_next_deploy_records_its_file)
+{
+    const struct twin *t = &twins[0];
+    struct secret old;
+    struct admit *a;
+    struct world w;
+    struct id id;
+
+    world_init_current(&w, 1);
+    assert_int_equal(create(&w, t, &(struct request){ .name = "key", .data = "a" }, &id), 0);
+    rotate(&w, t, &id, "b");
+    old = *object_secret(store_get(w.store, OBJECT_SECRET, &id)); /* borrows */
+    old.spec.file_digest = (struct bytes){};
+    a = world_admit(&w);
+    assert_int_equal(
+        world_apply(&w, transaction_update(a->out, OBJECT_SECRET, secret_object(&old))), 0);
+    rotate(&w, t, &id, "c");
+    assert_false(accepts(&w, t, &id, "a", SENDER_OTHER));
+    assert_true(accepts(&w, t, &id, "x", SENDER_DIFF));
+    assert_true(accepts(&w, t, &id, "a", SENDER_DEPLOY));
+    assert_true(slice_equal(data_of(&w, t, &id), slice_of_str("c")));
+    assert_false(accepts(&w, t, &id, "x", SENDER_DEPLOY));
     world_deinit(&w);
 }
 
@@ -227,6 +312,9 @@ int main(void)
         cmocka_unit_test(test_only_labels_change),
         cmocka_unit_test(test_what_a_service_uses_stays),
         cmocka_unit_test(test_without_memory_nothing_is_changed),
+        cmocka_unit_test(test_the_file_that_was_last_sent_leaves_a_rotation_alone),
+        cmocka_unit_test(
+            test_a_rotation_without_a_record_stays_and_the_next_deploy_records_its_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

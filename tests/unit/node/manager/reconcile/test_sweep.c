@@ -312,7 +312,8 @@ static void use_data(unsigned kind, const void *spec, struct id *data)
 
     open_world();
     (void)follow(admit_data_update(world_admit(&w), kind, data,
-                                   store_get(w.store, kind, data)->version.index, spec));
+                                   store_get(w.store, kind, data)->version.index, spec,
+                                   SENDER_OTHER));
     if (follow(admit_data_create(world_admit(&w), kind, spec, data)))
         (void)create_usual(&id);
     world_deinit(&w);

@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/fields/answer.h"
 #include "base/fields/impl.h"
+#include "base/fields/json_error.h"
 #include "base/text/scan.h"
 #include "base/time/time_text.h"
 
@@ -487,7 +488,7 @@ int fields_from_json_text(const struct fields *type, struct slice text, unsigned
         if (json_error_code(&why) == json_error_out_of_memory)
             return field_fail(err, -ENOMEM, NULL, "out of memory");
         return field_fail(err, ERR_MALFORMED, NULL, "not JSON: line %d, column %d: %s", why.line,
-                          why.column, why.text);
+                          why.column, json_error_cause(&why));
     }
     rc = fields_from_json(type, json, flags, obj, err);
     json_decref(json);

@@ -133,6 +133,12 @@ int reference_parse(const char *text, struct reference *out, struct errmsg *f)
             return 0;
         }
     }
+    if (strchr(text, '@') != NULL && strchr(strrchr(text, '@'), '/') != NULL)
+        return errmsg_set(
+            f, ERR_INVALID,
+            "image reference \"..%.200s\": must not contain a user or a password; log in to "
+            "the registry instead",
+            strrchr(text, '@'));
     return errmsg_set(f, ERR_INVALID,
                       "image reference \"%.200s\": must be [registry/]name[:tag][@sha256:digest], "
                       "the name in lower case",

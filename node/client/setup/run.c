@@ -482,8 +482,8 @@ static bool read_urls(struct run *r)
                        given);
         if (api_url_parse(t->given, &t->url, &why) < 0 || t->url.scheme != API_SSH ||
             t->url.socket[0] != '\0') {
-            (void)fprintf(stderr, "shoal: %s: must be ssh://[USER@]HOST[:PORT] or USER@HOST\n",
-                          given);
+            errmsg_set(&why, 0, "%.256s: must be ssh://[USER@]HOST[:PORT] or USER@HOST", t->given);
+            (void)fprintf(stderr, "shoal: %s\n", why.text);
             return false;
         }
         (void)snprintf(t->name, sizeof(t->name), "%s%s%s", at->host, at->port[0] == '\0' ? "" : ":",

@@ -1,5 +1,6 @@
 /* This file checks the spec of a service, and admits its creation and its removal. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -43,16 +44,24 @@ static int check_resources(struct admit *a, const struct resource_requirements *
     return rc;
 }
 
+/* The error quotes no more than the name of a variable, because the rest may be secret. */
 static int check_lengths(struct admit *a, const struct str_list *list, const char *what)
 {
-    for (size_t i = 0; i < list->count; i++)
-        if (strlen(list->items[i]) > TASK_ARGUMENT_LEN_MAX)
-            return refuse(
-                a, ERR_INVALID,
-                "ContainerSpec.%s: %.*s: must be at most %d bytes, the limit of Linux; use a "
-                "config or a secret",
-                what, (int)MIN(strcspn(list->items[i], "="), 64u), list->items[i],
-                TASK_ARGUMENT_LEN_MAX);
+    for (size_t i = 0; i < list->count; i++) {
+        const char *text = list->items[i];
+        char name[65];
+
+        if (strlen(text) <= TASK_ARGUMENT_LEN_MAX)
+            continue;
+        if (strcmp(what, "Env") == 0 && strcspn(text, "=") < sizeof(name))
+            (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, "="), text);
+        else
+            (void)snprintf(name, sizeof(name), "entry %zu", i + 1);
+        return refuse(a, ERR_INVALID,
+                      "ContainerSpec.%s: %s: must be at most %d bytes, the limit of Linux; use a "
+                      "config or a secret",
+                      what, name, TASK_ARGUMENT_LEN_MAX);
+    }
     return 0;
 }
 

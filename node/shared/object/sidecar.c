@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/fields/json_error.h"
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define FILE_PREFIX  "sidecar:"
@@ -47,7 +48,7 @@ static int read_all(const char *text, struct sidecar_list *out, struct errmsg *e
         return errmsg_set(err, ERR_INVALID, "must be at most %d bytes", SIDECARS_LEN_MAX);
     array = json_loads(text, JSON_REJECT_DUPLICATES, &why);
     if (array == NULL)
-        return errmsg_set(err, ERR_INVALID, "must be a JSON array: %s", why.text);
+        return errmsg_set(err, ERR_INVALID, "must be a JSON array: %s", json_error_cause(&why));
     if (!json_is_array(array) || json_array_size(array) > SIDECARS_MAX)
         rc = errmsg_set(err, ERR_INVALID, "must be a JSON array of at most %d sidecars",
                         SIDECARS_MAX);

@@ -2,6 +2,8 @@
  * node/shared/translate/translate.c expands. */
 #include "node/shared/translate/placeholders.h"
 
+#include <string.h>
+
 #include "base/err.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
@@ -13,6 +15,15 @@ static int check(const char *field, const char *text, struct errmsg *err)
 
     return rc == ERR_INVALID ? errmsg_set(err, rc, "ContainerSpec.%s: %.200s", field, why.text)
                              : rc;
+}
+
+static int check_variable(const char *variable, struct errmsg *err)
+{
+    const size_t len = strcspn(variable, "={");
+    struct errmsg field;
+
+    errmsg_set(&field, 0, "Env: %.*s", (int)MIN(len, 64u), variable);
+    return check(field.text, variable, err);
 }
 
 static int check_map(const char *field, const struct str_map *map, struct errmsg *err)
@@ -43,7 +54,7 @@ static int check_container(const struct task_container *c, struct errmsg *err)
     int rc = c == NULL ? 0 : check("Hostname", c->hostname, err);
 
     for (size_t i = 0; c != NULL && i < c->env.count && rc == 0; i++)
-        rc = check("Env", c->env.items[i], err);
+        rc = check_variable(c->env.items[i], err);
     for (size_t i = 0; c != NULL && i < c->mounts.count && rc == 0; i++)
         rc = check_mount(&c->mounts.items[i], err);
     return rc;

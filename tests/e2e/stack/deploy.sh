@@ -88,7 +88,7 @@ expect_prints "$db" rows 1 shop_db
 say "-- a new secret, command and service, and back as a whole"
 printf swordfish >word
 echo COLOUR=red >.env
-expect_exit 3 stack diff --exit-code --profile more
+expect_exit 3 stack diff --exit-code --show-values --profile more
 expect_match '^    \+ Args: .* red '
 expect_match 'compose.yaml:19: container_name: ignored'
 expect_exit 0 stack deploy --profile more

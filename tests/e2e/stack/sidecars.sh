@@ -44,7 +44,7 @@ answers "2 one blue"
 expect_exit 0 shoal 1 stack diff --exit-code
 COLOUR=red
 expect_exit 0 shoal 1 stack deploy --timeout 90s
-expect_match '^    \+ Sidecars.front.Env: "COLOUR=red"'
+expect_match '^    ~ Sidecars.front.Env: COLOUR \(changed\)'
 answers "2 one red"
 expect_exit 0 shoal 1 stack rollback --timeout 90s shop
 answers "2 one blue"

@@ -4,6 +4,7 @@
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "base/text/reference.h"
+#include "base/text/url_password.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -47,5 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         reference_format(&r, full);
         CHECK(reference_untagged(full).len == strlen(r.registry) + 1 + strlen(r.repository));
     }
+    url_password_hide(text);
+    CHECK(strlen(text) <= len);
     return 0;
 }

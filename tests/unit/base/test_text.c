@@ -1,4 +1,5 @@
 /* Numbers, sizes, HOST:PORT and the parts of image names. */
+#include "base/errmsg.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "base/text/reference.h"
@@ -146,6 +147,25 @@ TEST(test_leading_digits_end_at_the_limit_the_length_or_another_character)
     assert_int_equal(n, 0);
 }
 
+TEST(test_an_error_hides_the_password_of_a_url)
+{
+    static const char *const rows[][2] = {
+        { "get https://me:wo@rd@host/a: no", "get https://me:*@host/a: no" },
+        { "tcp://a:b@c and http://token@d", "tcp://a:*@c and http://*@d" },
+        { "ssh://root@host:22", "ssh://root@host:22" },
+        { "https://host:5000/web@sha256:0", "https://host:5000/web@sha256:0" },
+        { "https://host: mail me@host", "https://host: mail me@host" },
+        { "a://b:@c http://@ ://", "a://b:@c http://@ ://" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct errmsg why;
+
+        errmsg_set(&why, 0, "%s", rows[i][0]);
+        assert_string_equal(why.text, rows[i][1]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +177,7 @@ int main(void)
         cmocka_unit_test(test_a_port_follows_the_only_colon_or_the_bracket),
         cmocka_unit_test(test_the_port_of_a_registry_is_not_a_tag),
         cmocka_unit_test(test_only_loopback_addresses_are_local),
+        cmocka_unit_test(test_an_error_hides_the_password_of_a_url),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

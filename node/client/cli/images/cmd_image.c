@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/sys/file.h"
 #include "node/client/cli/client/docker_login.h"
 #include "node/client/cli/commands.h"
@@ -53,7 +54,10 @@ static int upload(struct invocation *in, const char *file, const char *path)
     if (file != NULL && strcmp(file, "-") != 0)
         fd = open(file, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
-        (void)fprintf(stderr, "shoal: %s: %s\n", file, strerror(errno));
+        struct errmsg why;
+
+        errmsg_system(&why, err_errno(), "%s", file); /* which hides the password of a URL */
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
         return EXIT_ERROR;
     }
     status = client_upload(in->client, path, fd, "Content-Type: application/x-tar");

@@ -17,7 +17,7 @@ static int read_variable(const struct spec_names *names, const char *option, con
 
     (void)names;
     if (equals == text || *text == '\0')
-        return spec_refuse(option, text, "must be KEY=VALUE");
+        return spec_refuse(option, NULL, "must be KEY=VALUE");
     if (equals != NULL) {
         variable = json_string(text);
     } else {
@@ -27,7 +27,7 @@ static int read_variable(const struct spec_names *names, const char *option, con
         variable = json_sprintf("%s=%s", text, value);
     }
     return json_array_append_new(out, variable) < 0
-               ? spec_refuse(option, text, "must be text in UTF-8")
+               ? spec_refuse(option, NULL, "must be text in UTF-8")
                : 0;
 }
 

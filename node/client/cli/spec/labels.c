@@ -63,7 +63,7 @@ static int set_label(json_t *object, const struct label_def *d, const char *valu
         return spec_refuse(d->option, value, why);
     }
     if (json_object_set_new(spec_object(object, "Labels"), d->key, json_string(value)) < 0)
-        return spec_refuse(d->option, value, "must be text in UTF-8");
+        return spec_refuse(d->option, NULL, "must be text in UTF-8");
     return 0;
 }
 

@@ -76,7 +76,9 @@ static int apply_value(const struct option *o, const struct spec_names *names, c
         return remove_entries(o, names, name, text, spec);
     if (o->def->entry != NULL)
         return spec_list_add(o->def->entry, names, name, text, o->def->path, spec);
-    return spec_value_set(&row, text, spec, &expected) < 0 ? spec_refuse(name, text, expected) : 0;
+    return spec_value_set(&row, text, spec, &expected) < 0
+               ? spec_refuse(name, spec_quotable(row.kind, text), expected)
+               : 0;
 }
 
 static int apply(const struct option *o, const struct spec_names *names, json_t *spec)

@@ -75,7 +75,9 @@ static int read_mount(const struct spec_names *names, const char *option, const 
 
     (void)names;
     (void)json_array_append_new(out, mount);
-    return problem == NULL ? rc : spec_refuse(option, text, problem);
+    return problem == NULL
+               ? rc
+               : spec_refuse(option, strstr(text, "volume-opt") == NULL ? text : NULL, problem);
 }
 
 const struct spec_entry spec_mount_entry = { .read = read_mount, .key = "Target" };

@@ -45,7 +45,7 @@ static int read_sidecar(const struct spec_names *names, const char *option, cons
         spec_put(sidecar, HEALTH "Test", json_pack("[s, O]", "CMD-SHELL", test));
     if (rc == 0 &&
         (spec_at(sidecar, "Name") == NULL || spec_at(sidecar, "ContainerSpec.Image") == NULL))
-        rc = spec_refuse(option, text, "must have name= and image=");
+        rc = spec_refuse(option, NULL, "must have name= and image=");
     if (rc == 0 && json_array_append(out, sidecar) < 0)
         rc = -ENOMEM;
     json_decref(sidecar);

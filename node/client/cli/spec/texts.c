@@ -9,7 +9,7 @@
 static int append_text(const char *option, const char *text, json_t *out)
 {
     return json_array_append_new(out, json_string(text)) < 0
-               ? spec_refuse(option, text, "must be text in UTF-8")
+               ? spec_refuse(option, NULL, "must be text in UTF-8")
                : 0;
 }
 

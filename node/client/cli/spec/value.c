@@ -187,6 +187,14 @@ static const char *expected_of(enum option_kind kind)
     return expected[kind];
 }
 
+const char *spec_quotable(enum option_kind kind, const char *text)
+{
+    return kind == OPTION_TEXT || kind == OPTION_FIELD || kind == OPTION_WORDS ||
+                   kind == OPTION_PAIR
+               ? NULL
+               : text;
+}
+
 int spec_value_set(const struct spec_row *row, const char *text, json_t *spec,
                    const char **expected)
 {
@@ -215,7 +223,8 @@ int spec_values_apply(const struct spec_row *rows, const struct args *a, json_t 
             const char *expected;
 
             if (spec_value_set(row, given->items[i], spec, &expected) < 0)
-                return spec_refuse(row->option, given->items[i], expected);
+                return spec_refuse(row->option, spec_quotable(row->kind, given->items[i]),
+                                   expected);
         }
     }
     return 0;

@@ -33,11 +33,14 @@ void spec_put(json_t *spec, const char *path, json_t *value);
 NODISCARD int spec_value_set(const struct spec_row *row, const char *text, json_t *spec,
                              const char **expected);
 
+/* Returns `text` if an error may quote a value of that kind, or else NULL: free text may be secret. */
+const char *spec_quotable(enum option_kind kind, const char *text);
+
 /* Applies each given option of the table, which ends with a NULL option.  ERR_INVALID: the reason has been printed */
 NODISCARD int spec_values_apply(const struct spec_row *rows, const struct args *a, json_t *spec);
 
 /* Prints "shoal: --option text: expected"; returns ERR_INVALID. `option` may be a place in a file
- * instead: "FILE:LINE: KEY:". */
+ * instead: "FILE:LINE: KEY:". `text` is NULL for a value that may be secret. */
 int spec_refuse(const char *option, const char *text, const char *expected);
 
 #endif /* NODE_CLIENT_CLI_SPEC_VALUE_H */

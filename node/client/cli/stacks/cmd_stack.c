@@ -90,8 +90,15 @@ static const struct option_def deploy_options[] = {
       .help = "replace a deploy that is in progress, instead of waiting for it" },
     OPTIONS_END,
 };
+static const struct option_def value_options[] = {
+    { .name = "show-values",
+      .kind = OPTION_FLAG,
+      .help = "also print the values that may be secret, such as variables and commands" },
+    OPTIONS_END,
+};
 static const struct option_def diff_options[] = {
     { .include = file_options },
+    { .include = value_options },
     { .name = "exit-code", .kind = OPTION_FLAG, .help = "exit with status 3 if there are changes" },
     OPTIONS_END,
 };
@@ -99,6 +106,7 @@ static const struct option_def rollback_options[] = {
     { .include = pace_options },
     { .include = login_options },
     { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show the changes" },
+    { .include = value_options },
     { .name = "with-data",
       .kind = OPTION_FLAG,
       .help = "also rewind the volumes to just before the earliest deploy that is reverted" },
@@ -286,7 +294,8 @@ static int run_deploy(struct invocation *in)
 static int run_diff(struct invocation *in)
 {
     struct stack_api api = { .client = in->client };
-    struct stack_plan plan = { .prunes = args_flag(&in->args, "prune") };
+    struct stack_plan plan = { .prunes = args_flag(&in->args, "prune"),
+                               .shows_values = args_flag(&in->args, "show-values") };
     struct stack_builds builds = { .is_dry = true };
     struct stack_status status = { 0 };
     json_auto_t *writers = NULL;
@@ -386,7 +395,9 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     if (!read_settings(&in->args, &s.settings))
         return EXIT_USAGE;
     for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
-        struct stack_plan plan = { .prunes = true, .is_rollback = true };
+        struct stack_plan plan = { .prunes = true,
+                                   .is_rollback = true,
+                                   .shows_values = args_flag(&in->args, "show-values") };
         struct stack_status status;
 
         s.rollback_to = r->revision;

@@ -344,7 +344,7 @@ static int inline_files(struct loader *l, struct compose_value *service,
                                        .variables = is_compose && !is_of_labels
                                                         ? compose_get(service, key)
                                                         : NULL };
-    struct compose_scope scope = { .outer = &own, .hides_texts = plain == COMPOSE_ENV_COMPOSE };
+    struct compose_scope scope = { .outer = &own };
     int rc = 0;
 
     if (files == NULL)

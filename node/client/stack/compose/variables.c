@@ -48,7 +48,7 @@ static int put_variable(struct expansion *e, const char *name, size_t len)
 {
     const char *text = compose_lookup(e->scope, slice_of(name, len));
 
-    if (text == NULL && e->scope->hides_texts && name[-1] != '{') {
+    if (text == NULL && name[-1] != '{') {
         compose_warn(e->c, e->value,
                      "a variable in this value is not set, so an empty string replaces the "
                      "variable. If you meant a literal dollar sign, write $$");
@@ -79,9 +79,8 @@ static int expand_braces(struct expansion *e, const char *name, const char *end,
         return put_variable(e, name, len);
     if (len == 0 || strchr("-+?", *sign) == NULL)
         return compose_refuse(e->c, e->value,
-                              "${%.*s} must be ${NAME}, ${NAME:-default}, ${NAME:?error} or "
-                              "${NAME:+other}; a dollar sign is written $$",
-                              e->scope->hides_texts ? 0 : (int)(end - name), name);
+                              "${..} must be ${NAME}, ${NAME:-default}, ${NAME:?error} or "
+                              "${NAME:+other}; a dollar sign is written $$");
     if (*sign == '+')
         return is_set ? expand(e, sign + 1, end, depth + 1) : 0;
     if (is_set)

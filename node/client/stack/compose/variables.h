@@ -9,15 +9,13 @@
 struct compose_scope {
     const struct compose_scope *outer; /* wins over `variables`; may be NULL */
     struct compose_value *variables;   /* a mapping */
-    /* If true, the warning about an unset $NAME and the error about a malformed ${...} do not quote
-     * the text after the dollar sign, because that text may be part of a password. */
-    bool hides_texts;
 };
 
 /* NULL: it is not set. */
 const char *compose_lookup(const struct compose_scope *scope, struct slice name);
 
-/* Replaces the variables in all texts of `v`, but not in keys.  ERR_INVALID, ERR_TOO_LARGE */
+/* Replaces the variables in all texts of `v`, but not in keys. Messages name only a variable in braces: other
+ * text after a dollar sign may be a part of a password.  ERR_INVALID, ERR_TOO_LARGE */
 NODISCARD int compose_interpolate(struct compose *c, const struct compose_scope *scope,
                                   struct compose_value *v);
 

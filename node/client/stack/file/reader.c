@@ -81,7 +81,7 @@ static void set_words(struct stack_reader *r, const struct compose_value *v,
     json_t *words = spec_words_of_compose(v->text);
 
     if (words == NULL)
-        READER_REFUSE(r, v, "'%.100s' has an unclosed quote", v->text);
+        READER_REFUSE(r, v, "has an unclosed quote");
     spec_put(spec, row->path, words);
 }
 

@@ -2,6 +2,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/text/url_password.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/stack/file/stack.h"
 
@@ -13,6 +14,7 @@ bool stack_report(const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(line, sizeof(line), format, args);
     va_end(args);
+    url_password_hide(line);
     (void)fflush(stdout);
     (void)fputs("shoal: ", stderr);
     printable_put(line, stderr);

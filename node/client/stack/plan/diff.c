@@ -1,5 +1,6 @@
 /* Shows how two specs differ.
- * Each spec becomes a set of lines, one for each setting; the difference of the sets is the result. */
+ * Each spec becomes a set of lines, one for each setting; the difference of the sets is the result.
+ * A second copy of the spec, as the role `read` sees it, tells which of those lines may be printed. */
 #include "node/client/stack/plan/diff.h"
 
 #include <stdlib.h>
@@ -7,6 +8,9 @@
 
 #include "base/slice.h"
 #include "base/text/reference.h"
+#include "node/shared/object/role.h"
+#include "node/shared/object/service.h"
+#include "node/shared/object/sidecar.h"
 
 /* What clients send to mean the same as nothing. */
 static const char *const defaults[] = {
@@ -44,31 +48,55 @@ static const char *skip(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
 }
 
-static void add_line(const char *path, const json_t *value, json_t *lines)
+static json_t *line_of(const char *path, const json_t *value)
 {
     char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_SORT_KEYS | JSON_REAL_PRECISION(6));
-    json_auto_t *owned = json_sprintf("%s: %s", path, str_or_empty(text));
+    json_t *line = json_sprintf("%s: %s", path, str_or_empty(text));
+
+    free(text);
+    return line;
+}
+
+/* Returns owned: what stands for a hidden value. `visible` is the part that may be printed, or NULL. */
+static json_t *name_of(const char *path, const json_t *value, const json_t *visible)
+{
+    const char *text = text_at(value, "");
+
+    if (visible != NULL)
+        return line_of(path, visible);
+    if (strcmp(skip(str_or(strrchr(path, '.'), path), "."), "Env") == 0 &&
+        strchr(text, '=') != NULL)
+        return json_sprintf("%s: %.*s", path, (int)strcspn(text, "="), text);
+    return json_string(path);
+}
+
+static void add_line(const char *path, const json_t *value, const json_t *visible, json_t *lines)
+{
+    json_auto_t *owned = line_of(path, value);
     const char *line = text_at(owned, "");
 
     if (!IS_AMONG(line, defaults) &&
         !IS_AMONG(skip(skip(line, "UpdateConfig."), "RollbackConfig."), update_defaults))
-        (void)json_object_set_new(lines, line, json_string(path));
-    free(text);
+        (void)json_object_set_new(
+            lines, line,
+            json_pack("{s:s, s:o*}", "Path", path, "Name",
+                      json_equal(value, visible) ? NULL : name_of(path, value, visible)));
 }
 
-static void flatten(const char *parent, const json_t *object, json_t *lines)
+static void flatten(const char *parent, const json_t *object, const json_t *visible, json_t *lines)
 {
     EACH_FIELD (m, object) {
         json_auto_t *owned = json_sprintf("%s%s%s", parent, *parent == '\0' ? "" : ".", m.key);
         const char *path = text_at(owned, "");
+        const json_t *part = json_object_get(visible, m.key);
 
         if (json_is_object(m.value)) {
-            flatten(IS_AMONG(m.key, left_out_of_paths) ? parent : path, m.value, lines);
+            flatten(IS_AMONG(m.key, left_out_of_paths) ? parent : path, m.value, part, lines);
         } else if (json_is_array(m.value) && !IS_AMONG(m.key, ordered_lists)) {
             EACH_ITEM (item, m.value)
-                add_line(path, item.value, lines);
+                add_line(path, item.value, json_array_get(part, item.index), lines);
         } else {
-            add_line(path, m.value, lines);
+            add_line(path, m.value, part, lines);
         }
     }
 }
@@ -106,12 +134,14 @@ static void spell_out_files(json_t *container)
     }
 }
 
-/* Returns an owned object: line -> its path. */
-static json_t *lines_of(const json_t *original)
+/* Returns owned: the spec as `role` sees it, in the form in which it is compared. */
+static json_t *normal_form(const json_t *original, enum access_role role)
 {
-    json_t *spec = json_deep_copy(original), *lines = json_object();
+    json_t *spec = json_deep_copy(original);
     json_t *sidecars = stack_get_sidecars(spec), *labels = spec_at(spec, STACK_CONTAINER ".Labels");
 
+    role_hide(role, &service_spec_type, spec);
+    role_hide(role, &sidecar_type, sidecars);
     spell_out_files(spec_at(spec, STACK_CONTAINER));
     EACH_ITEM (sidecar, sidecars) {
         spell_out_files(spec_at(sidecar.value, "ContainerSpec"));
@@ -133,29 +163,56 @@ static json_t *lines_of(const json_t *original)
         spec_put(spec, "UpdateConfig.Order", json_string("stop-first"));
     stack_drop_autoscaled(spec);
     drop_empty(spec);
-    flatten("", spec, lines);
     json_decref(sidecars);
-    json_decref(spec);
+    return spec;
+}
+
+/* Returns an owned object: line -> its "Path", and the "Name" that is printed in place of a hidden line. */
+static json_t *lines_of(const json_t *spec, enum diff_values values)
+{
+    json_auto_t *whole = normal_form(spec, ACCESS_ADMIN),
+                *visible = normal_form(spec, values == DIFF_SHOWS_ALL ? ACCESS_ADMIN : ACCESS_READ);
+    json_t *lines = json_object();
+
+    flatten("", whole, visible, lines);
     return lines;
 }
 
+/* Returns whether one of `lines` has that name, and is missing from `others`. */
+static bool has_own_line(const json_t *lines, const json_t *others, const json_t *name)
+{
+    EACH_FIELD (line, lines) {
+        if (json_equal(at(line.value, "Name"), name) && json_object_get(others, line.key) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Adds the `lines` that `others` lacks. A hidden value that has changed gets one line, among those for '+'. */
 static void add_missing(char sign, const json_t *lines, const json_t *others, json_t *by_path)
 {
     EACH_FIELD (line, lines) {
-        const char *path = text_at(line.value, "");
+        const char *path = text_at(line.value, "Path"), *name = text_at(line.value, "Name");
+        json_t *group;
 
         if (json_object_get(others, line.key) != NULL)
             continue;
         if (json_object_get(by_path, path) == NULL)
             (void)json_object_set_new(by_path, path, json_array());
-        (void)json_array_append_new(json_object_get(by_path, path),
-                                    json_sprintf("%c %s", sign, line.key));
+        group = json_object_get(by_path, path);
+        if (*name == '\0')
+            (void)json_array_append_new(group, json_sprintf("%c %s", sign, line.key));
+        else if (!has_own_line(others, lines, at(line.value, "Name")))
+            (void)json_array_append_new(
+                group, json_sprintf("%c %s (%s)", sign, name, sign == '+' ? "added" : "removed"));
+        else if (sign == '+')
+            (void)json_array_append_new(group, json_sprintf("~ %s (changed)", name));
     }
 }
 
-json_t *stack_diff_service(const json_t *before, const json_t *after)
+json_t *stack_diff_service(const json_t *before, const json_t *after, enum diff_values values)
 {
-    json_auto_t *old = lines_of(before), *new = lines_of(after);
+    json_auto_t *old = lines_of(before, values), *new = lines_of(after, values);
     json_auto_t *by_path = json_object();
     json_t *lines = json_array();
 

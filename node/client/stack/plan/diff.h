@@ -4,9 +4,13 @@
 
 #include "node/client/stack/file/stack.h"
 
+enum diff_values { DIFF_HIDES_SECRETS, DIFF_SHOWS_ALL };
+
 /* An owned array of lines, "- PATH: VALUE" and "+ PATH: VALUE"; empty if the specs mean the same.
- * Defaults, IDs and the order of lists that are sets do not count. */
-json_t *stack_diff_service(const json_t *before, const json_t *after);
+ * Defaults, IDs and the order of lists that are sets do not count.
+ *
+ * With DIFF_HIDES_SECRETS, a value that the role `read` may not see is only named: "~ Env: KEY (changed)". */
+json_t *stack_diff_service(const json_t *before, const json_t *after, enum diff_values values);
 
 /* An owned array of warnings, one for each volume that is local data in one of two stacks and a share in the
  * other. */

@@ -334,7 +334,8 @@ static bool plan_service(struct stack_api *api, struct stack_plan *plan, const c
             return stack_report("the mode of %s cannot change; run `shoal service rm %s` first",
                                 name, name);
     }
-    lines = stack_diff_service(held, spec);
+    lines =
+        stack_diff_service(held, spec, plan->shows_values ? DIFF_SHOWS_ALL : DIFF_HIDES_SECRETS);
     if (json_array_size(lines) > 0)
         (void)json_object_set(plan->changed, name, lines);
     json_decref(lines);

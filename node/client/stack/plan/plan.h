@@ -10,7 +10,8 @@ struct stack_plan {
     /* Set by the caller: the plan is for a deploy. A service that has given up then counts as changed, and
      * the managers record the files of rotated secrets and configs. */
     bool is_deploy;
-    bool is_rollback; /* set by the caller: `wanted` is an earlier revision */
+    bool is_rollback;  /* set by the caller: `wanted` is an earlier revision */
+    bool shows_values; /* set by the caller: the diff includes values that may be secret */
     json_t *current;
     json_t *created; /* collection -> name -> spec, without services */
     json_t *changed; /* service -> the lines of its diff; none for a new one */

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/url_password.h"
 #include "node/daemon/api/http/server.h"
 
 static const char no_leader[] =
@@ -111,6 +112,7 @@ void reply_status(struct request *r, unsigned status, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(message, sizeof(message), format, args);
     va_end(args);
+    url_password_hide(message);
     if (wants_text_errors(r)) {
         char line[MESSAGE_MAX + 2];
 

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/fields/json_error.h"
 #include "base/log.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
@@ -546,7 +547,7 @@ json_t *request_json(struct request *r)
     r->json = json_loadb((const char *)r->body.ptr, r->body.len, JSON_REJECT_DUPLICATES, &why);
     if (r->json == NULL) {
         reply_status(r, MHD_HTTP_BAD_REQUEST, "invalid JSON: line %d, column %d: %s", why.line,
-                     why.column, why.text);
+                     why.column, json_error_cause(&why));
         return NULL;
     }
     if (r->api_fields != NULL)

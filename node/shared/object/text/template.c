@@ -106,7 +106,7 @@ static int next_action(struct run *t)
         t->rest.len = 0;
         return rc;
     }
-    t->action.whole = slice_of(t->rest.ptr + open, MIN(close + 4, t->rest.len - open));
+    t->action.start = t->rest.ptr + open;
     if (close == body.len)
         return template_refuse(&t->action, "}} is missing");
     t->rest = after(body, close + 2);
@@ -187,8 +187,10 @@ static int run_block(struct run *t, enum stop *why)
 static int run_all(struct run *t)
 {
     enum stop why;
-    int rc = run_block(t, &why);
+    int rc;
 
+    t->action.text = t->rest.ptr;
+    rc = run_block(t, &why);
     return rc == 0 && why != STOP_TEXT ? template_refuse(&t->action, "there is no {{if}} before it")
                                        : rc;
 }

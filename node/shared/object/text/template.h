@@ -30,7 +30,7 @@ struct template_context {
 };
 
 /* Appends `text` with its placeholders replaced. One that is not closed is text.
- *   ERR_INVALID (`err` names the placeholder), ERR_TOO_LARGE (the buffer's limit), -ENOMEM,
+ *   ERR_INVALID (`err` says where), ERR_TOO_LARGE (the buffer's limit), -ENOMEM,
  *   what append_data returns */
 NODISCARD int template_expand(const struct template_context *c, struct slice text, struct buf *out,
                               struct errmsg *err);

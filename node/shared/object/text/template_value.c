@@ -21,9 +21,16 @@ struct value {
 
 int template_refuse(const struct template_action *a, const char *why)
 {
-    (void)snprintf(a->err->text, sizeof(a->err->text), "%.*s: %s", (int)MIN(a->whole.len, 100),
-                   (const char *)a->whole.ptr, why);
-    return ERR_INVALID;
+    const uint8_t *line_start = a->text;
+    size_t line = 1;
+
+    for (const uint8_t *at = a->text; at != a->start; at++)
+        if (*at == '\n') {
+            line++;
+            line_start = at + 1;
+        }
+    return errmsg_set(a->err, ERR_INVALID, "the {{ in line %zu, column %td: %s", line,
+                      a->start - line_start + 1, why);
 }
 
 /* --- Words */

@@ -7,14 +7,14 @@
 
 struct template_action {
     const struct template_context *context; /* NULL: only checked */
-    struct slice whole;                     /* for errors */
+    const uint8_t *text, *start;            /* of the template and of the action, for errors */
     struct slice rest;                      /* what has not been read */
     bool has_data;                          /* env, config and secret are known */
     bool is_live;                           /* false: checked, and no value is looked up */
     struct errmsg *err;
 };
 
-/* ERR_INVALID; `why` follows the action's text. */
+/* ERR_INVALID; `why` follows the action's position. The template is not quoted, because it may be secret. */
 int template_refuse(const struct template_action *a, const char *why);
 
 /* Whether the next word is this one, which is read then. */

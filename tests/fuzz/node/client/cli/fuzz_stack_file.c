@@ -72,7 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (at(stack, "Dir") != NULL)
         check_paths(stack);
     EACH_FIELD (service, at(stack, "services")) {
-        json_t *lines = stack_diff_service(service.value, service.value);
+        json_t *lines = stack_diff_service(service.value, service.value, DIFF_HIDES_SECRETS);
 
         CHECK(json_array_size(lines) == 0);
         json_decref(lines);

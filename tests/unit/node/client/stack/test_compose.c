@@ -47,9 +47,9 @@ TEST(test_variables_are_replaced)
         { "k: $A_1 $1a $-b a{b} a$SET", .tree = "{k:x $1a $-b a{b} ashell}" },
         { "k: ${A_1:-d} ${SET?} <${NO+a}${EMPTY:+b}${EMPTY+c}> ${BARE-d}",
           .tree = "{k:x shell <c> d}" },
-        { "k: ${}", .refusal = "${} must be ${NAME}" },
-        { "k: ${:-a}", .refusal = "${:-a} must be" },
-        { "k: ${SET/a} b\nl: c", .refusal = "${SET/a} must be" },
+        { "k: ${}", .refusal = "${..} must be ${NAME}" },
+        { "k: ${:-a}", .refusal = "${..} must be" },
+        { "k: ${SET/a} b\nl: c", .refusal = "${..} must be" },
         { "k: ${NO?} b", .refusal = "NO must be set\n" },
         { "k: ${NO?x} b", .refusal = "NO must be set: x\n" },
         { "k: $LATIN b", .refusal = "LATIN must be text in UTF-8" },
@@ -92,7 +92,7 @@ TEST(test_a_plain_env_file_is_read_as_by_swarm_or_by_compose)
         { PLAIN_ENV("A='1'\nB=2\nC='3'"), AS_COMPOSE, .warning = "`: A, C\n" },
         { PLAIN_ENV("A='1'\nB='2"), AS_COMPOSE, .refusal = "is not closed" },
         { PLAIN_ENV("A=${NO}"), AS_COMPOSE, .warning = "variable NO is not set" },
-        { PLAIN_ENV("A=${pass word}"), AS_COMPOSE, .refusal = "${} must be" },
+        { PLAIN_ENV("A=${pass word}"), AS_COMPOSE, .refusal = "${..} must be" },
         { SERVICE("env_file: b, environment: [B]"), B("A=${B-d}"), AS_COMPOSE,
           .tree = ENV("A:d,B:~"), .warning = "`: A\n" },
         { SERVICE("env_file: [{path: b}], environment: [B=1]"), B("A=${B-d}"),
@@ -321,9 +321,9 @@ TEST(test_the_files_and_their_variables_are_found)
 TEST(test_a_file_of_variables_warns_only_once)
 {
     static const struct row rows[] = {
-        { "", .files = { { "/app/.env", "A=$NO" } } },
+        { "", .files = { { "/app/.env", "A=${NO}" } } },
         { .env_files = { "e" },
-          .files = { { "/app/e", "A=$NO\nCOMPOSE_FILE=d/b" }, { "/app/d/b", "" } } },
+          .files = { { "/app/e", "A=${NO}\nCOMPOSE_FILE=d/b" }, { "/app/d/b", "" } } },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

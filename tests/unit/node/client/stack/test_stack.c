@@ -25,7 +25,10 @@ TEST(test_variables_come_from_the_environment_then_from_files)
           "sub/other:2: quotes, variables" },
         { "x-f: &f [sub/other]\n" WEB("label_file: *f"), .other = "a='1'", CONTAINER "Labels.a",
           "'1'" },
-        { WEB("user: x$NO"), .path = CONTAINER "User", "'x'", "a:4: user: variable NO is not set" },
+        { WEB("user: x${NO}"), .path = CONTAINER "User", "'x'",
+          "a:4: user: variable NO is not set" },
+        { WEB("user: x$NO"), .path = CONTAINER "User", "'x'",
+          "a:4: user: a variable in this value is not set" },
         { WEB("user: ${EMPTY:?who}"), .message = "a:4: user: variable EMPTY must be set: who" },
         { WEB("user: ${A"), .message = "a:4: user: ${ must be closed" },
         { WEB(""), .dotenv = "A='\n'\nB=\"x", .message = ".env:3: the quote" },
@@ -264,7 +267,8 @@ TEST(test_a_diff_has_only_what_changes_the_meaning)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        json_t *a = parse(rows[i][0]), *b = parse(rows[i][1]), *lines = stack_diff_service(a, b);
+        json_t *a = parse(rows[i][0]), *b = parse(rows[i][1]),
+               *lines = stack_diff_service(a, b, DIFF_SHOWS_ALL);
 
         expect_json(lines, rows[i][2]);
         json_decref(lines);
@@ -581,8 +585,8 @@ TEST(test_equal_warnings_are_counted)
 TEST(test_only_a_repeated_warning_is_counted)
 {
     static const struct row rows[] = {
-        { WEB("user: $NO"), .path = "Name", "'s'", "NO is not set", .prints_one_line = true },
-        { WEB("user: $NO\n    hostname: $NO"), .path = "Name", "'s'",
+        { WEB("user: ${NO}"), .path = "Name", "'s'", "NO is not set", .prints_one_line = true },
+        { WEB("user: ${NO}\n    hostname: ${NO}"), .path = "Name", "'s'",
           "a:5: hostname: variable NO" },
         { WEB("volumes:\n    - /a:/a:z\n    - /b:/b:z"), .path = "Name", "'s'",
           "in 1 more line: " },

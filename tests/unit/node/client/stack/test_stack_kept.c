@@ -219,7 +219,7 @@ TEST(test_each_volume_that_no_file_names_is_kept)
 
         next = plan_with(json_incref(spec)); /* the same files again */
         assert_true(stack_keep_volumes(&next, again, declared));
-        lines = stack_diff_service(spec, again);
+        lines = stack_diff_service(spec, again, DIFF_SHOWS_ALL);
         assert_int_equal(json_array_size(lines) + json_array_size(next.notes), 0);
         stack_plan_deinit(&next);
         stack_plan_deinit(&plan);
@@ -416,7 +416,7 @@ TEST(test_a_diff_spells_out_labels_and_omits_what_the_cluster_fills_in)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *a = parse(rows[i][0]), *b = parse(rows[i][1]), *expected = parse(rows[i][2]);
-        json_auto_t *lines = stack_diff_service(a, b);
+        json_auto_t *lines = stack_diff_service(a, b, DIFF_SHOWS_ALL);
 
         if (!json_equal(lines, expected))
             fail_msg("%s: %s", rows[i][1], json_dumps(lines, 0));
@@ -480,6 +480,36 @@ TEST(test_the_host_name_of_a_global_service_leaves_room_for_the_id_of_a_node)
     }
 }
 
+TEST(test_a_diff_only_names_what_may_be_secret)
+{
+#define LOGIN(word) \
+    MOUNTS("{'Source':'v','VolumeOptions':{'DriverConfig':{'Options':{'o':'" word "'}}}}")
+#define LOG(word) "{'TaskTemplate':{'LogDriver':{'Options':{'token':'" word "'}}}}"
+#define BESIDE(word) \
+    "'Labels':{'" LABEL_SIDECARS "':'[{`Name`:`s`,`ContainerSpec`:{`Env`:[`A=" word "`]}}]'}"
+    static const char *const rows[][3] = {
+        { TASK("'Env':['A=1','B=1','C=1']"), TASK("'Env':['A=2','C=1','D=1']"),
+          "['- Env: B (removed)','~ Env: A (changed)','+ Env: D (added)']" },
+        { TASK("'Args':['a'],'User':'a'"), TASK("'Args':['b'],'User':'b'"),
+          "['~ Args (changed)','- User: `a`','+ User: `b`']" },
+        { "{}", TASK("'Command':['a'],'Healthcheck':{'Test':['b'],'Retries':2}"),
+          "['+ Command (added)','+ Healthcheck.Test (added)','+ Healthcheck.Retries: 2']" },
+        { TASK(LOGIN("a")), TASK(LOGIN("b")), "['~ Mounts: {`Source`: `v`} (changed)']" },
+        { LOG("a"), LOG("b"), "['~ LogDriver.Options.token (changed)']" },
+        { TASK(BESIDE("a")), TASK(BESIDE("b")), "['~ Sidecars.s.Env: A (changed)']" },
+        { "{}", "{'Labels':{'" LABEL_CANARY_CHECK "':'a'}}",
+          "['+ Labels." LABEL_CANARY_CHECK " (added)']" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *a = parse(rows[i][0]), *b = parse(rows[i][1]), *expected = parse(rows[i][2]);
+        json_auto_t *lines = stack_diff_service(a, b, DIFF_HIDES_SECRETS);
+
+        if (!json_equal(lines, expected))
+            fail_msg("%s: %s", rows[i][1], json_dumps(lines, 0));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -495,6 +525,7 @@ int main(void)
         cmocka_unit_test(test_a_diff_spells_out_labels_and_omits_what_the_cluster_fills_in),
         cmocka_unit_test(test_a_sidecar_that_would_not_see_its_files_is_warned_of),
         cmocka_unit_test(test_the_host_name_of_a_global_service_leaves_room_for_the_id_of_a_node),
+        cmocka_unit_test(test_a_diff_only_names_what_may_be_secret),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

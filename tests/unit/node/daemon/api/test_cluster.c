@@ -352,7 +352,7 @@ TEST(test_templates_that_no_node_can_expand_are_refused)
     assert_refused(&w, "POST", "/services/create",
                    "{\"Name\":\"a\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"i\",\"Env\":["
                    "\"A={{.Task.Colour}}\"]}}}",
-                   400, "ContainerSpec.Env: {{.Task.Colour}}: unknown placeholder");
+                   400, "ContainerSpec.Env: A: the {{ in line 1, column 3: unknown placeholder");
     /* {{end}} and {{env "A"}} */
     assert_refused(
         &w, "POST", "/configs/create",

@@ -46,7 +46,7 @@ static void assert_admitted(const char *json)
 TEST(test_errors_name_the_member_of_the_request)
 {
     assert_refused(CONTAINER("'Env':['A=1','']"), "ContainerSpec.Env[1]: ");
-    assert_refused(CONTAINER("'Env':['{{.Nothing}}']"), "ContainerSpec.Env: {{.Nothing}}");
+    assert_refused(CONTAINER("'Env':['A={{.Nothing}}']"), "ContainerSpec.Env: A: the {{ in line 1");
     assert_refused(CONTAINER("'Dir':'here'"), "ContainerSpec.Dir: ");
     assert_refused(CONTAINER("'Hostname':'{{.Service.Name}} x'"), "ContainerSpec.Hostname: ");
     assert_refused(CONTAINER("'CapabilityAdd':['FLY']"), "ContainerSpec.CapabilityAdd");

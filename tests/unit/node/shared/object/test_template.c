@@ -67,23 +67,26 @@ TEST(test_what_templates_become)
     }
 }
 
+#define AT(line, column) "the {{ in line " #line ", column " #column ": "
+
 TEST(test_what_is_refused_when_an_object_is_created)
 {
     static const struct {
         const char *text, *why; /* NULL: accepted */
     } rows[] = {
         { "{{env \"A\"}} {{if eq (secret \"s\") \"x\"}}{{.Task.ID}}{{end}}", NULL },
-        { "{{.Task.Colour}}", "{{.Task.Colour}}: unknown placeholder" },
-        { "{{range .Service.Labels}}x{{end}}", "{{range .Service.Labels}}: unknown placeholder" },
-        { "{{$x := 1}}", "{{$x := 1}}: unknown placeholder" },
-        { "{{if .Task.ID}}x", "{{if .Task.ID}}: {{end}} is missing" },
-        { "{{if .Task.ID}}x{{else}}y{{else}}z{{end}}", "{{else}}: {{end}} is missing" },
-        { "x{{end}}", "{{end}}: there is no {{if}} before it" },
-        { "{{env}}", "{{env}}: wrong number of arguments" },
-        { "{{(env \"A\"}}", "{{(env \"A\"}}: a parenthesis is missing" },
-        { "{{\"A}} b", "{{\"A}} b: }} is missing" },
-        { "{{.Service.Labels}}", "{{.Service.Labels}}: unknown placeholder" },
-        { "{{", "{{: }} is missing" },
+        { "{{.Task.Colour}}", AT(1, 1) "unknown placeholder" },
+        { "{{range .Service.Labels}}x{{end}}", AT(1, 1) "unknown placeholder" },
+        { "{{$x := 1}}", AT(1, 1) "unknown placeholder" },
+        { "{{if .Task.ID}}x", AT(1, 1) "{{end}} is missing" },
+        { "{{if .Task.ID}}x{{else}}y{{else}}z{{end}}", AT(1, 26) "{{end}} is missing" },
+        { "x{{end}}", AT(1, 2) "there is no {{if}} before it" },
+        { "{{env}}", AT(1, 1) "wrong number of arguments" },
+        { "{{(env \"A\"}}", AT(1, 1) "a parenthesis is missing" },
+        { "{{\"A}} b", AT(1, 1) "}} is missing" },
+        { "{{.Service.Labels}}", AT(1, 1) "unknown placeholder" },
+        { "a\nb {{c}}", AT(2, 3) "unknown placeholder" },
+        { "{{", AT(1, 1) "}} is missing" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

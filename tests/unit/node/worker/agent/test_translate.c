@@ -372,9 +372,9 @@ TEST(test_what_makes_no_sense_is_named)
     open_fixture(&fx);
     assert_refused(&fx, ERR_INVALID, "the task has no ContainerSpec");
     set_spec(&fx, "\"Env\":[\"A={{.Task.Colour}}\"]", "");
-    assert_refused(&fx, ERR_INVALID, "{{.Task.Colour}}: unknown placeholder");
+    assert_refused(&fx, ERR_INVALID, "the {{ in line 1, column 3: unknown placeholder");
     set_spec(&fx, "\"Hostname\":\"{{index .Service.Labels tier}}\"", "");
-    assert_refused(&fx, ERR_INVALID, "{{index .Service.Labels tier}}: unknown placeholder");
+    assert_refused(&fx, ERR_INVALID, "the {{ in line 1, column 1: unknown placeholder");
     set_spec(&fx, "", ",\"LogDriver\":{\"Name\":\"splunk\"}");
     assert_refused(&fx, ERR_INVALID,
                    "log driver 'splunk' is not supported: must be json-file, local, none, syslog, "

@@ -34,6 +34,11 @@ void runtime_container_settle(struct runtime *rt, const char *id, runtime_done d
 /* Its process may run and write already, though its state does not say so yet. */
 bool runtime_container_is_starting(struct runtime *rt, const char *id);
 
+/* The reader of this attach may no longer block the container for long. If it stays held although output is
+ * waiting, the stream ends with ERR_FULL. That also holds for every attach of a container that is being stopped.
+ * No reader delays the report of an exit, and each gets the rest of the output afterwards. */
+void runtime_stream_yield(struct runtime_stream *s);
+
 /* What runtime_config.may_go_back says. */
 bool runtime_may_go_back(const struct runtime *rt);
 

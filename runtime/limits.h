@@ -47,6 +47,13 @@
 #define LOG_EXCESS_BYTES_MAX (128 * MIB) /* above its limit, while no daemon rotates it */
 #define COMMAND_OUTPUT_MAX   (16 * KIB)  /* kept of what the OCI runtime prints */
 
+/* Of an attach whose reader is behind: container/stream/backlog.c. After the program's exit the backlog may
+ * double, which is more than the pipes of the container and the socket of conmon can hold. */
+#define ATTACH_BACKLOG_BYTES (4 * MIB)
+#define ATTACH_STALL_MS \
+    (20 * 1000) /* a reader that takes 10 KiB in a second still counts as reading */
+#define ATTACH_STOP_STALL_MS (5 * 1000) /* during a stop: half of the default grace period */
+
 #define COMMAND_TIMEOUT_MS    (60 * 1000) /* one OCI runtime command, on a host that swaps */
 #define DEFAULT_STOP_GRACE_NS (10 * NS_PER_S)
 #define KILL_WAIT_NS          (30 * NS_PER_S) /* after SIGKILL: longer means stuck in the kernel */

@@ -6,6 +6,7 @@
 #include "runtime/container/runtime_impl.h"
 
 bool container_is_running(const struct container *c); /* or paused */
+bool container_is_stopping(const struct container *c);
 bool container_is_paused(const struct container *c);
 bool container_is_paused_briefly(const struct container *c); /* or about to be */
 

@@ -229,7 +229,7 @@ void runtime_container_unpause(struct runtime *rt, const char *id, runtime_done 
         container_enqueue(c, op);
 }
 
-static bool is_stopping(const struct container *c)
+bool container_is_stopping(const struct container *c)
 {
     struct list *head = list_first(&c->ops);
 
@@ -255,7 +255,8 @@ void runtime_container_remove(struct runtime *rt, const char *id, enum container
         c->info.is_removing = true;
     }
     /* A stop in progress need not wait for its grace period any more. */
-    if (how >= REMOVE_FORCE && container_is_running(c) && is_stopping(c) && !container_is_paused(c))
+    if (how >= REMOVE_FORCE && container_is_running(c) && container_is_stopping(c) &&
+        !container_is_paused(c))
         container_force(c);
     if (how >= REMOVE_FORCE && container_is_paused(c)) /* this thaws it too */
         runtime_container_kill(rt, id, SIGKILL, on_killed_to_remove, NULL);
@@ -279,6 +280,8 @@ void runtime_container_kill(struct runtime *rt, const char *id, int signal, runt
         op->err = errmsg_set(&op->errmsg, ERR_CONFLICT, "container %s is not running", id);
     else if (op->err < 0 && op->errmsg.text[0] == '\0')
         errmsg_system(&op->errmsg, op->err, "container %s: signal %d", id, signal);
+    if (op->err == 0 && signal == c->info.stop_signal)
+        attach_before_stop(c);
     if (op->err == 0 && signal == SIGKILL &&
         container_is_paused(c)) { /* frozen, it could not die */
         container_enqueue(c, op);

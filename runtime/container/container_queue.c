@@ -268,6 +268,7 @@ static void begin_stop(struct op *op)
         return;
     }
     c->killed = false;
+    attach_before_stop(c);
     rc = container_signal(c, op->signal);
     if (rc == 0 || rc == -ESRCH)
         rc = start_timer(c, MIN(op->grace_ns, (uint64_t)INT64_MAX) + container_signal_delay(c));

@@ -267,6 +267,9 @@ void attach_created(struct container *c);              /* thread, between create
 void attach_after_start(struct container *c, int err); /* loop */
 void attach_forget(struct container *c);               /* loop: it was removed */
 
+/* stream/backlog.c: no attached reader may keep the program from its last output. */
+void attach_before_stop(const struct container *c);
+
 /* stream/stream.c: begins or refuses the commands that have waited for a brief pause. */
 void stream_begin_waiting(struct container *c);
 

@@ -25,6 +25,7 @@ static void free_stream(struct runtime_stream *s)
     str_list_clear(&s->env);
     str_clear(&s->dir);
     str_clear(&s->user);
+    buf_deinit(&s->backlog);
     free(s);
 }
 

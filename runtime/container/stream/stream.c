@@ -6,7 +6,8 @@
  * With a tty the runtime sends the master side of the terminal through a console socket. An attach
  * is a connection to conmon's socket, whose packets begin with the number of the stream.
  *
- * This file has the start and the output; input.c has the input, end.c the end. */
+ * This file has the start and the output; input.c has the input, end.c the end, and backlog.c the
+ * output that waits for the reader of an attach. */
 #include "runtime/container/stream/stream.h"
 
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/process.h"
 #include "runtime/container/container.h"
 
 #define DRAIN_MS 500 /* for output of what the command left running */
@@ -58,9 +60,10 @@ static void deliver(struct runtime_stream *s, int index, struct slice bytes)
     struct errmsg room;
 
     if (s->kind == KIND_ATTACH) {
-        source = bytes.ptr[0] == 3 ? STREAM_STDERR : STREAM_STDOUT;
-        bytes = slice_of(bytes.ptr + 1, bytes.len - 1);
-    } else if (index == 2) {
+        stream_backlog_put(s, bytes);
+        return;
+    }
+    if (index == 2) {
         bool is_first = s->words[0] == '\0';
 
         keep_words(s, bytes);
@@ -73,6 +76,11 @@ static void deliver(struct runtime_stream *s, int index, struct slice bytes)
         s->callbacks.on_output(s->callbacks.owner, source, bytes);
 }
 
+static bool wants_output(const struct runtime_stream *s)
+{
+    return !s->held || stream_backlog_has_room(s);
+}
+
 /* What is there already, or as much of it as is wanted. */
 static void drain_pipe(struct runtime_stream *s, int index)
 {
@@ -82,7 +90,8 @@ static void drain_pipe(struct runtime_stream *s, int index)
     if (!s->pipe_open[index] || uv_fileno((uv_handle_t *)&s->pipes[index], &fd) < 0)
         return;
     /* The callback may hold or close the stream. */
-    while (!s->held && s->pipe_open[index] && (n = read(fd, s->buffer, sizeof(s->buffer))) > 0)
+    while (wants_output(s) && s->pipe_open[index] &&
+           (n = read(fd, s->buffer, sizeof(s->buffer))) > 0)
         deliver(s, index, slice_of(s->buffer, (size_t)n));
 }
 
@@ -122,6 +131,10 @@ static void on_timer(uv_timer_t *timer)
 {
     struct runtime_stream *s = timer->data;
 
+    if (s->kind == KIND_ATTACH) {
+        stream_backlog_cut(s);
+        return;
+    }
     if (s->awaits_command) {
         look_for_command(s);
         return;
@@ -154,23 +167,24 @@ static int start_timer(struct runtime_stream *s, uint64_t ms)
 
 void stream_finish_if_done(struct runtime_stream *s)
 {
-    if (s->killing) /* its thread uses the descriptors; it comes back here */
+    if (s->killing || !s->exited) /* a kill's thread uses the descriptors, and comes back here */
         return;
-    if (s->kind == KIND_ATTACH ? s->reading == 0 : s->exited && s->reading == 0)
+    if (!s->has_more[1] && !s->has_more[2] && s->backlog.len == 0)
         stream_finish(s);
-    else if (s->exited && start_timer(s, DRAIN_MS) < 0)
+    else if (s->kind == KIND_EXEC && start_timer(s, DRAIN_MS) < 0)
         stream_finish(s);
 }
 
 static void on_process(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
     struct runtime_stream *s = poll->data;
-    int how;
+    int how = 0;
 
-    if (waitpid(s->pid, &how, WNOHANG) != s->pid)
+    if (s->kind == KIND_EXEC && waitpid(s->pid, &how, WNOHANG) != s->pid)
         return;
     (void)uv_poll_stop(&s->process); /* cannot fail */
     s->exited = true;
+    stream_pace(s);
     s->exit_code = WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);
     if (s->awaits_command)
         look_for_command(s);
@@ -197,14 +211,34 @@ static void on_read(uv_stream_t *stream, ssize_t n, UNUSED const uv_buf_t *buf)
     }
     if (n == 0)
         return;
-    (void)uv_read_stop(stream); /* end of file; on a terminal EIO */
+    (void)uv_read_stop(stream);                      /* end of file; on a terminal EIO */
+    s->exited = s->exited || s->kind == KIND_ATTACH; /* conmon sends no more */
     /* libuv takes a packet, or a part of a terminal's output, for a partial read, and then a
      * hang-up for the end of the data. */
     drain_pipe(s, index);
-    if (s->held || s->state != STREAM_OPEN)
+    if (!wants_output(s) || s->state != STREAM_OPEN)
         return; /* resuming reads the rest, and the end again */
-    s->reading--;
+    s->has_more[index] = false;
+    stream_pace(s);
     stream_finish_if_done(s);
+}
+
+void stream_pace(struct runtime_stream *s)
+{
+    const uint64_t now = uv_now(s->rt->loop), due = s->held_since_ms + s->patience_ms;
+
+    if (s->state != STREAM_OPEN)
+        return;
+    for (int i = 1; i < 3; i++) { /* these calls fail only if nothing changes */
+        if (s->has_more[i] && wants_output(s))
+            (void)uv_read_start((uv_stream_t *)&s->pipes[i], on_alloc, on_read);
+        else if (s->pipe_open[i])
+            (void)uv_read_stop((uv_stream_t *)&s->pipes[i]);
+    }
+    if (s->patience_ms > 0 && !wants_output(s))
+        (void)start_timer(s, due - MIN(due, now)); /* cannot fail, nor can stopping it */
+    else if (s->patience_ms > 0 && s->timer_open)
+        (void)uv_timer_stop(&s->timer);
 }
 
 static int open_pipe(struct runtime_stream *s, int index, bool read)
@@ -223,7 +257,7 @@ static int open_pipe(struct runtime_stream *s, int index, bool read)
     if (!read)
         return 0;
     rc = uv_read_start((uv_stream_t *)&s->pipes[index], on_alloc, on_read);
-    s->reading += rc == 0;
+    s->has_more[index] = rc == 0;
     return rc;
 }
 
@@ -239,6 +273,20 @@ static int open_process(struct runtime_stream *s)
     return uv_poll_start(&s->process, UV_READABLE, on_process);
 }
 
+/* conmon reports the exit only after the last output, so an attach watches the program itself. */
+static int watch_container(struct runtime_stream *s)
+{
+    const struct container *c = runtime_find_id(s->rt, s->id);
+
+    s->pidfd = c == NULL ? -1 : process_open((pid_t)c->state.pid, c->state.pid_ticks);
+    s->exited = s->pidfd < 0;
+    if (s->exited)
+        return 0;
+    if (container_is_stopping(c))
+        attach_before_stop(c);
+    return open_process(s);
+}
+
 /* --- On the loop again */
 
 static int go_on(struct runtime_stream *s)
@@ -249,8 +297,8 @@ static int go_on(struct runtime_stream *s)
         if (s->fds[i] >= 0)
             rc = open_pipe(s, i, i > 0);
     }
-    if (rc == 0 && s->kind == KIND_EXEC)
-        rc = open_process(s);
+    if (rc == 0)
+        rc = s->kind == KIND_EXEC ? open_process(s) : watch_container(s);
     s->awaits_command =
         s->kind == KIND_EXEC &&
         (s->callbacks.on_started != NULL || (s->timeout_ms > 0 && s->timeout_ms < SHORT_LIMIT_MS));
@@ -272,8 +320,8 @@ void stream_opened(struct runtime_stream *s)
         stream_finish(s);
     else if (s->close_wanted)
         runtime_stream_close(s);
-    else if (s->held)
-        runtime_stream_hold(s);
+    else
+        stream_pace(s);
     if (s->state == STREAM_OPEN && s->input_shut)
         stream_shut_input(s);
 }
@@ -312,6 +360,7 @@ struct runtime_stream *stream_new(struct runtime *rt, const char *id, enum strea
     for (int i = 0; i < 3; i++)
         s->fds[i] = -1;
     (void)snprintf(s->id, sizeof(s->id), "%s", id);
+    buf_init(&s->backlog, 2 * ATTACH_BACKLOG_BYTES);
     list_init(&s->link);
     list_init(&s->waiting);
     list_push_back(&rt->streams, &s->link);
@@ -426,11 +475,10 @@ void runtime_stream_resize(struct runtime_stream *s, uint16_t rows, uint16_t col
 
 void runtime_stream_hold(struct runtime_stream *s)
 {
+    if (!s->held)
+        s->held_since_ms = uv_now(s->rt->loop);
     s->held = true;
-    for (int i = 1; i < 3; i++) {
-        if (s->pipe_open[i])
-            (void)uv_read_stop((uv_stream_t *)&s->pipes[i]); /* cannot fail */
-    }
+    stream_pace(s);
 }
 
 void runtime_stream_resume(struct runtime_stream *s)
@@ -438,10 +486,8 @@ void runtime_stream_resume(struct runtime_stream *s)
     if (!s->held)
         return;
     s->held = false;
-    for (int i = 1; i < 3; i++) {
-        if (s->pipe_open[i] && uv_is_readable((uv_stream_t *)&s->pipes[i]))
-            (void)uv_read_start((uv_stream_t *)&s->pipes[i], on_alloc, on_read);
-    }
-    if (s->state == STREAM_OPEN && s->exited)
+    stream_backlog_pass_on(s);
+    stream_pace(s);
+    if (s->state == STREAM_OPEN)
         stream_finish_if_done(s);
 }

@@ -30,7 +30,7 @@ struct runtime_stream {
     uint16_t rows, columns;
     int fds[3]; /* our ends: stdin, stdout (or tty, or socket), stderr; -1 = none */
     pid_t pid;  /* of the OCI runtime's exec; 0 = not spawned */
-    int pidfd;
+    int pidfd;  /* of that process; for an attach, of the container's program */
     struct path process_path, pid_path;
 
     /* loop */
@@ -42,7 +42,7 @@ struct runtime_stream {
     bool timer_open;
     unsigned open_handles;
     uint64_t timeout_ms;
-    unsigned reading; /* outputs not at their end */
+    bool has_more[3]; /* the output is not at its end */
     bool held, input_shut, close_wanted, exited, killing;
     bool awaits_command; /* the timer looks for its start */
     unsigned looks;
@@ -51,6 +51,12 @@ struct runtime_stream {
     char words[REFUSAL_WORDS_MAX]; /* beginning of its stderr: may come from the OCI runtime */
     struct errmsg errmsg;
     uint8_t buffer[STREAM_READ_BYTES];
+
+    /* backlog.c */
+    struct buf backlog;
+    uint64_t held_since_ms;
+    uint64_t patience_ms; /* with a reader that blocks the container; 0: unlimited */
+    bool is_passing_on;
 };
 
 /* stream.c, on the loop */
@@ -60,6 +66,14 @@ void stream_begin(struct runtime_stream *s, struct container *c, int rc); /* rc 
 void stream_opened(struct runtime_stream *s);          /* by a thread; s->err is its result */
 void stream_refuse(struct runtime_stream *s, int err); /* ends it when the loop runs */
 void stream_finish_if_done(struct runtime_stream *s);  /* when nothing is left to wait for */
+void stream_pace(struct runtime_stream *s); /* reads output if, and only if, it has a place to go */
+
+/* backlog.c, on the loop */
+bool stream_backlog_has_room(const struct runtime_stream *s);
+void stream_backlog_put(struct runtime_stream *s,
+                        struct slice packet);          /* or passes it on at once */
+void stream_backlog_pass_on(struct runtime_stream *s); /* until the stream is held */
+void stream_backlog_cut(struct runtime_stream *s);     /* ends the stream with ERR_FULL */
 
 /* input.c, on the loop */
 void stream_shut_input(struct runtime_stream *s); /* of an open one */

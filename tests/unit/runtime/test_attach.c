@@ -1,9 +1,11 @@
-/* Attaching to containers before they start. */
+/* Attaching to containers before they start, and with a reader that is behind. */
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "runtime/change.h"
+#include "runtime/limits.h"
 #include "support_runtime.h"
 #include "tests/support/unit.h"
 
@@ -241,6 +243,125 @@ TEST(test_one_may_go_while_the_start_is_under_way)
     assert_int_equal(wait_call(&during.waited), ERR_NOT_FOUND);
 }
 
+/* Takes one piece of output for each time that it resumes its stream. */
+struct slow_reader {
+    struct waited waited; /* first: on_waited() gets the struct */
+    struct runtime_stream *stream;
+    bool has_output;
+    size_t len;
+};
+
+static void take_piece(void *owner, UNUSED enum stream_source source, struct slice bytes)
+{
+    struct slow_reader *r = owner;
+
+    r->has_output = true;
+    r->len += bytes.len;
+    runtime_stream_hold(r->stream);
+}
+
+static void on_reader_end(void *owner, int err, const char *message, UNUSED int exit_code)
+{
+    on_waited(owner, err, message);
+}
+
+/* The program prints one byte, which stalls the reader. At SIGTERM or SIGUSR1 it begins to print `len` more, runs `then`, and exits with 7. */
+static void start_stalled(struct slow_reader *r, size_t len, const char *then, bool tty)
+{
+    struct container_spec spec;
+    char command[400];
+
+    (void)snprintf(command, sizeof(command),
+                   "trap 'busybox head -c %zu /dev/zero & %s; exit 7' TERM USR1; echo -n .; "
+                   "while :; do sleep 0.05; done",
+                   len, then);
+    spec_init(&spec, "stalled", command);
+    spec.tty = tty;
+    spec.log_none = true;
+    create(&spec);
+    *r = (struct slow_reader){ .waited.fixture = &fx };
+    r->stream = runtime_attach_start(
+        fx.rt, "stalled",
+        &(struct stream_callbacks){ .owner = r, .on_output = take_piece, .on_end = on_reader_end });
+    assert_int_equal(start("stalled"), 0);
+    run_until(&fx, &r->has_output);
+}
+
+static int read_rest(struct slow_reader *r)
+{
+    while (!r->waited.done) {
+        const size_t before = r->len;
+
+        runtime_stream_resume(r->stream);
+        (void)uv_run(&fx.loop, r->len == before ? UV_RUN_ONCE : UV_RUN_NOWAIT);
+    }
+    return r->waited.err;
+}
+
+TEST(test_a_stalled_reader_does_not_hide_an_exit)
+{
+    const char *const await_blocked =
+        "until busybox grep -q \"wchar: [0-9]\\{6\\}\" /proc/$!/io && "
+        "a=$(cat /proc/$!/io) && sleep 0.1 && [ \"$a\" = \"$(cat /proc/$!/io)\" ]; do :; done";
+    struct waited signalled = { .fixture = &fx };
+    struct slow_reader r;
+
+    NEED_CONTAINERS();
+    start_stalled(&r, MIB, await_blocked, /*tty=*/false);
+    runtime_container_kill(fx.rt, "stalled", SIGUSR1, on_waited, &signalled);
+    assert_int_equal(wait_exited(&fx, "stalled")->exit_code, 7);
+    remove_it("stalled");
+    assert_int_equal(r.len, 1);
+    assert_int_equal(read_rest(&r), 0);
+    assert_in_range(r.len, 100000, MIB - 1);
+}
+
+TEST(test_the_stop_signal_counts_as_a_stop)
+{
+    struct waited signalled = { .fixture = &fx };
+    struct slow_reader r;
+
+    NEED_CONTAINERS();
+    start_stalled(&r, MIB, "wait", /*tty=*/false);
+    runtime_container_kill(fx.rt, "stalled", SIGTERM, on_waited, &signalled);
+    assert_int_equal(wait_exited(&fx, "stalled")->exit_code, 7);
+    assert_int_equal(read_rest(&r), 0);
+    assert_int_equal(r.len, 1 + MIB);
+    remove_it("stalled");
+}
+
+TEST(test_a_stalled_reader_does_not_delay_a_stop)
+{
+    const struct {
+        const char *why;
+        size_t len;
+        bool tty, reads;
+        int result;
+    } cases[] = {
+        { "the last output waits for the reader", MIB, false, false, 0 },
+        { "so does that of a terminal", MIB, true, false, 0 },
+        { "too much of it cuts the reader off", 3 * ATTACH_BACKLOG_BYTES, false, false, ERR_FULL },
+        { "a reader that reads gets any amount", 3 * ATTACH_BACKLOG_BYTES, false, true, 0 },
+    };
+
+    NEED_CONTAINERS();
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct waited stopped = { .fixture = &fx };
+        struct slow_reader r;
+
+        print_message("  %s\n", cases[i].why);
+        start_stalled(&r, cases[i].len, "wait", cases[i].tty);
+        runtime_container_stop(fx.rt, "stalled", SIGTERM, 3600 * NS_PER_S, on_waited, &stopped);
+        if (!cases[i].reads)
+            assert_int_equal(wait_call(&stopped), 0);
+        assert_int_equal(read_rest(&r), cases[i].result);
+        assert_int_equal(r.len, cases[i].result == 0 ? 1 + cases[i].len : 1);
+        assert_int_equal(wait_call(&stopped), 0);
+        assert_int_equal(runtime_container_inspect(fx.rt, "stalled")->exit_code, 7);
+        remove_it("stalled");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -250,6 +371,9 @@ int main(void)
         cmocka_unit_test(test_one_that_waits_ends_with_what_it_waits_for),
         cmocka_unit_test(test_following_the_log_ends_with_a_start_that_fails),
         cmocka_unit_test(test_one_may_go_while_the_start_is_under_way),
+        cmocka_unit_test(test_a_stalled_reader_does_not_hide_an_exit),
+        cmocka_unit_test(test_the_stop_signal_counts_as_a_stop),
+        cmocka_unit_test(test_a_stalled_reader_does_not_delay_a_stop),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -9,9 +9,11 @@
 #include "base/units.h"
 #include "node/client/cli/client/by_service.h"
 #include "node/client/cli/client/log_follower.h"
+#include "node/client/cli/output/printable.h"
 
 #define FRAME_HEADER_LEN 8
 #define FRAME_STDERR     2
+#define FRAME_FAILURE    3
 #define HTTP_NOT_FOUND   404
 
 const struct option_def logs_options[] = {
@@ -54,6 +56,11 @@ bool logs_print(struct buf *b, const uint8_t *bytes, size_t len)
 
         if (b->len - at - FRAME_HEADER_LEN < text_len)
             break;
+        if (p[0] == FRAME_FAILURE) {
+            print_now(gathered_out, b->ptr, gathered_len);
+            printable_printf(stderr, "shoal: %.*s\n", (int)text_len, p + FRAME_HEADER_LEN);
+            return false;
+        }
         if (out != gathered_out) {
             print_now(gathered_out, b->ptr, gathered_len);
             gathered_out = out;

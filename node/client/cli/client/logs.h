@@ -8,7 +8,7 @@
 extern const struct option_def logs_options[];
 
 /* Prints the whole frames of a stream that comes in pieces; keeps the rest in `rest` for the next
- * one. False: out of memory. */
+ * one. False: out of memory, or the node has reported a failure, which has been printed. */
 bool logs_print(struct buf *rest, const uint8_t *bytes, size_t len);
 
 /* Runs a `logs` command: prints the log of the object named on the command line. `prefix` is the

@@ -8,7 +8,10 @@
  * Nothing tells at which byte of the log a new connection to a running process begins. So with both:
  *
  *     it runs or is starting    all output comes from the log; the connection only takes input
- *     it does not               the log up to now, then the connection, which waits for the start */
+ *     it does not               the log up to now, then the connection, which waits for the start
+ *
+ * A slow client slows a standalone container down, as the reader of a pipe does. A task does not belong
+ * to its client, so a client that stops reading is cut off from it, and is told so. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +19,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/daemon/api/containers/target.h"
+#include "node/daemon/api/containers/wait.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "runtime/change.h"
 
@@ -25,6 +29,8 @@ struct attached {
     bool out, err;     /* what is wanted of it */
     bool stream;       /* also what is yet to come */
     bool awaits_start; /* attached to a container that does not run yet */
+    bool is_of_task;
+    struct wait_client client;
 
     /* with logs=1; it ends when both of the first two have */
     struct runtime_logs *logs;
@@ -53,12 +59,21 @@ static void on_output(void *owner, enum stream_source source, struct slice bytes
     send_output(a, source, bytes);
 }
 
+/* Returns whether the runtime has ended the stream because the client did not read. */
+static bool note_if_cut(struct attached *a, int err, const char *message)
+{
+    a->upgraded.is_cut = err == ERR_FULL;
+    if (a->upgraded.is_cut)
+        waits_fail(a->upgraded.api, a->id, &a->client, message);
+    return a->upgraded.is_cut;
+}
+
 static void on_end(void *owner, int err, const char *message, int exit_code)
 {
     struct attached *a = owner;
 
-    if (a->awaits_start) /* the answer to the start says why it failed */
-        err = 0;
+    if (!note_if_cut(a, err, message) && a->awaits_start)
+        err = 0; /* the answer to the start says why it failed */
     upgraded_on_end(&a->upgraded, err, message, exit_code);
 }
 
@@ -66,9 +81,12 @@ static struct runtime_stream *open_stream(struct attached *a,
                                           const struct stream_callbacks *callbacks)
 {
     struct runtime *rt = a->upgraded.api->cfg.runtime;
+    struct runtime_stream *stream = a->awaits_start ? runtime_attach_start(rt, a->id, callbacks)
+                                                    : runtime_attach(rt, a->id, callbacks);
 
-    return a->awaits_start ? runtime_attach_start(rt, a->id, callbacks)
-                           : runtime_attach(rt, a->id, callbacks);
+    if (a->is_of_task)
+        runtime_stream_yield(stream);
+    return stream;
 }
 
 /* The call that upgraded_begin announces. */
@@ -136,7 +154,9 @@ static void on_live_end(void *owner, int err, const char *message, UNUSED int ex
     struct attached *a = owner;
 
     a->live = NULL;
-    end_part(a, a->awaits_start || a->follows_log ? 0 : err, message);
+    if (!note_if_cut(a, err, message) && (a->awaits_start || a->follows_log))
+        err = 0;
+    end_part(a, err, message);
 }
 
 static void on_record(void *owner, enum stream_source source, UNUSED wall_ns time,
@@ -255,6 +275,8 @@ static void serve(struct request *r, const struct container_info *info, bool is_
         return;
     }
     (void)snprintf(a->id, sizeof(a->id), "%s", info->spec->id);
+    a->is_of_task = str_map_get(&info->spec->labels, "com.docker.swarm.task.id") != NULL;
+    a->client = wait_client_of(r);
     a->stream = request_flag(r, "stream");
     a->out = wants_all || request_flag(r, "stdout");
     a->err = wants_all || request_flag(r, "stderr");

@@ -6,7 +6,9 @@
 #include "node/daemon/api/containers/wait.h"
 
 #include <stdio.h>
+#include <sys/socket.h>
 
+#include "node/daemon/api/http/remote_clients.h"
 #include "node/daemon/api/http/server.h"
 
 enum wait_condition { WAIT_NOT_RUNNING, WAIT_NEXT_EXIT, WAIT_REMOVED };
@@ -14,7 +16,23 @@ enum wait_condition { WAIT_NOT_RUNNING, WAIT_NEXT_EXIT, WAIT_REMOVED };
 struct wait {
     char id[CONTAINER_ID_LEN_MAX + 1];
     enum wait_condition condition;
+    struct wait_client client;
 };
+
+struct wait_client wait_client_of(const struct request *r)
+{
+    const struct remote_client *remote = remote_client_of(r->conn);
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(r->conn, MHD_CONNECTION_INFO_CONNECTION_FD);
+    struct ucred peer = { 0 };
+    struct wait_client client;
+
+    if (remote->kind == CLIENT_LOCAL && info != NULL) /* after a failure, the pid is 0 */
+        (void)getsockopt(info->connect_fd, SOL_SOCKET, SO_PEERCRED, &peer,
+                         &(socklen_t){ sizeof(peer) });
+    (void)snprintf(client.name, sizeof(client.name), "%d %s", peer.pid, remote->user);
+    return client;
+}
 
 static void answer(struct request *r, int exit_code, const char *error)
 {
@@ -68,6 +86,7 @@ void handle_container_wait(struct request *r)
         return;
     (void)snprintf(w->id, sizeof(w->id), "%s", info->spec->id);
     w->condition = condition;
+    w->client = wait_client_of(r);
     r->stream.tell_failure = tell_failure;
     if (stream_open(r, "application/json") && condition == WAIT_NOT_RUNNING &&
         (info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED))
@@ -86,15 +105,30 @@ static void tell(struct request *r, enum container_event_kind kind,
         answer(r, info->exit_code, "the container was removed before it stopped");
 }
 
+static bool waits_for(const struct request *r, const char *id)
+{
+    return r->route != NULL && r->route->handle == handle_container_wait && r->stream.open &&
+           !r->stream.ended && strcmp(((const struct wait *)r->state)->id, id) == 0;
+}
+
 void waits_on_container(struct api *api, enum container_event_kind kind,
                         const struct container_info *info)
 {
     LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);
+
+        if (waits_for(r, info->spec->id))
+            tell(r, kind, info);
+    }
+}
+
+void waits_fail(struct api *api, const char *id, const struct wait_client *client, const char *why)
+{
+    LIST_EACH_SAFE (it, &api->requests) {
+        struct request *r = CONTAINER_OF(it, struct request, link);
         const struct wait *w = r->state;
 
-        if (r->route != NULL && r->route->handle == handle_container_wait && r->stream.open &&
-            !r->stream.ended && strcmp(w->id, info->spec->id) == 0)
-            tell(r, kind, info);
+        if (waits_for(r, id) && strcmp(w->client.name, client->name) == 0)
+            answer(r, -1, why);
     }
 }

@@ -15,10 +15,11 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/websocket.h"
 
-#define OUT_MAX    (4 * MIB)
-#define OUT_HIGH   (256 * KIB)
-#define READ_BYTES (32 * KIB)
-#define RETRY_MS   10 /* while the process does not read its input */
+#define OUT_MAX       (4 * MIB)
+#define OUT_HIGH      (256 * KIB)
+#define READ_BYTES    (32 * KIB)
+#define RETRY_MS      10 /* while the process does not read its input */
+#define FRAME_FAILURE 3  /* in place of an output's number; Docker's clients fail with its text */
 
 struct upgraded_conn {
     struct upgraded *upgraded;
@@ -302,7 +303,7 @@ static void send_message(struct upgraded *s)
 {
     if (s->message[0] == '\0')
         return;
-    upgraded_on_output(s, STREAM_STDERR, slice_of_str(s->message));
+    upgraded_on_output(s, s->is_cut ? FRAME_FAILURE : STREAM_STDERR, slice_of_str(s->message));
     upgraded_on_output(s, STREAM_STDERR, slice_of_str(s->tty ? "\r\n" : "\n"));
     if (s->conn != NULL || s->plain != NULL)
         s->message[0] = '\0'; /* sent */

@@ -38,6 +38,7 @@ struct upgraded {
     bool is_http2; /* raw in both directions; the "process" speaks it */
     struct detach_keys keys;
     bool ended;
+    bool is_cut; /* output was dropped, so `message` must make the client fail */
     int exit_code;
     char message[512];                     /* the error, until a client can read it */
     void (*on_detach)(struct upgraded *s); /* the client has typed the keys; may be NULL */

@@ -4,6 +4,7 @@
  * and as writable as they are for it. A start waits for these calls; a removal cancels them.
  * The rules of runtime.h apply. Each call takes its `socket`, a stream socket.
  *   ERR_NOT_FOUND  the container or the path
+ *   ERR_UNAVAILABLE  one of its volumes is not here, or was withdrawn (withdrawal.h)
  *   ERR_TIMEOUT    the socket's peer did nothing for COPY_STALL_MS */
 #ifndef RUNTIME_FILES_H
 #define RUNTIME_FILES_H
@@ -30,7 +31,7 @@ enum files_write_flag {
 };
 
 /* Extracts a tar archive, which may be compressed, into a directory. After an error the entries before
- * it stay, and no file is half written.
+ * it stay, and no file is half written. After a success, what went into a mount is on disk.
  *   ERR_INVALID (not a directory, FILES_KEEP_KINDS), ERR_MALFORMED, ERR_FORBIDDEN (read-only) */
 void runtime_files_write(struct runtime *rt, const char *id, const char *path, int socket,
                          unsigned flags, runtime_done done, void *owner);

@@ -47,6 +47,11 @@ bool container_has_exited(const struct container *c);
 /* Runs the next operation: call it whenever an operation or a collection has finished. */
 void container_pump(struct container *c);
 
+/* --- withdrawal.c */
+
+/*   ERR_UNAVAILABLE: one of its volumes is withdrawn */
+NODISCARD int container_check_volumes(const struct container *c, struct errmsg *f);
+
 /* --- container_signal.c */
 
 void container_hold_signals(struct container *c);           /* at each start */

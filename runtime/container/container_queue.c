@@ -327,6 +327,10 @@ static bool begin_op(struct op *op)
             refuse(op, ERR_UNAVAILABLE, "cannot start: the host is shutting down");
             return true;
         }
+        if (container_check_volumes(c, &op->errmsg) < 0) {
+            end_op(op, ERR_UNAVAILABLE);
+            return true;
+        }
         attach_before_start(c);
         submit(op);
         return false;

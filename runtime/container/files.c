@@ -126,6 +126,7 @@ static int receive(struct copy *c)
     struct tar_target target = { .root_fd = c->container->view->root_fd,
                                  .dir = c->path.text,
                                  .keep_kinds = (c->flags & FILES_KEEP_KINDS) != 0,
+                                 .flushes_mounts = true,
                                  .has_owner = (c->flags & FILES_OWNED_BY_USER) != 0 &&
                                               user_text[0] != '\0' };
     int rc;
@@ -177,6 +178,9 @@ static void report(struct work *w)
 {
     struct copy *c = CONTAINER_OF(w, struct copy, work);
 
+    if (c->container != NULL && atomic_load(&c->container->view->is_cancelled))
+        c->err =
+            errmsg_set(&c->errmsg, ERR_UNAVAILABLE, "%s", c->container->view->cancellation.text);
     release_container(c);
     fd_close(c->channel.socket);
     for (const struct omap_node *n = omap_first(&c->changes); n != NULL && c->err == 0;
@@ -206,7 +210,10 @@ static void run_transfer(struct work *w)
 static int begin_open(struct op *op)
 {
     struct copy *c = op->owner;
+    const int rc = container_check_volumes(op->container, &op->errmsg);
 
+    if (rc < 0)
+        return rc;
     if (view_ref(op->container) < 0)
         return errmsg_system(&op->errmsg, -ENOMEM, "container %s", c->id);
     c->container = op->container;
@@ -270,7 +277,8 @@ static bool is_cancelled(void *arg)
 {
     const struct copy *c = arg;
 
-    return atomic_load(&c->rt->closing) || atomic_load(&c->container->removing);
+    return atomic_load(&c->rt->closing) || atomic_load(&c->container->removing) ||
+           atomic_load(&c->container->view->is_cancelled);
 }
 
 static struct copy *new_copy(struct runtime *rt, const char *id, const char *path, int socket,

@@ -148,6 +148,7 @@ static struct runtime *new_empty(void)
     list_init(&rt->streams);
     list_init(&rt->logs);
     list_init(&rt->open_calls);
+    list_init(&rt->withdrawals);
     omap_init(&rt->by_id);
     omap_init(&rt->by_name);
     return rt;

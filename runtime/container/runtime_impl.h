@@ -92,7 +92,7 @@ struct runtime {
     uv_async_t later_async;
     uv_timer_t log_timer; /* looks after the sizes and marks of logs */
     bool is_rotating;     /* a round of that is under way */
-    struct list streams, logs, open_calls;
+    struct list streams, logs, open_calls, withdrawals;
     size_t exec_count, ingest_count;
     unsigned open_handles;
     void (*on_closed)(void *owner);

@@ -9,7 +9,9 @@
 #include "runtime/container/runtime_impl.h"
 
 struct view {
-    size_t copy_count; /* loop only: calls that refer to it */
+    size_t copy_count;          /* loop only: calls that refer to it */
+    atomic_bool is_cancelled;   /* its mounts may no longer lead to a volume's data: withdrawal.h */
+    struct errmsg cancellation; /* loop only: the error of its calls then */
 
     uv_mutex_t mutex; /* guards `users`; the rest is constant while there are any */
     size_t users;

@@ -21,6 +21,8 @@ struct tar_target {
     bool keep_kinds; /* no directory replaces a file, and no file a directory */
     bool has_owner;  /* that replaces those of the entries */
     bool is_plain;   /* no devices, set-id bits or capabilities: they would be rights on the host */
+    bool
+        flushes_mounts; /* what is written outside the root's own file system is on disk at the end */
     uid_t uid;
     gid_t gid;
 };

@@ -29,6 +29,8 @@ struct receiver {
     struct archive_entry *entry;
     struct buf dir_times; /* of { struct timespec, path with NUL } */
     char temporary[32];
+    int unflushed; /* a directory of the file system that was written to last; -1: none */
+    dev_t unflushed_device;
     bool is_at_end; /* of the input */
     bool has_ended; /* right after the contents of a file */
     uint8_t block[64 * KIB];
@@ -158,6 +160,40 @@ static void set_dir_times(const struct receiver *r)
         }
         at += sizeof(times[0]) + strlen(path) + 1;
     }
+}
+
+/* --- Flushing */
+
+/* syncfs() reports no error if a failure has made the file system read-only, but fsync() does. Some file
+ * systems have no fsync() for directories. */
+static int flush(struct receiver *r)
+{
+    const int fd = r->unflushed;
+    int rc = 0;
+
+    if (fd >= 0 && (syncfs(fd) < 0 || (fsync(fd) < 0 && errno != EINVAL)))
+        rc = errmsg_system(r->f, -errno, "cannot write the files to disk");
+    fd_close(fd);
+    r->unflushed = -1;
+    return rc;
+}
+
+/* Call it before writing in `dir`: a descriptor learns only of errors that occur after it was opened. */
+static int plan_flush(struct receiver *r, int dir)
+{
+    struct stat root, st;
+    int rc;
+
+    if (fstat(r->target->root_fd, &root) < 0 || fstat(dir, &st) < 0)
+        return -errno;
+    if (st.st_dev == root.st_dev || (r->unflushed >= 0 && st.st_dev == r->unflushed_device))
+        return 0;
+    rc = flush(r);
+    if (rc < 0)
+        return rc;
+    r->unflushed = fcntl(dir, F_DUPFD_CLOEXEC, 0);
+    r->unflushed_device = st.st_dev;
+    return r->unflushed < 0 ? -errno : 0;
 }
 
 /* --- Kinds of entries */
@@ -310,7 +346,9 @@ static int put_entry(struct receiver *r, const char *name)
     }
     if (dir < 0)
         return dir;
-    rc = type == AE_IFDIR ? put_dir(r, dir, &p) : put_file(r, dir, &p);
+    rc = r->target->flushes_mounts ? plan_flush(r, dir) : 0;
+    if (rc == 0)
+        rc = type == AE_IFDIR ? put_dir(r, dir, &p) : put_file(r, dir, &p);
     close(dir);
     return rc;
 }
@@ -348,7 +386,7 @@ static int put_entries(struct receiver *r)
                                          : errmsg_system(r->f, rc, "cannot write %.300s", name);
     }
     set_dir_times(r);
-    return 0;
+    return flush(r);
 }
 
 int tar_receive(const struct tar_target *target, struct channel *from, struct errmsg *f)
@@ -362,11 +400,13 @@ int tar_receive(const struct tar_target *target, struct channel *from, struct er
     r->target = target;
     r->from = from;
     r->f = f;
+    r->unflushed = -1;
     r->tar = archive_read_new();
     buf_init(&r->dir_times, COPY_NOTES_BYTES_MAX);
     (void)snprintf(r->temporary, sizeof(r->temporary), ".shoal-copy-%08x", randombytes_random());
     rc = r->tar == NULL ? errmsg_system(f, -ENOMEM, "archive") : put_entries(r);
     archive_read_free(r->tar);
+    fd_close(r->unflushed);
     buf_deinit(&r->dir_times);
     free(r);
     return rc;

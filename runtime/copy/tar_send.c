@@ -1,5 +1,5 @@
-/* An entry has the size that its file had when it was opened. If the file grows meanwhile it is cut,
- * and if it shrinks libarchive fills it with zeros, so the archive stays readable. */
+/* An entry has the size that its file had when it was opened. What is appended meanwhile is left out.
+ * A file that shrinks fails the transfer, because libarchive would fill its entry with zeros. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/limits.h>
@@ -10,6 +10,7 @@
 #include <archive.h>
 #include <archive_entry.h>
 
+#include "base/err.h"
 #include "base/sys/file.h"
 #include "runtime/copy/tar.h"
 #include "runtime/copy/walk.h"
@@ -18,6 +19,7 @@
 struct sender {
     struct channel *to;
     const char *top;
+    struct errmsg *f;
     struct archive *tar;
     struct archive_entry *entry;
     struct archive_entry_linkresolver *links;
@@ -86,7 +88,10 @@ static int send_contents(struct sender *s, const char *self)
         ssize_t n = read(fd, s->block, MIN(left, sizeof(s->block)));
 
         if (n <= 0) {
-            rc = n < 0 ? -errno : 0;
+            rc = n < 0 ? -errno
+                       : errmsg_set(s->f, ERR_CONFLICT,
+                                    "%.300s became shorter while it was read; repeat the copy",
+                                    archive_entry_pathname(s->entry));
             break;
         }
         rc = archive_write_data(s->tar, s->block, (size_t)n) < 0 ? output_error(s) : 0;
@@ -134,6 +139,7 @@ int tar_send(int fd, const char *top, struct channel *to, struct errmsg *f)
         return errmsg_system(f, -ENOMEM, "archive");
     s->to = to;
     s->top = top;
+    s->f = f;
     rc = open_sender(s) ? walk_tree(fd, send_entry, s, f) : errmsg_system(f, -ENOMEM, "archive");
     if (rc < 0)
         to->err = rc; /* the end of the archive is not sent */

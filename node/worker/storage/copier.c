@@ -10,6 +10,7 @@
  *   - Only the result of the present command is reported.
  *   - A change reports only its own copy. Each tick repeats all reports, since they may be lost.
  *   - A command that puts data away never reports a failure: it is repeated until it succeeds.
+ *   - From the final sync of a move until the old data is set aside, nothing begins to use the volume here.
  *   - Sweeping turns a complete copy into a volume, unless it came from a backup or a point. Nothing is swept while
  *     the list of commands may have been cut. */
 #include "node/worker/storage/copier.h"
@@ -107,6 +108,7 @@ static struct copy *find_or_add(struct copier *c, const struct id *id)
 static void copy_free(struct copy *c)
 {
     list_remove(&c->link);
+    withdrawal_end(&c->withdrawal);
     fields_deinit(&copy_command_type, &c->wanted);
     fields_deinit(&copy_report_type, &c->report);
     baseline_clear(&c->baseline);
@@ -416,11 +418,26 @@ static void cancel(struct copy *c)
         peer_stream_abort(c->question, -ECANCELED);
 }
 
+/* Whatever is written here after the final sync of a move, or after a failover, does not reach the new holder.
+ * While the target installs its copy, the source's command is COPY_KEEP. */
+static void withdraw_if_outdated(struct copy *c)
+{
+    const enum copy_action action = c->wanted.action;
+    const bool awaits_retirement = (action == COPY_RETIRE || action == COPY_DIVERGE) &&
+                                   !(is_current(c) && c->report.has_ended);
+
+    if (c->is_wanted && (action == COPY_SEND_LAST || awaits_retirement))
+        withdrawal_begin(&c->withdrawal, c->copier->cfg.runtime, c->wanted.volume);
+    else if (!c->is_wanted || action != COPY_KEEP)
+        withdrawal_end(&c->withdrawal);
+}
+
 /* Starts or cancels the work that the copy's state asks for. May free the copy. */
 static void advance(struct copy *c)
 {
     bool is_closing = c->copier->on_closed != NULL;
 
+    withdraw_if_outdated(c);
     if (c->is_busy) {
         if (is_closing || (!is_current(c) && (c->is_wanted || c->job.run != run_sweep)))
             cancel(c);

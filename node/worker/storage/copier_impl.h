@@ -15,6 +15,7 @@
 #include "node/worker/storage/pace.h"
 #include "node/worker/storage/transfer/changes.h"
 #include "node/worker/storage/transfer/relay.h"
+#include "runtime/withdrawal.h"
 
 #define VOLUMES_DIR "runtime/volumes"
 
@@ -87,6 +88,7 @@ struct copy {
     wall_ns met_at;
 
     /* The sender */
+    struct withdrawal withdrawal;
     struct baseline baseline;
     struct peer_stream *question;
     wall_ns taken_at;

@@ -13,7 +13,12 @@
 #include "base/sys/file.h"
 #include "node/shared/object/labels.h"
 #include "node/worker/storage/copier_impl.h"
+#include "runtime/change.h"
 #include "runtime/volume/mirrored.h"
+
+#define COPIES_WAIT_MS \
+    10000 /* a cancelled copy of files ends at once, unless it waits for a disk */
+#define COPIES_POLL_MS 20
 
 static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
@@ -21,25 +26,14 @@ struct freeze {
     struct background_job *bg;
     const struct freeze_request *request;
     wall_ns began;
-    struct str_list ids; /* of the containers that it freezes */
+    struct str_list ids;          /* of the containers that it freezes */
+    struct withdrawal withdrawal; /* if nothing may use the volume */
     uv_timer_t deadline;
     size_t pending; /* calls of the runtime, and the closing of the timer */
     bool is_awaited, is_thawed, is_late;
     int err;
     struct errmsg errmsg;
 };
-
-bool container_mounts_volume(const struct container_info *c, const char *volume)
-{
-    for (size_t i = 0; i < c->spec->mounts.count; i++) {
-        const struct container_mount *m = &c->spec->mounts.items[i];
-
-        if (!str_is_empty(m->source) && strcmp(m->source, volume) == 0 &&
-            m->kind == CONTAINER_MOUNT_VOLUME)
-            return true;
-    }
-    return false;
-}
 
 static bool is_user(const struct container_info *c, const struct freeze_request *request)
 {
@@ -57,7 +51,8 @@ static void note_user(void *owner, const struct container_info *c)
 
     if (!is_user(c, z->request))
         return;
-    if (z->request->limit == 0 && (c->state == CONTAINER_RUNNING || c->state == CONTAINER_PAUSED))
+    if (z->request->limit == 0 && (c->state == CONTAINER_RUNNING || c->state == CONTAINER_PAUSED ||
+                                   runtime_container_is_starting(z->request->runtime, c->spec->id)))
         z->err = errmsg_set(&z->errmsg, ERR_IN_USE, "container %s uses volume %s; stop it first",
                             c->spec->name, z->request->volume);
     else if (c->state == CONTAINER_RUNNING && str_list_append(&z->ids, c->spec->id) < 0)
@@ -70,7 +65,16 @@ static void find_users(struct background_job *bg, void *arg)
 
     z->began = clock_wall_exact();
     runtime_container_list(z->request->runtime, note_user, z);
+    if (z->err == 0 && z->request->limit == 0)
+        withdrawal_begin(&z->withdrawal, z->request->runtime, z->request->volume);
     background_job_return(bg, 0);
+}
+
+static void cancel_copies(struct background_job *bg, void *arg)
+{
+    const struct freeze *z = arg;
+
+    background_job_return(bg, runtime_cancel_copies(z->request->runtime, z->request->volume));
 }
 
 static void step_done(struct freeze *z)
@@ -154,6 +158,7 @@ static void end(UNUSED struct background_job *bg, void *arg)
 {
     struct freeze *z = arg;
 
+    withdrawal_end(&z->withdrawal);
     if (z->is_late)
         z->err = errmsg_set(&z->errmsg, ERR_TIMEOUT,
                             "the final sync took longer than the %.1fs for which the tasks may be "
@@ -186,6 +191,18 @@ static int mark(struct freeze *z, bool is_frozen)
     return rc < 0 ? errmsg_system(&z->errmsg, rc, "%s/frozen", z->request->run_dir) : 0;
 }
 
+static int await_copies(struct freeze *z)
+{
+    for (int waited = 0; waited < COPIES_WAIT_MS; waited += COPIES_POLL_MS) {
+        if (background_job_call(z->bg, cancel_copies, z) == 0)
+            return 0;
+        uv_sleep(COPIES_POLL_MS);
+    }
+    return errmsg_set(&z->errmsg, ERR_IN_USE,
+                      "a `cp` that uses volume %s does not end; its disk may hang",
+                      z->request->volume);
+}
+
 int freeze_during(struct background_job *bg, const struct freeze_request *request)
 {
     struct freeze z = { .bg = bg, .request = request };
@@ -204,6 +221,8 @@ int freeze_during(struct background_job *bg, const struct freeze_request *reques
         z.err = mark(&z, true);
     if (z.err == 0) {
         (void)background_job_call(bg, begin, &z);
+        if (request->limit == 0)
+            z.err = await_copies(&z);
         rc = z.err == 0 ? request->pass(request->arg) : 0;
         (void)background_job_call(bg, end, &z);
     }

@@ -7,14 +7,14 @@
 #define NODE_WORKER_STORAGE_FREEZE_H
 
 #include "base/threads/background_job.h"
-#include "runtime/runtime.h"
+#include "runtime/withdrawal.h"
 
 struct freeze_request {
     struct runtime *runtime;
     const char *run_dir;
     const char *volume;
     struct str_list others; /* volumes whose containers are frozen too; borrows */
-    mono_ns limit;          /* 0: nothing is frozen, because nothing may use the volume */
+    mono_ns limit;          /* 0: nothing is frozen, and the volume is withdrawn from all use */
     int (*pass)(void *arg); /* on the thread; explains an error in the job's `errmsg` */
     void *arg;
 };
@@ -23,8 +23,6 @@ struct freeze_request {
  * one freeze at a time, because two may concern one container.
  *   ERR_TIMEOUT, ERR_IN_USE, the error of `pass` */
 NODISCARD int freeze_during(struct background_job *bg, const struct freeze_request *request);
-
-bool container_mounts_volume(const struct container_info *c, const char *volume);
 
 /* Once the runtime is ready: thaws what the last daemon has left frozen. */
 void freeze_recover(struct runtime *runtime, const char *run_dir);

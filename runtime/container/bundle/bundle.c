@@ -175,7 +175,10 @@ static int take_first_owner(int image_fd, const char *volume, struct errmsg *f)
 static int use_volume(struct container *c, const char *name, const struct container_mount *m,
                       const char *target, struct path *out, struct errmsg *f)
 {
-    int root = m != NULL && m->no_copy ? -1 : open_root(c);
+    /* A copy of files must not change the volume. After a deploy, a container that has exited still has the
+     * project's former files. A container starts only while it has no view. */
+    const bool fills = c->view == NULL || c->next.phase == PHASE_CREATED;
+    int root = !fills || (m != NULL && m->no_copy) ? -1 : open_root(c);
     int image_fd = root < 0 ? -1 : file_open_in_root(root, target, O_RDONLY | O_DIRECTORY, 0);
     const struct volume_user user = volume_user_of(name, &c->record.spec, m);
     const bool keeps_owner = image_fd >= 0 && m != NULL && m->keeps_owner &&
@@ -191,7 +194,7 @@ static int use_volume(struct container *c, const char *name, const struct contai
     fd_close(root);
     if (rc < 0 || m == NULL)
         return rc;
-    if (m->fill != CONTAINER_FILL_NONE)
+    if (fills && m->fill != CONTAINER_FILL_NONE)
         rc = fill_volume(c, m, out->text, f);
     if (rc == 0 && !str_is_empty(m->subpath))
         rc = mount_subpath(c, m, out, f);

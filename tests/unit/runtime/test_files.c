@@ -1,10 +1,15 @@
 /* Copies that meet other operations of their container. e2e/container/files has what is copied. */
+#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "runtime/change.h"
 #include "runtime/files.h"
+#include "runtime/host/tree.h"
+#include "runtime/volume/retired.h"
+#include "runtime/withdrawal.h"
 #include "support_runtime.h"
 #include "tests/support/unit.h"
 
@@ -122,6 +127,92 @@ TEST(test_files_are_found_while_the_container_exits)
     fixture_deinit(&fx);
 }
 
+/* Container "a" has exited. Its volume "data" was filled with the image's /etc. */
+static struct path begin_with_volume(void)
+{
+    struct container_spec spec;
+    char message[1024];
+
+    fixture_init(&fx);
+    fixture_import_busybox(&fx);
+    spec_init(&spec, "a", "true");
+    add_mount(&spec, CONTAINER_MOUNT_VOLUME, "data", "/etc");
+    assert_int_equal(create_and_start(&fx, &spec, message), 0);
+    fields_deinit(&container_spec_type, &spec);
+    (void)wait_exited(&fx, "a");
+    return path_of("%s/volumes/data/_data", fx.state_dir);
+}
+
+static int look_at_files(void)
+{
+    struct stalled s = { .waited.fixture = &fx };
+
+    runtime_files_read(fx.rt, "a", "/bin/busybox", -1, on_found, on_waited, &s);
+    return wait_call(&s.waited);
+}
+
+static int start_again(void)
+{
+    struct waited w = { .fixture = &fx };
+
+    runtime_container_start(fx.rt, "a", on_waited, &w);
+    return wait_call(&w);
+}
+
+TEST(test_a_withdrawal_ends_copies_and_refuses_new_uses)
+{
+    struct waited written = { .fixture = &fx };
+    struct withdrawal of_other = { 0 }, of_data = { 0 };
+    int fds[2];
+
+    NEED_CONTAINERS();
+    (void)begin_with_volume();
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds), 0);
+    runtime_files_write(fx.rt, "a", "/etc", fds[1], 0, on_waited, &written);
+    withdrawal_begin(&of_other, fx.rt, "other");
+    assert_int_equal(look_at_files(), 0); /* so the first copy is under way */
+    withdrawal_begin(&of_data, fx.rt, "data");
+    close(fds[0]); /* an empty archive, which is complete */
+    assert_true(runtime_cancel_copies(fx.rt, "data"));
+    assert_int_equal(wait_call(&written), ERR_UNAVAILABLE);
+    assert_non_null(strstr(written.message, "volume data was moved"));
+    assert_false(runtime_cancel_copies(fx.rt, "data"));
+    assert_int_equal(look_at_files(), ERR_UNAVAILABLE);
+    assert_int_equal(start_again(), ERR_UNAVAILABLE);
+    withdrawal_end(&of_data);
+    assert_int_equal(look_at_files(), 0);
+    assert_int_equal(start_again(), 0);
+    withdrawal_end(&of_other);
+    fixture_deinit(&fx);
+}
+
+TEST(test_a_copy_does_not_fill_the_volume_of_an_exited_container)
+{
+    struct path data;
+
+    NEED_CONTAINERS();
+    data = begin_with_volume();
+    assert_int_not_equal(dir_check_empty(data.text), 0);
+    assert_int_equal(dir_clear(data.text), 0);
+    assert_int_equal(look_at_files(), 0);
+    assert_int_equal(dir_check_empty(data.text), 0);
+    fixture_deinit(&fx);
+}
+
+TEST(test_the_name_that_a_move_has_left_takes_no_files)
+{
+    struct path data;
+
+    NEED_CONTAINERS();
+    data = begin_with_volume();
+    assert_int_equal(dir_clear(data.text), 0);
+    assert_int_equal(retired_set(data.text), 0);
+    assert_int_equal(look_at_files(), ERR_UNAVAILABLE);
+    assert_int_equal(start_again(), ERR_UNAVAILABLE);
+    assert_true(retired_is_vacant(data.text));
+    fixture_deinit(&fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -129,6 +220,9 @@ int main(void)
         cmocka_unit_test(test_closing_ends_a_copy_and_what_is_queued),
         cmocka_unit_test(test_a_wait_ends_after_a_change_of_a_stopped_container),
         cmocka_unit_test(test_files_are_found_while_the_container_exits),
+        cmocka_unit_test(test_a_withdrawal_ends_copies_and_refuses_new_uses),
+        cmocka_unit_test(test_a_copy_does_not_fill_the_volume_of_an_exited_container),
+        cmocka_unit_test(test_the_name_that_a_move_has_left_takes_no_files),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

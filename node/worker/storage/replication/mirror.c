@@ -390,6 +390,9 @@ static int start_action(struct watch *w, enum mount_action action)
                    ? 0
                    : names_while_unused(&c->job, unmount);
     case ACTION_DETACH:
+        /* A container or a copy of files may have got the mount just before it was unmounted. */
+        if (mirrored_by(w->data_dir.text, c->id.text))
+            (void)mirror_kill_users(c, volume);
         return mirror_control_tell(w->dir.text, MIRROR_DETACH, -1);
     case ACTION_LEAVE_NAME:
         return leave_name(w);

@@ -135,7 +135,10 @@ static void kill_user(void *owner, const struct container_info *c)
 
 static void kill_users(struct background_job *bg, void *users)
 {
-    runtime_container_list(copy_of(bg)->copier->cfg.runtime, kill_user, users);
+    struct users *u = users;
+
+    runtime_container_list(u->runtime, kill_user, u);
+    (void)runtime_cancel_copies(u->runtime, u->volume); /* they need not have ended */
     background_job_return(bg, 0);
 }
 

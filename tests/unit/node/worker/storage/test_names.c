@@ -11,6 +11,7 @@
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
 #include "runtime/volume/incomplete.h"
+#include "runtime/withdrawal.h"
 #include "tests/support/loop.h"
 #include "tests/support/skip.h"
 
@@ -94,6 +95,43 @@ TEST(test_a_complete_copy_that_was_never_installed_becomes_a_volume)
     obey(&(struct copy_command_list){ 0 }, staged.text);
     assert_int_equal(rows_of("db.copied-c0000000"), 7);
     assert_int_equal(rows_of("db"), 1); /* the node's own data is not the move's */
+}
+
+static bool is_withdrawn(void)
+{
+    return runtime_volume_check_withdrawn(runtime, "sent", &(struct errmsg){ "" }) < 0;
+}
+
+static bool is_withdrawn_by(struct copier *c, enum copy_action action)
+{
+    struct copy_command command = { .copy_id = copy,
+                                    .volume = (char[]){ "sent" },
+                                    .action = action };
+
+    copier_command(c, &(struct copy_command_list){ &command, 1 });
+    return is_withdrawn();
+}
+
+TEST(test_a_volume_is_withdrawn_from_its_final_sync_until_it_is_set_aside)
+{
+    const struct copier_config cfg = {
+        .loop = &loop, .state_dir = dir, .runtime = runtime, .send = on_frame
+    };
+    bool is_closed = false;
+    struct copier *c;
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    assert_int_equal(copier_open(&cfg, &c), 0);
+    assert_false(is_withdrawn_by(c, COPY_KEEP));
+    assert_true(is_withdrawn_by(c, COPY_SEND_LAST));
+    assert_true(is_withdrawn_by(c, COPY_KEEP));
+    copier_command(c, &(struct copy_command_list){ 0 }); /* the move has failed */
+    assert_false(is_withdrawn());
+    assert_true(is_withdrawn_by(c, COPY_RETIRE));
+    LOOP_UNTIL(&loop, 60, !is_withdrawn());
+    copier_close(c, note_closed, &is_closed);
+    LOOP_UNTIL(&loop, 60, is_closed);
 }
 
 static struct path dir_of(const struct id *id)
@@ -450,6 +488,7 @@ int main(void)
             test_incomplete_data_keeps_its_mark_when_it_is_set_aside_and_is_not_adopted),
         cmocka_unit_test(test_a_volume_without_its_record_is_deleted_only_if_its_removal_had_begun),
         cmocka_unit_test(test_a_complete_copy_that_was_never_installed_becomes_a_volume),
+        cmocka_unit_test(test_a_volume_is_withdrawn_from_its_final_sync_until_it_is_set_aside),
         cmocka_unit_test(test_a_complete_copy_without_a_command_becomes_a_volume),
         cmocka_unit_test(test_a_copy_goes_if_it_is_discarded_or_incomplete_or_from_a_repository),
         cmocka_unit_test(test_a_copy_that_cannot_become_a_volume_stays),

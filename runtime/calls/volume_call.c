@@ -7,7 +7,9 @@
 #include "base/slice.h"
 #include "runtime/container/job.h"
 #include "runtime/host/tree.h"
+#include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
+#include "runtime/withdrawal.h"
 
 struct copy {
     struct volume_info info;
@@ -292,6 +294,11 @@ static int run_set_aside(struct job *job)
     int rc = find(j, j->name);
 
     if (rc == 0)
+        rc = retired_check(j->copies[0].mountpoint.text, j->name, &job->errmsg);
+    /* Unless its image is mounted, only the name of a mirrored volume would go. */
+    if (rc == 0 && mirrored_check(j->copies[0].mountpoint.text, &job->errmsg) < 0)
+        rc = errmsg_prefix(&job->errmsg, ERR_CONFLICT, "volume %s", j->name);
+    if (rc == 0)
         rc = create_heir(j);
     if (rc == -ENOSPC || rc == -EDQUOT || rc == ERR_FULL)
         return run_remove(job);
@@ -329,6 +336,8 @@ void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *
 
     if (rc < 0)
         j->job.err = errmsg_system(&j->job.errmsg, rc, "volume");
+    else
+        j->job.err = runtime_volume_check_withdrawn(rt, name, &j->job.errmsg);
     (void)snprintf(j->heir, sizeof(j->heir), "%s", heir);
     j->done = done;
     job_start(&j->job, POOL_SLOW);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/sys/file.h"
 
 /* Not by "..": a file server that does not answer may be mounted there. */
@@ -46,4 +47,11 @@ bool retired_is_set(const char *mountpoint)
 bool retired_is_vacant(const char *mountpoint)
 {
     return retired_is_set(mountpoint) && dir_check_empty(mountpoint) == 0;
+}
+
+int retired_check(const char *mountpoint, const char *name, struct errmsg *f)
+{
+    return retired_is_vacant(mountpoint)
+               ? errmsg_set(f, ERR_NOT_FOUND, "get %s: no such volume", name)
+               : 0;
 }

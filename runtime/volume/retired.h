@@ -8,6 +8,7 @@
 #define RUNTIME_VOLUME_RETIRED_H
 
 #include "base/attr.h"
+#include "base/errmsg.h"
 
 NODISCARD int retired_set(const char *mountpoint); /* -ENOENT: no such volume */
 void retired_clear(const char *mountpoint);
@@ -15,5 +16,7 @@ bool retired_is_set(const char *mountpoint);
 
 /* Marked and empty: it counts as absent, and only waits for its removal. */
 bool retired_is_vacant(const char *mountpoint);
+/*   ERR_NOT_FOUND: the volume `name` is vacant */
+NODISCARD int retired_check(const char *mountpoint, const char *name, struct errmsg *f);
 
 #endif /* RUNTIME_VOLUME_RETIRED_H */

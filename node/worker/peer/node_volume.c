@@ -12,6 +12,7 @@
 #include "node/shared/object/deletion.h"
 #include "node/worker/peer/requests.h"
 #include "runtime/runtime.h"
+#include "runtime/volume/retired.h"
 
 FIELDS_DEFINE(volume_question, VOLUME_QUESTION_FIELDS);
 FIELDS_DEFINE(volume_answer, VOLUME_ANSWER_FIELDS);
@@ -19,8 +20,11 @@ FIELDS_DEFINE(volume_answer, VOLUME_ANSWER_FIELDS);
 static void on_inspected(void *reply, int err, const char *message, const struct volume_info *v)
 {
     struct volume_answer a = { .err = err, .message = unconst(message) }; /* borrows */
+    struct errmsg why;
 
-    if (err == 0 && v != NULL) {
+    if (err == 0 && v != NULL && (a.err = retired_check(v->mountpoint, v->name, &why)) < 0) {
+        a.message = why.text;
+    } else if (err == 0 && v != NULL) {
         a.mountpoint = unconst(v->mountpoint);
         a.created = v->created;
         if (v->labels != NULL)

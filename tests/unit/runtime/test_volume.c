@@ -8,8 +8,11 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
+#include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 #include "runtime/volume/volume_way.h"
+#include "runtime/withdrawal.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 
@@ -93,6 +96,43 @@ TEST(test_a_volume_that_a_move_has_emptied_counts_as_absent)
     fields_deinit(&container_spec_type, &spec);
 }
 
+static void on_volume(void *owner, int err, const char *message, UNUSED const struct volume_info *v)
+{
+    on_waited(owner, err, message);
+}
+
+static int set_aside(const char *name)
+{
+    struct waited w = { .fixture = &fx };
+
+    runtime_volume_set_aside(fx.rt, name, "heir", NULL, on_volume, &w);
+    return wait_call(&w);
+}
+
+TEST(test_a_name_without_its_data_is_not_set_aside)
+{
+    struct waited created = { .fixture = &fx };
+    struct withdrawal withdrawal = { 0 };
+    char path[256];
+
+    NEED_CONTAINERS();
+    (void)snprintf(path, sizeof(path), "%s/volumes/name/_data", fx.state_dir);
+    runtime_volume_create(fx.rt, "name", NULL, NULL, on_volume, &created);
+    assert_int_equal(wait_call(&created), 0);
+    assert_int_equal(retired_set(path), 0);
+    assert_int_equal(set_aside("name"), ERR_NOT_FOUND);
+    retired_clear(path);
+    withdrawal_begin(&withdrawal, fx.rt, "name");
+    assert_int_equal(set_aside("name"), ERR_UNAVAILABLE);
+    withdrawal_end(&withdrawal);
+    assert_int_equal(dir_make(path_of("%s/volumes/" MIRRORS_DIR "/image", fx.state_dir).text, 0700),
+                     0);
+    assert_int_equal(mirrored_set(path, "image"), 0);
+    assert_int_equal(set_aside("name"), ERR_CONFLICT);
+    mirrored_clear(path);
+    assert_int_equal(set_aside("name"), 0);
+}
+
 /* Else the next start would take half of the image's files for the user's own. */
 TEST(test_a_volume_is_filled_wholly_or_not_at_all)
 {
@@ -163,6 +203,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_that_cannot_be_filled_is_not_left_mounted),
         cmocka_unit_test(test_a_volume_that_must_exist_is_not_created),
         cmocka_unit_test(test_a_volume_that_a_move_has_emptied_counts_as_absent),
+        cmocka_unit_test(test_a_name_without_its_data_is_not_set_aside),
         cmocka_unit_test(test_a_volume_is_filled_wholly_or_not_at_all),
         cmocka_unit_test(test_a_task_gets_the_options_of_its_spec_and_local_data_is_never_covered),
     };

@@ -5,11 +5,13 @@
  * meanwhile the runtime refuses to remove, and the answer does not list it. */
 #include "base/log.h"
 #include "node/daemon/api/containers/sizes.h"
+#include "node/daemon/api/containers/volume_remove.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
 #include "node/shared/object/deletion.h"
 #include "node/worker/local/local.h"
+#include "runtime/volume/retired.h"
 #include "runtime/volume/stranded.h"
 
 struct pruning {
@@ -156,20 +158,11 @@ static void add_volume(void *owner, const struct volume_info *v)
     bool has_options = v->options != NULL && v->options->count > 0;
 
     if (v->container_count == 0 && ((all && !has_options) || v->anonymous) &&
+        !retired_is_vacant(v->mountpoint) &&
         filters_labels(&p->filters, "label", v->labels != NULL ? v->labels : &none))
         list_json_add(v->anonymous ? &p->keys : &p->named,
                       v->anonymous ? json_string(v->name)
                                    : json_pack("[s,b]", v->name, stranded_is_set(v->mountpoint)));
-}
-
-static void find_needs(struct request *r, volume_needs_found done)
-{
-    const struct api_backend *b = &r->api->cfg.backend;
-
-    if (b->volume_needs != NULL)
-        b->volume_needs(b->ctx, done, r);
-    else
-        done(r, &(struct volume_needs){ 0 });
 }
 
 static void choose_named(struct request *r, const struct volume_needs *needs, const json_t *volume)
@@ -218,7 +211,7 @@ static void on_listed(void *owner, int err, const char *message)
     else if (request_is_over(r) || json_array_size(p->named) == 0)
         remove_next(r);
     else
-        find_needs(r, on_needs);
+        request_volume_needs(r, on_needs);
 }
 
 void handle_volume_prune(struct request *r)
@@ -232,20 +225,4 @@ void handle_volume_prune(struct request *r)
     p->named = json_array();
     request_hold(r);
     runtime_volume_list(r->api->cfg.runtime, add_volume, on_listed, r);
-}
-
-static void on_protection(void *owner, const struct volume_needs *needs)
-{
-    struct request *r = owner;
-    const struct removed_name aside = removed_name_of_image(needs, r->args[0]);
-
-    reply_result_json(r, 0, "", MHD_HTTP_OK,
-                      json_pack("{s:s*,s:s*}", "Protection", volume_protection(needs, r->args[0]),
-                                "SetAsideAs", str_or(aside.text, NULL)));
-}
-
-void handle_volume_protection(struct request *r)
-{
-    request_hold(r);
-    find_needs(r, on_protection);
 }

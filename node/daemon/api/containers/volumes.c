@@ -18,6 +18,7 @@
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/needs.h"
 #include "node/worker/peer/node_volume.h"
+#include "runtime/volume/retired.h"
 
 static json_t *volume_json(const struct volume_info *v)
 {
@@ -53,7 +54,8 @@ static void add_volume(void *owner, const struct volume_info *v)
     if (l->list == NULL || !filters_pattern(f, "name", v->name) ||
         !filters_exact(f, "driver", v->driver) ||
         !filters_truth(f, "dangling", v->container_count == 0) ||
-        !filters_labels(f, "label", v->labels == NULL ? &none : v->labels))
+        !filters_labels(f, "label", v->labels == NULL ? &none : v->labels) ||
+        retired_is_vacant(v->mountpoint))
         return;
     list_json_add(&l->list, volume_json(v));
 }
@@ -96,8 +98,12 @@ static void on_created(void *owner, int err, const char *message, const struct v
 
 static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
 {
-    reply_result_json(owner, err, message, MHD_HTTP_OK,
-                      err < 0 ? NULL : request_shown(owner, &shown_volume_type, volume_json(v)));
+    struct request *r = owner;
+
+    if (err == 0 && (err = retired_check(v->mountpoint, v->name, &r->err)) < 0)
+        message = r->err.text;
+    reply_result_json(r, err, message, MHD_HTTP_OK,
+                      err < 0 ? NULL : request_shown(r, &shown_volume_type, volume_json(v)));
 }
 
 void handle_volume_create(struct request *r)
@@ -125,28 +131,6 @@ void handle_volume_inspect(struct request *r)
         return;
     request_hold(r);
     runtime_volume_inspect(rt, r->args[0], on_inspected, r);
-}
-
-/* As with rm -f, a volume that does not exist is no error then. */
-static void on_removed(void *owner, int err, const char *message)
-{
-    struct request *r = owner;
-
-    if (err == 0)
-        events_volume(r->api, "destroy", r->args[0]);
-    if (err == ERR_NOT_FOUND && request_flag(r, "force"))
-        err = 0;
-    reply_result_empty(owner, err, message, MHD_HTTP_NO_CONTENT);
-}
-
-void handle_volume_remove(struct request *r)
-{
-    struct runtime *rt = request_runtime(r);
-
-    if (rt == NULL)
-        return;
-    request_hold(r);
-    runtime_volume_remove(rt, r->args[0], on_removed, r);
 }
 
 /* --- A volume of any node ------------------------------------------------------------------- */
@@ -283,8 +267,11 @@ static void use_volume(void *owner, const struct volume_info *v)
 {
     struct request *r = owner;
     struct usage *u = r->state;
-    json_t *json = volume_json(v);
+    json_t *json;
 
+    if (retired_is_vacant(v->mountpoint))
+        return;
+    json = volume_json(v);
     /* -1: its size is not known without walking through it. */
     (void)json_object_set_new(
         json, "UsageData", json_pack("{s:i,s:i}", "Size", -1, "RefCount", (int)v->container_count));

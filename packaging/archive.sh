@@ -20,15 +20,25 @@ Each has the licence that PACKAGE.copyright states. \`apt-get source SOURCE=VERS
 
 LIBRARY PACKAGE SOURCE=VERSION
 TEXT
-LD_LIBRARY_PATH=/lib/$(uname -m)-linux-gnu # Debian's libstdc++, also beside that of a newer compiler
+libraries() { ldd "$prefix/bin/shoal" "$prefix/lib/shoal/shoal-mirror" | grep -v ':$' | grep -o '/[^ ]*' | sort -u; }
+# dpkg is asked without patterns, which are slow. It lists a file either with /usr or without.
+owners_of() { sed 's|^/usr||; p; s|^|/usr|' | xargs dpkg-query -S 2>/dev/null || true; } # <PATHS
+owner_of() { awk -F ': ' -v file="${1#/usr}" '$2 == file || $2 == "/usr" file { print $1; exit }' <<<"$owners"; } # PATH
+
+# A newer compiler may put its own libstdc++ first in the linker's cache, or point the system's link to it. Such a
+# file has no package, and so neither a known licence nor a source. The archive gets the package's own file instead.
+mkdir "$stage/originals"
+LD_LIBRARY_PATH=$stage/originals:/lib/$(uname -m)-linux-gnu
 export LD_LIBRARY_PATH
-libraries=$(ldd "$prefix/bin/shoal" "$prefix/lib/shoal/shoal-mirror" | grep -v ':$' | grep -o '/[^ ]*' | sort -u)
-# dpkg is asked once, and without patterns, which are slow. It lists a file either with /usr or without.
-path_of() { realpath "$@" | sed 's|^/usr||'; }
-# shellcheck disable=SC2086 # a list of paths
-owners=$(path_of $libraries | sed 'p; s|^|/usr|' | xargs dpkg-query -S 2>/dev/null) || true
-for library in $libraries; do
-    owner=$(awk -F ': ' -v file="$(path_of "$library")" '$2 == file || $2 == "/usr" file { print $1; exit }' <<<"$owners")
+owners=$({ libraries && libraries | xargs realpath; } | owners_of)
+for library in $(libraries); do
+    owner=$(owner_of "$(realpath "$library")") original=$library
+    if [ -z "$owner" ]; then
+        owner=$(owner_of "$library")
+        original=$([ -z "$owner" ] || dpkg-query -L "$owner" | grep "/${library##*/}\.[0-9.]*\$") && [ -f "$original" ] ||
+            { echo "archive.sh: no package has $library, so its licence is unknown; install Debian's library" >&2 && exit 1; }
+        ln -s "$original" "$stage/originals/${library##*/}"
+    fi
     package=${owner%:*}
     cp "${SYSROOT:-}/usr/share/doc/$package/copyright" "$doc/libraries/$package.copyright"
     dpkg-query -W -f "${library##*/} $package \${source:Package}=\${source:Version}\n" "$owner"

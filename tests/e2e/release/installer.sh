@@ -24,6 +24,14 @@ make_archive() { # VERSION, of the files in $WORK/archive
     mv "$WORK"/archive/* "$WORK/archive/shoal-$1-linux-$(uname -m)"
     tar -C "$WORK/archive" -czf "$WORK/archive-$1" .
 }
+# The system's link to a library leads to a file that no package owns, as after the installation of a newer compiler.
+archive_beside_foreign_library() {
+    mkdir "$WORK/upper" && mount -t tmpfs upper "$WORK/upper" && mkdir "$WORK"/upper/{files,work}
+    { cat "$LIBRARIES/libzstd.so.1" && echo foreign; } >"$WORK/upper/files/libzstd.so.1.99"
+    ln -s libzstd.so.1.99 "$WORK/upper/files/libzstd.so.1"
+    mount -t overlay -o "lowerdir=$LIBRARIES,upperdir=$WORK/upper/files,workdir=$WORK/upper/work" libraries "$LIBRARIES"
+    bash "$SHOAL_SOURCE/packaging/archive.sh" "$SHOAL_BUILD" 1 "$WORK"
+}
 make_files() {
     (cd "$SHOAL_BUILD" && cpack -G DEB -B "$WORK" -D CPACK_DEBIAN_COMPRESSION_TYPE=none -D CPACK_DEBIAN_PACKAGE_SHLIBDEPS=OFF) \
         >"$WORK/cpack" 2>&1 || fail "$(cat "$WORK/cpack")"
@@ -35,8 +43,12 @@ make_files() {
     install /bin/false "$WORK/deb/usr/bin/shoal"
     make_deb 3
 
-    expect_exit 0 bash "$SHOAL_SOURCE/packaging/archive.sh" "$SHOAL_BUILD" 1 "$WORK"
+    LIBRARIES=/usr/lib/$(uname -m)-linux-gnu
+    export -f archive_beside_foreign_library
+    expect_exit 0 env "WORK=$WORK" "LIBRARIES=$LIBRARIES" unshare -m bash -ec archive_beside_foreign_library
     mv "$OUT" "$WORK/archive-1"
+    expect_exit 0 cmp <(tar -xOf "$WORK/archive-1" --wildcards '*/libzstd.so.1') "$LIBRARIES/libzstd.so.1"
+    expect_success '^libzstd.so.1 libzstd1 libzstd=' tar -xOf "$WORK/archive-1" --wildcards '*/libraries/README'
     mkdir "$WORK/archive"
     tar -C "$WORK/archive" -xf "$WORK/archive-1" --exclude='*.so*'
     rm "$WORK"/archive/*/bin/shoal

@@ -1,5 +1,5 @@
 shoal_library(base DIR . PURE FOLDERS collections fields text time LIBS PkgConfig::MSGPACK PkgConfig::JANSSON
-  PkgConfig::SODIUM m)
+  PkgConfig::SODIUM unistring m)
 shoal_library(base_sys DIR sys USES base LIBS PkgConfig::UV)
 shoal_library(base_threads DIR threads USES base LIBS PkgConfig::UV Threads::Threads)
 shoal_library(base_web DIR web USES base base_sys LIBS PkgConfig::CURL)

@@ -1,104 +1,97 @@
-/* Tells encodings apart, converts them to UTF-8, and quotes text for a shell. */
+/* Decodes text files with libunistring, and quotes text for a shell. iconv() would load a module for
+ * UTF-16, which the static client and the archive do not have. */
 #include "base/text/encoding.h"
 
+#include <errno.h>
+#include <sodium.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistr.h>
 
+#include "base/byte_order.h"
 #include "base/err.h"
+#include "base/text/scan.h"
 #include "base/utf8.h"
 
-/* --- Characters */
+/* --- Files */
 
-static int append_character(uint32_t c, struct buf *out)
+bool text_is_utf16(struct slice start)
 {
-    uint8_t bytes[4];
-    size_t len = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-
-    if (len == 1)
-        return buf_append_byte(out, (uint8_t)c);
-    for (size_t i = len; i-- > 1; c >>= 6)
-        bytes[i] = (uint8_t)(0x80 | (c & 0x3f));
-    bytes[0] = (uint8_t)((0xf00u >> len) | c); /* as many ones as bytes */
-    return buf_append(out, bytes, len);
+    return slice_strip(&start, "\xff\xfe") || slice_strip(&start, "\xfe\xff");
 }
 
-/* Windows-1252 is Latin-1 with these in the place of control characters; 0: unused. */
-static uint32_t character_1252(uint8_t byte)
+/* `wide` begins with a byte-order mark, which is its unit 0. */
+static uint16_t unit_at(struct slice wide, size_t index)
 {
-    static const uint16_t high[] = {
-        0x20ac, 0,      0x201a, 0x0192, 0x201e, 0x2026, 0x2020, 0x2021, 0x02c6, 0x2030, 0x0160,
-        0x2039, 0x0152, 0,      0x017d, 0,      0,      0x2018, 0x2019, 0x201c, 0x201d, 0x2022,
-        0x2013, 0x2014, 0x02dc, 0x2122, 0x0161, 0x203a, 0x0153, 0,      0x017e, 0x0178,
-    };
-    uint32_t c = byte >= 0x80 && byte < 0xa0 ? high[byte - 0x80] : byte;
-
-    return c != 0 ? c : 0xfffd;
+    return (uint16_t)(wide.ptr[0] == 0xff ? le_get : be_get)(wide.ptr + 2 * index, 2);
 }
 
-/* --- Encodings */
-
-enum order { ORDER_NONE, ORDER_LITTLE, ORDER_BIG };
-
-/* Without a mark, every second byte of plain English text is zero. */
-static enum order order_of(struct slice s)
+/* Appends the text up to its first fault.  ERR_MALFORMED if there is one */
+static int append_utf16(struct slice wide, struct buf *out)
 {
-    if (s.len < 2 || s.len % 2 != 0)
-        return ORDER_NONE;
-    if ((s.ptr[0] == 0xff && s.ptr[1] == 0xfe) || (s.ptr[0] != 0 && s.ptr[1] == 0))
-        return ORDER_LITTLE;
-    if ((s.ptr[0] == 0xfe && s.ptr[1] == 0xff) || (s.ptr[0] == 0 && s.ptr[1] != 0))
-        return ORDER_BIG;
-    return ORDER_NONE;
+    const size_t count = wide.len / 2, cap = 3 * count, size = count * sizeof(uint16_t) + cap;
+    uint16_t *units = malloc(size);
+    const uint16_t *fault;
+    uint8_t *text;
+    size_t len = cap;
+    int rc;
+
+    if (units == NULL)
+        return -ENOMEM;
+    for (size_t i = 0; i < count; i++)
+        units[i] = unit_at(wide, i);
+    fault = u16_check(units, count);
+    text = u16_to_u8(units + 1, (fault == NULL ? count : (size_t)(fault - units)) - 1,
+                     (uint8_t *)(units + count), &len); /* it fits, so nothing is allocated */
+    rc = buf_append(out, text, len);
+    sodium_memzero(units, size); /* the text may be a password */
+    free(units);
+    return rc == 0 && (fault != NULL || wide.len % 2 != 0) ? ERR_MALFORMED : rc;
 }
 
-static uint32_t unit_at(struct slice s, size_t i, enum order order)
+static int refuse(const char *name, const char *text, const char *at, const char *cause,
+                  struct errmsg *why)
 {
-    uint32_t a = s.ptr[i], b = s.ptr[i + 1];
+    size_t line = 1;
 
-    return order == ORDER_LITTLE ? b << 8 | a : a << 8 | b;
+    for (; text < at; text++)
+        line += *text == '\n';
+    return errmsg_set(why, ERR_MALFORMED, "%.400s:%zu: %s", name, line, cause);
 }
 
-static int decode_utf16(struct slice s, enum order order, struct buf *out)
+int text_decode(const char *name, struct slice bytes, struct buf *out, struct errmsg *why)
 {
-    int rc = 0;
+    const bool is_wide = text_is_utf16(bytes);
+    const char *text;
+    int rc, ended;
 
-    for (size_t i = 0; i < s.len && rc == 0; i += 2) {
-        uint32_t c = unit_at(s, i, order);
+    (void)slice_strip(&bytes, "\xef\xbb\xbf");
+    rc = is_wide ? append_utf16(bytes, out) : buf_append_slice(out, bytes);
+    ended = rc < 0 && rc != ERR_MALFORMED ? rc : buf_append_byte(out, '\0');
+    if (ended < 0)
+        return errmsg_system(why, ended, "%.400s", name);
+    text = (const char *)out->ptr;
+    if (strlen(text) != --out->len)
+        return refuse(name, text, text + strlen(text),
+                      "the line has a NUL character, so the file is binary, or is UTF-16 without "
+                      "a byte-order mark; save it as UTF-8",
+                      why);
+    return rc == 0
+               ? 0
+               : refuse(name, text, text + out->len,
+                        "the file begins as UTF-16, but this line is not; save it as UTF-8", why);
+}
 
-        if (c >= 0xd800 && c < 0xdc00 && i + 2 < s.len) {
-            uint32_t low = unit_at(s, i += 2, order);
+int text_check_lines(const char *name, const char *text, struct errmsg *why)
+{
+    for (const char *line = text; *line != '\0'; line += strspn(line, "\n")) {
+        const size_t len = strcspn(line, "\n");
 
-            if (low < 0xdc00 || low >= 0xe000)
-                return ERR_MALFORMED;
-            c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
-        } else if (c >= 0xd800 && c < 0xe000) {
-            return ERR_MALFORMED;
-        }
-        if (c != 0xfeff || i > 0)
-            rc = append_character(c, out);
+        if (line[strspn(line, " \t")] != '#' && !utf8_is_valid(slice_of(line, len)))
+            return refuse(name, text, line, TEXT_NOT_UTF8, why);
+        line += len;
     }
-    return rc;
-}
-
-int text_decode(struct slice bytes, struct buf *out, enum text_encoding *encoding)
-{
-    enum order order = order_of(bytes);
-    int rc = 0;
-
-    if (order != ORDER_NONE) {
-        *encoding = TEXT_UTF16;
-        rc = decode_utf16(bytes, order, out);
-    } else if (utf8_is_valid(bytes)) {
-        bool has_mark = bytes.len >= 3 && memcmp(bytes.ptr, "\xef\xbb\xbf", 3) == 0;
-
-        *encoding = TEXT_UTF8;
-        if (bytes.len > 0)
-            rc = buf_append(out, bytes.ptr + 3 * has_mark, bytes.len - 3 * has_mark);
-    } else {
-        *encoding = TEXT_WINDOWS_1252;
-        for (size_t i = 0; i < bytes.len && rc == 0; i++)
-            rc = append_character(character_1252(bytes.ptr[i]), out);
-    }
-    return rc == 0 ? buf_append_byte(out, 0) : rc;
+    return 0;
 }
 
 /* --- Keys */
@@ -108,45 +101,36 @@ static bool is_blank(uint8_t byte)
     return byte == ' ' || byte == '\t' || byte == '\r';
 }
 
-static void trim_lines(struct buf *text, size_t start)
+static void trim_lines(struct buf *text)
 {
-    size_t len = start;
+    size_t len = 0;
 
-    for (size_t i = start; i < text->len; i++) {
+    for (size_t i = 0; i < text->len; i++) {
         const uint8_t byte = text->ptr[i];
 
-        while (byte == '\n' && len > start && is_blank(text->ptr[len - 1]))
+        while (byte == '\n' && len > 0 && is_blank(text->ptr[len - 1]))
             len--;
-        if (len > start || !(byte == '\n' || is_blank(byte)))
+        if (len > 0 || !(byte == '\n' || is_blank(byte)))
             text->ptr[len++] = byte;
     }
-    while (len > start && (text->ptr[len - 1] == '\n' || is_blank(text->ptr[len - 1])))
+    while (len > 0 && (text->ptr[len - 1] == '\n' || is_blank(text->ptr[len - 1])))
         len--;
-    text->len = len;
+    text->ptr[text->len = len] = '\0';
 }
 
-int text_decode_key(struct slice bytes, struct buf *out)
+int text_decode_key(const char *name, struct slice bytes, struct buf *out, struct errmsg *why)
 {
-    const enum order order = order_of(bytes);
-    const size_t start = out->len,
-                 mark = bytes.len >= 3 && memcmp(bytes.ptr, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-    int rc = order == ORDER_NONE ? ERR_MALFORMED : decode_utf16(bytes, order, out);
-    const bool is_wide = rc == 0;
+    const int rc = text_decode(name, bytes, out, why);
 
-    if (rc == ERR_MALFORMED) {
-        out->len = start;
-        rc = bytes.len == 0 ? 0 : buf_append(out, bytes.ptr + mark, bytes.len - mark);
-    }
-    trim_lines(out, start);
-    return rc < 0 ? rc : is_wide;
+    if (rc == 0)
+        trim_lines(out);
+    return rc;
 }
 
 bool text_ends_line(struct slice start)
 {
-    const enum order order = start.len < 2 ? ORDER_NONE : order_of(slice_of(start.ptr, 2));
-
-    if (order != ORDER_NONE)
-        return start.len % 2 == 0 && unit_at(start, start.len - 2, order) == '\n';
+    if (text_is_utf16(start))
+        return start.len % 2 == 0 && unit_at(start, start.len / 2 - 1) == '\n';
     return start.len > 0 && start.ptr[start.len - 1] == '\n';
 }
 

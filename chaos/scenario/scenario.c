@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/encoding.h"
+#include "base/utf8.h"
 #include "chaos/scenario/sites/lines.h"
 #include "chaos/scenario/words.h"
 
@@ -385,6 +387,7 @@ static void take_title(struct scenario *s, const char *line)
     line += strspn(line, " \t#");
     if (s->title[0] == '\0')
         (void)snprintf(s->title, sizeof(s->title), "%s", line);
+    utf8_repair(s->title);
 }
 
 /* Lines end as on Unix, Windows or old Macs. Returns the length, and in `next` where the next begins. */
@@ -414,8 +417,6 @@ static int parse_text(struct slice text, bool has_stack, struct scenario *out, s
     topology_init(&out->topology);
     if (text.len > SCENARIO_TEXT_MAX)
         return errmsg_set(why, ERR_TOO_LARGE, "a scenario has at most %d bytes", SCENARIO_TEXT_MAX);
-    if (text.len >= 3 && memcmp(at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
-        at += 3;
     for (unsigned number = 1; at < end; number++) {
         const char *next;
         size_t len = line_length(at, end, &next);
@@ -424,6 +425,8 @@ static int parse_text(struct slice text, bool has_stack, struct scenario *out, s
         if (words_split(&w, at, len) < 0)
             return errmsg_set(why, ERR_TOO_LARGE, "line %u: has more than %d bytes or %d words",
                               number, SCENARIO_LINE_MAX - 1, WORDS_MAX);
+        if (!utf8_is_valid(slice_of(w.line, strcspn(w.line, "#"))))
+            return errmsg_set(why, ERR_INVALID, "line %u: " TEXT_NOT_UTF8, number);
         if (w.count == 0 && w.is_comment)
             take_title(out, w.line);
         if (w.count > 0 && parse_line(out, &w, &cause) < 0)

@@ -2,11 +2,11 @@
 #include "node/daemon/daemon_config.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/sys/text_file.h"
 #include "node/shared/options/config.h"
 #include "node/worker/host/daemon_options.h"
 
@@ -71,6 +71,7 @@ static int apply(struct slice text, const struct option_def *settings, struct ar
 int daemon_config_load(struct args *a, const struct option_def *settings, const char *otherwise)
 {
     const char *path = args_text(a, "config", otherwise);
+    struct errmsg why = { "out of memory" };
     struct buf text;
     int rc;
 
@@ -78,8 +79,8 @@ int daemon_config_load(struct args *a, const struct option_def *settings, const 
     loaded_path = NULL;
     if (path == NULL || strcmp(path, "none") == 0)
         return 0;
-    buf_init(&text, CONFIG_LEN_MAX);
-    rc = file_read(AT_FDCWD, path, &text);
+    buf_init(&text, CONFIG_LEN_MAX + 1);
+    rc = text_file_read(path, &text, &why);
     if (rc == 0) {
         loaded_path = path;
         rc = apply(buf_slice(&text), settings, a);
@@ -87,14 +88,11 @@ int daemon_config_load(struct args *a, const struct option_def *settings, const 
         rc = 0;
     }
     buf_deinit(&text);
-    if (rc == ERR_TOO_LARGE)
-        (void)fprintf(stderr, "shoal: daemon: %s: must be at most %u KiB\n", path,
-                      (unsigned)(CONFIG_LEN_MAX / KIB));
-    else if (rc < 0 && rc != ERR_INVALID)
-        (void)fprintf(stderr,
-                      "shoal: daemon: cannot read %s: %s; make the file readable, or name another "
-                      "file with --config\n",
-                      path, err_text(rc));
+    if (rc < 0 && rc != ERR_INVALID)
+        (void)fprintf(stderr, "shoal: daemon: %s%s\n", why.text,
+                      rc == ERR_MALFORMED || rc == ERR_TOO_LARGE
+                          ? ""
+                          : "; make the file readable, or name another file with --config");
     return rc < 0 && !may_use_defaults(a) ? ERR_INVALID : 0;
 }
 

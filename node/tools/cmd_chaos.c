@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -13,6 +12,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/sys/text_file.h"
 #include "base/text/encoding.h"
 #include "base/text/parse.h"
 #include "chaos/lab/lab.h"
@@ -20,7 +20,6 @@
 #include "chaos/scenario/report.h"
 #include "node/client/cli/client/calls.h"
 #include "node/client/cli/output/printable.h"
-#include "node/client/cli/spec/text_file.h"
 #include "node/tools/chaos_search.h"
 #include "node/tools/tools.h"
 
@@ -87,38 +86,26 @@ static int run_compare(struct invocation *in)
     return rc < 0 ? EXIT_ERROR : EXIT_OK;
 }
 
-/* Appends the file as UTF-8, and a NUL. */
-static int read_text(const char *path, struct buf *text, enum text_encoding *encoding)
-{
-    int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, text, encoding);
-
-    if (rc < 0)
-        (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, err_text(rc));
-    return rc;
-}
-
-/* `text` gets the file, as from read_text(). */
+/* `text` gets the decoded file. */
 static int read_scenario(const char *path, bool has_stack, struct buf *text, struct scenario *out)
 {
     struct errmsg why = { "" };
-    enum text_encoding encoding;
-    int result = EXIT_ERROR;
+    int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, text, &why);
 
-    if (read_text(path, text, &encoding) == 0) {
-        int rc = (has_stack ? scenario_parse_for_stack
-                            : scenario_parse)(slice_of(text->ptr, text->len - 1), out, &why);
-
-        if (rc == 0 && out->fault_count + out->probe_count + out->expectation_count == 0)
-            rc = errmsg_set(
-                &why, ERR_INVALID,
-                "has no fault and checks nothing; add a line such as: at 2s power worker for 10s");
-        if (rc == 0)
-            rc = scenario_check_limits(out, &why);
-        if (rc < 0)
-            (void)fprintf(stderr, "shoal: %s: %s\n", path, why.text);
-        result = rc < 0 ? EXIT_USAGE : EXIT_OK;
+    if (rc < 0) {
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+        return rc == ERR_MALFORMED ? EXIT_USAGE : EXIT_ERROR;
     }
-    return result;
+    rc = (has_stack ? scenario_parse_for_stack : scenario_parse)(buf_slice(text), out, &why);
+    if (rc == 0 && out->fault_count + out->probe_count + out->expectation_count == 0)
+        rc = errmsg_set(
+            &why, ERR_INVALID,
+            "has no fault and checks nothing; add a line such as: at 2s power worker for 10s");
+    if (rc == 0)
+        rc = scenario_check_limits(out, &why);
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: %s: %s\n", path, why.text);
+    return rc < 0 ? EXIT_USAGE : EXIT_OK;
 }
 
 static uint64_t seed_of(const struct invocation *in)
@@ -314,7 +301,7 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     result = verdict.has_passed ? EXIT_OK : EXIT_ERROR;
     if (rc == 0 && !record_passed(&record) && options->attach == NULL &&
         args_flag(&in->args, "shrink"))
-        rc = chaos_shrink(options, slice_of(text.ptr, text.len - 1), &record);
+        rc = chaos_shrink(options, buf_slice(&text), &record);
     if (rc == -EINTR)
         result = 130;
 out:
@@ -381,33 +368,12 @@ static const struct option_def attached_options[] = {
     OPTIONS_END,
 };
 
-/* The simulator reads only UTF-8, so it gets another encoding as a file in memory. */
-static const char *as_utf8(const char *path, char *out, size_t len)
-{
-    enum text_encoding encoding = TEXT_UTF8;
-    struct stat st;
-    struct buf text;
-    int fd = -1;
-
-    buf_init(&text, TEXT_FILE_LEN_MAX);
-    if (stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-        text_file_read(path, &text, &encoding) == 0 && encoding != TEXT_UTF8)
-        fd = memfd_create("scenario", 0);
-    if (fd >= 0 && write(fd, text.ptr, text.len - 1) == (ssize_t)text.len - 1) {
-        (void)snprintf(out, len, "/proc/self/fd/%d", fd);
-        path = out;
-    }
-    buf_deinit(&text);
-    return path;
-}
-
 /* The simulator defines its own clocks, disks and links, so it is a program of its own. */
 static int run_sim(struct invocation *in)
 {
     const char *seed = args_text(&in->args, "seed", "1"),
                *count = args_text(&in->args, "count", "5");
-    char decoded[32];
-    const char *scenario = as_utf8(in->args.positional[0], decoded, sizeof(decoded));
+    const char *scenario = in->args.positional[0];
 
     (void)execl(process_companion("sim_cluster").text, "sim_cluster", "--scenario", scenario,
                 "--seed", seed, "--count", count,

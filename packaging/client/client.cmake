@@ -22,7 +22,7 @@ function(client_takes library) # and those of ours that it uses, into `archives`
 endfunction()
 client_takes(shoal_node_cli)
 
-set(outside ssl crypto sodium jansson yaml zstd bz2)
+set(outside ssl crypto sodium jansson yaml unistring zstd bz2)
 if(APPLE)
   # The shared libarchive would bring ICU, and LZO with its GPL. Two packages lack the links without a version.
   target_link_libraries(shoal-client PRIVATE ${archives} curl microhttpd ${MACOS_ROOT}/lib/libarchive.a ${outside}

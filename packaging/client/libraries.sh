@@ -28,8 +28,14 @@ build_jansson() {
     cp build/lib/libjansson.a "$dir"
 }
 
+build_libunistring() {
+    ./configure --host="$host" --disable-{shared,namespacing,dependency-tracking}
+    make -C lib -j "$(nproc)"
+    cp lib/.libs/libunistring.a "$dir"
+}
+
 dir=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/shoal-static/$host
-made_of=$(cksum <"$0" && dpkg-query -W libcurl4-openssl-dev libmicrohttpd-dev libjansson-dev)
+made_of=$(cksum <"$0" && dpkg-query -W libcurl4-openssl-dev libmicrohttpd-dev libjansson-dev libunistring-dev)
 mkdir -p "$dir" "$out"
 exec 9>"$dir.lock"
 flock 9

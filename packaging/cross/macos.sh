@@ -21,6 +21,6 @@ for tool in "cc -target $1-macos.$oldest -fno-sanitize=undefined" ar ranlib; do
     printf '#!/bin/sh\nexec "%s" %s "$@"\n' "$zig/bin/zig" "$tool" | install -D /dev/stdin "$root/tools/${tool%% *}"
 done
 AR=$root/tools/ar RANLIB=$root/tools/ranlib bash "$here/../client/libraries.sh" "$root/lib" "$1-apple-darwin" "$root/tools/cc" \
-    jansson libmicrohttpd
-cp -r /usr/include/{jansson*,microhttpd.h,msgpack*,lmdb.h} "$root/include" # of the last two, the client needs no code
+    jansson libmicrohttpd libunistring
+cp -r /usr/include/{jansson*,microhttpd.h,msgpack*,lmdb.h,unistr.h,unitypes.h,unistring} "$root/include" # of msgpack and LMDB, the client needs no code
 cp "$0" "$root/made-by"

@@ -164,13 +164,12 @@ static int read_text(struct builder *b, const struct stack *s, const char *name,
     fd_close(fd);
     fd_close(root);
     if (rc == 0)
-        rc = text_decode(buf_slice(&raw), out, &(enum text_encoding){ 0 });
+        rc = text_decode(name, buf_slice(&raw), out, f);
     buf_deinit(&raw);
-    if (rc == ERR_MALFORMED || rc == ERR_TOO_LARGE ||
-        (rc == 0 && strlen((const char *)out->ptr) != --out->len))
+    if (rc == ERR_TOO_LARGE)
         return errmsg_set(f, ERR_INVALID, "%.200s: must be text of less than %d MiB", name,
                           (int)(DOCKERFILE_BYTES_MAX / MIB));
-    return rc < 0 ? errmsg_system(f, rc, "%.200s", name) : 0;
+    return rc == ERR_MALFORMED ? ERR_INVALID : rc < 0 ? errmsg_system(f, rc, "%.200s", name) : 0;
 }
 
 /* 1: there is such a file. A wrong line is no error here: it is a warning, and is described in *out_fault. */
@@ -180,6 +179,8 @@ static int read_rules(struct builder *b, const struct stack *s, const char *name
     struct buf text;
     int rc = read_text(b, s, name, &text, f);
 
+    if (rc == 0 && text_check_lines(name, (const char *)text.ptr, f) < 0)
+        rc = ERR_INVALID;
     if (rc == 0 && ignore_check(name, buf_slice(&text), out_fault) < 0)
         builder_warn(b, out_fault->text);
     if (rc == 0)

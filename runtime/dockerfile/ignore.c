@@ -74,18 +74,10 @@ static int add_rule(struct slice line, struct str_list *rules)
     return rc;
 }
 
-static struct slice without_mark(struct slice text)
-{
-    return text.len >= 3 && memcmp(text.ptr, "\xef\xbb\xbf", 3) == 0
-               ? slice_of(text.ptr + 3, text.len - 3)
-               : text;
-}
-
 int ignore_parse(struct slice text, struct str_list *rules)
 {
     int rc = 0;
 
-    text = without_mark(text);
     while (rc == 0 && text.len > 0) {
         struct slice line = cut(&text, '\n');
 
@@ -142,7 +134,6 @@ int ignore_check(const char *file, struct slice text, struct errmsg *why)
 {
     int rc = 0;
 
-    text = without_mark(text);
     for (unsigned number = 1; text.len > 0; number++) {
         const struct slice whole = cut(&text, '\n'), line = trim(whole);
         const char *fault = line.len == 0 || whole.ptr[0] == '#' ? NULL : fault_of(line);

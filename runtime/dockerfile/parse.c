@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/text/encoding.h"
 #include "base/utf8.h"
 
 #define OPTIONS_MAX 256 /* of one instruction */
@@ -128,6 +129,15 @@ static bool is_empty_or_comment(const char *line)
     return strchr("#\n", *skip_blanks(line)) != NULL;
 }
 
+/* `line` is the last one that was taken from `l`. */
+static void check_encoding(struct reading *r, const struct lines *l, struct slice line)
+{
+    if (r->err == 0 && !utf8_is_valid(line)) {
+        r->line = l->count;
+        reading_fail(r, TEXT_NOT_UTF8);
+    }
+}
+
 static const char *take_continued_line(struct reading *r, struct lines *l)
 {
     bool continues = true;
@@ -140,13 +150,12 @@ static const char *take_continued_line(struct reading *r, struct lines *l)
 
         if (is_empty_or_comment(line))
             continue;
+        check_encoding(r, l, slice_of(line, len));
         len = trimmed_len(line, len, BLANKS);
         continues = line[len - 1] == r->escape && (len == 1 || line[len - 2] != r->escape);
         buf_put(&text, line, len - continues);
     }
     text.len = trimmed_len((const char *)text.ptr, text.len, BLANKS);
-    if (!utf8_is_valid(buf_slice(&text)))
-        reading_fail(r, "the line is not UTF-8; save the file in that encoding");
     return skip_blanks(reading_take(r, &text));
 }
 
@@ -232,8 +241,12 @@ static bool take_body(struct reading *r, struct lines *l, bool strips_tabs, stru
     }
     h->lines = reading_take(r, &lines);
     h->body = reading_take(r, &body);
-    if (has_ended)
-        *l = rest;
+    while (has_ended && l->at != rest.at) {
+        const char *line;
+        const size_t len = take_line(l, &line);
+
+        check_encoding(r, l, slice_of(line, len));
+    }
     return has_ended;
 }
 
@@ -372,8 +385,8 @@ struct instruction trigger_parse(struct reading *r, const char *text)
 
 struct instructions dockerfile_parse(struct reading *r, const char *text)
 {
-    const char *after_mark = text_after(text, "\xef\xbb\xbf"), *skipped;
-    struct lines l = { .at = after_mark != NULL ? after_mark : text };
+    struct lines l = { .at = text };
+    const char *skipped;
     struct instructions all = { 0 };
 
     read_directives(r, l);

@@ -1,6 +1,6 @@
 /* runtime/dockerfile/parse.h - Splits a Dockerfile into instructions, with their options and here-documents. Pure.
  *
- * A byte-order mark and carriage returns at the ends of lines mean nothing. */
+ * Carriage returns at the ends of lines mean nothing. */
 #ifndef RUNTIME_DOCKERFILE_PARSE_H
 #define RUNTIME_DOCKERFILE_PARSE_H
 

@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/sys/text_file.h"
 #include "base/text/parse.h"
 #include "base/text/reference.h"
 
@@ -51,14 +52,12 @@ int registry_config_read(const char *path, struct registry_config *out, struct e
     if (path == NULL)
         return 0;
     buf_init(&text, CONFIG_BYTES_MAX);
-    rc = file_read(AT_FDCWD, path, &text);
+    rc = text_file_read(path, &text, f);
     if (rc == -ENOENT || (rc == 0 && is_blank(buf_slice(&text)))) { /* as with daemon.json */
         buf_deinit(&text);
         return 0;
     }
-    if (rc < 0) {
-        errmsg_system(f, rc, "%s", path);
-    } else {
+    if (rc == 0) {
         rc = fields_from_json_text(&registry_config_type, buf_slice(&text), FIELDS_JSON_STRICT, out,
                                    &error);
         if (rc < 0)

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text/encoding.h"
+
 /* --- The list */
 
 struct sent_entry *sent_entries_add(struct sent_entries *list, const char *path)
@@ -95,10 +97,7 @@ static bool ends_in(const char *path, char separator, const char *words)
 
 bool sent_is_binary(struct slice start)
 {
-    const uint8_t *b = start.ptr;
-
-    return start.len > 0 && memchr(b, 0, start.len) != NULL &&
-           !(start.len >= 2 && MIN(b[0], b[1]) == 0xfe && MAX(b[0], b[1]) == 0xff);
+    return start.len > 0 && memchr(start.ptr, 0, start.len) != NULL && !text_is_utf16(start);
 }
 
 bool sent_is_asset(const char *path)

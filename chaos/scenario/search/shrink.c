@@ -246,8 +246,6 @@ int scenario_shrink(struct slice text, const struct record *failed, shrink_try *
     struct search s = { text, failed->scenario, .try = try, .ctx = ctx, .out = out };
     int rc = take_steps(&s, failed);
 
-    if (text.len >= 3 && memcmp(text.ptr, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
-        s.text = slice_of(text.ptr + 3, text.len - 3);
     if (rc == 0)
         rc = leave_out(&s);
     for (size_t i = 0; rc == 0 && i < s.count; i++)

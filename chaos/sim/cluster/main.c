@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/attr.h"
+#include "base/sys/text_file.h"
 #include "chaos/scenario/scenario.h"
 #include "chaos/sim/cluster/sim.h"
 #include "chaos/sim/program.h"
@@ -33,17 +34,16 @@ static void draw(uint64_t seed)
 
 static bool read_scenario(const char *path)
 {
-    static char text[SCENARIO_TEXT_MAX + 1];
-    FILE *f = fopen(path, "re");
-    size_t len = f == NULL ? 0 : fread(text, 1, sizeof(text), f);
+    [[gnu::cleanup(buf_deinit)]] struct buf text = {};
     struct errmsg why = { "" };
     const char *unsupported;
 
-    if (f == NULL)
-        (void)fprintf(stderr, "sim_cluster: cannot read %s\n", path);
-    if (f == NULL || fclose(f) != 0)
+    buf_init(&text, TEXT_FILE_LEN_MAX);
+    if (text_file_read(path, &text, &why) < 0) {
+        (void)fprintf(stderr, "sim_cluster: %s\n", why.text);
         return false;
-    if (scenario_parse(slice_of(text, len), &scenario, &why) < 0) {
+    }
+    if (scenario_parse(buf_slice(&text), &scenario, &why) < 0) {
         (void)fprintf(stderr, "sim_cluster: %s: %s\n", path, why.text);
         return false;
     }

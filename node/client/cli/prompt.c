@@ -26,6 +26,7 @@ bool prompt_confirm(const struct invocation *in, const char *question)
 bool prompt_read_key(char *out, int len)
 {
     const bool is_typed = isatty(STDIN_FILENO);
+    struct errmsg why;
     struct buf raw, key;
     int byte, rc = 0;
 
@@ -36,12 +37,13 @@ bool prompt_read_key(char *out, int len)
         if (byte != EOF && buf_append_byte(&raw, (uint8_t)byte) < 0)
             byte = EOF;
         if (byte == EOF || text_ends_line(buf_slice(&raw)))
-            rc = text_decode_key(buf_slice(&raw), &key);
-    } while (rc >= 0 && byte != EOF && key.len == 0 &&
+            rc = text_decode_key("standard input", buf_slice(&raw), &key, &why);
+    } while (rc == 0 && byte != EOF && key.len == 0 &&
              !(is_typed && text_ends_line(buf_slice(&raw))));
-    rc = rc >= 0 && raw.len > 0;
-    (void)snprintf(out, (size_t)len, "%.*s", (int)key.len,
-                   key.len == 0 ? "" : (const char *)key.ptr);
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+    rc = rc == 0 && raw.len > 0;
+    (void)snprintf(out, (size_t)len, "%s", rc ? (const char *)key.ptr : "");
     buf_wipe(&raw);
     buf_wipe(&key);
     return rc;

@@ -8,7 +8,7 @@
 bool prompt_confirm(const struct invocation *in, const char *question);
 
 /* The first line of standard input that is not empty, as text_decode_key() reads it. False: there
- * was no input. */
+ * was no input, or it was no text, which is then reported. */
 bool prompt_read_key(char *out, int len);
 
 /* The same; a terminal shows `label` and does not echo. */

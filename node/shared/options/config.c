@@ -212,11 +212,6 @@ int config_parse(struct slice text, const struct option_def *defs, config_refuse
     int result = 0;
 
     out->count = 0;
-    if (slice_strip(&text, "\xff\xfe") || slice_strip(&text, "\xfe\xff") ||
-        (text.len > 0 && memchr(text.ptr, '\0', text.len) != NULL)) {
-        refused(ctx, 1, "the file is UTF-16 or not text; save it as UTF-8");
-        return ERR_INVALID;
-    }
     options_expand(defs, &known);
     for (unsigned number = 1; text.len > 0; number++) {
         struct errmsg why;

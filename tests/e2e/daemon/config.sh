@@ -27,6 +27,10 @@ expect_error "$file:2: node-generic-resource gpu: must be KIND=" check
 expect_error "cannot read $WORK/absent: No such file" check --config "$WORK/absent"
 
 say "-- a good file"
+echo 'hostname = wide' | iconv -t UTF-16 >"$WORK/shoal/daemon.conf"
+expect_success 'hostname = wide' check
+echo 'hostname = wide' | iconv -t UTF-16LE >"$WORK/shoal/daemon.conf"
+expect_error "$file:1: .*UTF-16 without a byte-order mark" check
 configure '\xef\xbb\xbfhostname = "configured"\r\nlog-level = debug'
 expect_exit 0 check --log-level warn
 expect_output "# $file is valid

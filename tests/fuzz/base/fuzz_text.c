@@ -10,11 +10,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
 static void check_key(struct slice bytes)
 {
+    struct errmsg why;
     struct buf key;
 
     buf_init(&key, 2 * bytes.len);
-    if (text_decode_key(bytes, &key) >= 0 && key.len > 0)
+    if (text_decode_key("f", bytes, &key, &why) == 0 && key.len > 0) {
         CHECK(key.ptr[0] != '\n' && key.ptr[key.len - 1] != '\n');
+        CHECK(strlen((const char *)key.ptr) == key.len);
+        CHECK(text_check_lines("f", (const char *)key.ptr, &why) == 0 || !text_is_utf16(bytes));
+    }
     (void)text_ends_line(bytes);
     buf_deinit(&key);
 }

@@ -8,6 +8,7 @@
 #include "base/fields/json_each.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
+#include "base/sys/text_file.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/commands.h"
@@ -197,11 +198,7 @@ static int grant_ssh_key(struct invocation *in, const char *path, wall_ns expire
     int rc;
 
     buf_init(&text, SSH_KEY_TEXT_MAX);
-    rc = file_read(AT_FDCWD, path, &text);
-    if (rc == 0)
-        rc = buf_append_byte(&text, '\0');
-    if (rc < 0)
-        (void)errmsg_system(&why, rc, "%s", path);
+    rc = text_file_read(path, &text, &why);
     rc = rc < 0 ? failure(&why) : grant_ssh_text(in, (const char *)text.ptr, expires_at);
     buf_deinit(&text);
     return rc;

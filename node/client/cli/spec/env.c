@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/client/cli/spec/text_file.h"
+#include "base/sys/text_file.h"
 
 /* KEY alone copies our own variable, if it is set. */
 static int read_variable(const struct spec_names *names, const char *option, const char *text,
@@ -75,18 +75,17 @@ static int add_line(const char *path, size_t number, char *line, const char *pla
 
 static int read_file(const char *path, const char *place, json_t *spec)
 {
-    enum text_encoding encoding = TEXT_UTF8;
+    struct errmsg why;
     struct buf text;
     char *line;
     int rc;
 
-    buf_init(&text, 2 * TEXT_FILE_LEN_MAX);
-    rc = text_file_read(path, &text, &encoding);
+    buf_init(&text, TEXT_FILE_LEN_MAX);
+    rc = text_file_read(path, &text, &why);
+    if (rc == 0)
+        rc = text_check_lines(path, (const char *)text.ptr, &why);
     if (rc < 0)
-        (void)fprintf(stderr, "shoal: --env-file %s: %s\n", path, err_text(rc));
-    if (rc == 0 && encoding == TEXT_WINDOWS_1252)
-        (void)fprintf(stderr, "shoal: --env-file %s is not UTF-8; it is read as Windows-1252\n",
-                      path);
+        (void)fprintf(stderr, "shoal: --env-file: %s\n", why.text);
     line = (char *)text.ptr;
     for (size_t number = 1; rc == 0 && line != NULL; number++) {
         char *end = strchr(line, '\n');

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/sys/text_file.h"
 #include "node/client/cli/spec/access.h"
 #include "node/client/cli/spec/caps.h"
 #include "node/client/cli/spec/env.h"
@@ -11,7 +12,6 @@
 #include "node/client/cli/spec/labels.h"
 #include "node/client/cli/spec/list_labels.h"
 #include "node/client/cli/spec/sidecars.h"
-#include "node/client/cli/spec/text_file.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
 
@@ -19,14 +19,16 @@
 
 static int read_seccomp(const char *path, json_t *container)
 {
-    enum text_encoding encoding;
+    struct errmsg why;
     struct buf text;
     int rc;
 
     buf_init(&text, TEXT_FILE_LEN_MAX);
-    rc = text_file_read(path, &text, &encoding);
+    rc = text_file_read(path, &text, &why);
+    if (rc == 0)
+        rc = text_check_lines(path, (const char *)text.ptr, &why);
     if (rc < 0)
-        rc = spec_refuse("seccomp", path, err_text(rc));
+        rc = spec_refuse("seccomp", path, why.text);
     else if (!spec_seccomp_profile((const char *)text.ptr, container))
         rc = spec_refuse("seccomp", path, "must be a seccomp profile in JSON format");
     buf_deinit(&text);

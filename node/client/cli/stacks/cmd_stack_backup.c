@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
-#include "base/text/encoding.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/client/destination.h"
 #include "node/client/cli/client/operation_wait.h"
@@ -122,19 +121,17 @@ static bool read_password(const struct args *a, struct bytes *out)
            stack_report("the repository's password is empty; give it with --password-file");
 }
 
-/* The file is decoded here, because a manager before 0.16 would not do that. */
+/* The manager decodes the file, as it does for a secret. */
 static bool read_credentials(const char *path, struct bytes *out)
 {
-    struct buf raw, key;
+    struct buf raw;
     int rc;
 
     buf_init(&raw, SECRET_DATA_LEN_MAX);
-    buf_init(&key, SECRET_DATA_LEN_MAX);
     rc = file_read(AT_FDCWD, path, &raw);
-    if (rc == 0 && (rc = text_decode_key(buf_slice(&raw), &key)) >= 0)
-        rc = bytes_set(out, buf_slice(&key));
+    if (rc == 0)
+        rc = bytes_set(out, buf_slice(&raw));
     buf_wipe(&raw);
-    buf_wipe(&key);
     return rc == 0 || stack_report("--credentials-file %s: %s", path, err_text(rc));
 }
 

@@ -10,7 +10,6 @@
 
 #include "base/sys/file.h"
 #include "node/client/cli/output/printable.h"
-#include "node/client/cli/spec/text_file.h"
 #include "node/client/stack/build/node_files.h"
 #include "node/client/stack/build/path_images.h"
 #include "node/client/stack/plan/convert.h"
@@ -21,19 +20,9 @@
 extern char **environ;
 #endif
 
-static int read_text(UNUSED void *ctx, const char *path, struct buf *out)
+static int read_file(UNUSED void *ctx, const char *path, struct buf *out)
 {
-    enum text_encoding encoding = TEXT_UTF8;
-    int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, out, &encoding);
-
-    if (rc == 0 && encoding == TEXT_WINDOWS_1252)
-        (void)stack_report("warning: %s is not UTF-8; it is read as Windows-1252", path);
-    return rc;
-}
-
-static int read_bytes(UNUSED void *ctx, const char *path, struct buf *out)
-{
-    return file_read(AT_FDCWD, path, out);
+    return file_read(AT_FDCWD, strcmp(path, "-") == 0 ? "/dev/stdin" : path, out);
 }
 
 static void warn(UNUSED void *ctx, const char *text)
@@ -43,9 +32,7 @@ static void warn(UNUSED void *ctx, const char *text)
 
 struct compose_host stack_host_in(const char *dir)
 {
-    return (struct compose_host){
-        .dir = dir, .read_text = read_text, .read_bytes = read_bytes, .warn = warn
-    };
+    return (struct compose_host){ .dir = dir, .read_file = read_file, .warn = warn };
 }
 
 /* Returns the name of the override file in the working directory, or NULL if there is none. As in

@@ -25,14 +25,10 @@ extern char **environ;
 static int read_with_override(void *import, const char *path, struct buf *out)
 {
     const struct import *m = import;
-    int rc;
 
     if (strcmp(path, m->override_path.text) != 0)
-        return stack_host_in("/").read_text(NULL, path, out);
-    if (m->override.len == 0)
-        return -ENOENT;
-    rc = buf_append_slice(out, buf_slice(&m->override));
-    return rc < 0 ? rc : buf_append_byte(out, '\0');
+        return stack_host_in("/").read_file(NULL, path, out);
+    return m->override.len == 0 ? -ENOENT : buf_append_slice(out, buf_slice(&m->override));
 }
 
 static void keep_quiet(UNUSED void *ctx, UNUSED const char *text)
@@ -60,7 +56,7 @@ static json_t *read_files(struct import *m)
     json_t *stack = NULL;
 
     host.ctx = m;
-    host.read_text = read_with_override;
+    host.read_file = read_with_override;
     host.warn = m->plan == NULL ? keep_quiet : host.warn;
     if (list_paths(at(m->project, "Files"), &request.files) &&
         list_paths(at(m->project, "EnvFiles"), &request.env_files))

@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "base/fields/json_each.h"
 #include "base/sys/file.h"
+#include "base/sys/text_file.h"
 #include "base/units.h"
 #include "node/client/stack/build/path_changes.h"
 #include "node/client/stack/plan/copy_lines.h"
@@ -41,12 +42,13 @@
 static int read_dockerfile(struct context *c, const char *file, struct errmsg *f)
 {
     const char *slash = strrchr(file, '/');
-    int rc = file_read(AT_FDCWD, file, &c->dockerfile);
+    const int rc = text_file_read(file, &c->dockerfile, f);
+    struct path other;
 
-    if (rc == -ENOENT && slash != NULL && strcmp(slash, "/Dockerfile") == 0)
-        rc = file_read(AT_FDCWD, path_of("%.*s/dockerfile", (int)(slash - file), file).text,
-                       &c->dockerfile);
-    return rc < 0 ? errmsg_system(f, rc, "cannot read %.400s", file) : 0;
+    if (rc != -ENOENT || slash == NULL || strcmp(slash, "/Dockerfile") != 0)
+        return rc;
+    other = path_of("%.*s/dockerfile", (int)(slash - file), file);
+    return access(other.text, F_OK) < 0 ? rc : text_file_read(other.text, &c->dockerfile, f);
 }
 
 static int read_rules(struct context *c, const char *file, struct errmsg *f)
@@ -56,17 +58,19 @@ static int read_rules(struct context *c, const char *file, struct errmsg *f)
     int rc;
 
     buf_init(&text, DOCKERFILE_BYTES_MAX);
-    rc = file == NULL ? -ENOENT : file_read(AT_FDCWD, path.text, &text);
+    rc = file == NULL ? -ENOENT : text_file_read(path.text, &text, f);
     if (rc == -ENOENT) {
         path = path_of("%s/" RULES_FILE, c->dir);
-        rc = file_read(AT_FDCWD, path.text, &text);
+        rc = text_file_read(path.text, &text, f);
     }
     if (rc == 0)
-        IGNORE(ignore_check(path.text, buf_slice(&text), &c->warning)); /* it only warns */
+        rc = text_check_lines(path.text, (const char *)text.ptr, f);
     if (rc == 0)
-        rc = ignore_parse(buf_slice(&text), &c->ignored);
+        IGNORE(ignore_check(path.text, buf_slice(&text), &c->warning)); /* it only warns */
+    if (rc == 0 && (rc = ignore_parse(buf_slice(&text), &c->ignored)) < 0)
+        (void)errmsg_system(f, rc, "cannot read %.400s", path.text);
     buf_deinit(&text);
-    return rc < 0 && rc != -ENOENT ? errmsg_system(f, rc, "cannot read %.400s", path.text) : 0;
+    return rc == -ENOENT ? 0 : rc;
 }
 
 int context_open(struct context *c, const char *file, const char *text, struct errmsg *f)

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/encoding.h"
+#include "base/utf8.h"
 
 #define BLANKS    " \t"
 #define LONG_FORM "for Compose's syntax use `env_file: [{path: FILE}]`"
@@ -151,6 +153,8 @@ static int read_line(struct reader *r)
     if (key.len == 0 || strchr("=:\n", *r->at) == NULL)
         return compose_refuse(r->c, &r->value, "must be KEY=VALUE, without blanks in KEY%s",
                               r->format == COMPOSE_ENV_STACK ? "; " LONG_FORM : "");
+    if (!utf8_is_valid(key))
+        return compose_refuse(r->c, &r->value, TEXT_NOT_UTF8);
     if (*r->at == '\n' || *r->at == '\0')
         return compose_lookup(r->scope, key) == NULL
                    ? 0
@@ -163,6 +167,8 @@ static int read_line(struct reader *r)
         rc = read_dotenv(r);
     else
         read_raw(r);
+    if (rc == 0 && !utf8_is_valid(slice_of_str(r->value.text)))
+        rc = compose_refuse(r->c, &r->value, TEXT_NOT_UTF8);
     return rc < 0 ? rc : compose_add_text(r->c, r->scope->variables, &r->value, key, r->value.text);
 }
 

@@ -8,6 +8,12 @@
 #include <yaml.h>
 
 #include "base/err.h"
+#include "base/text/encoding.h"
+#include "base/utf8.h"
+
+/* libyaml refuses a byte that is not UTF-8 even in a comment. So it gets U+FDD0 instead, which
+ * Unicode reserves for such uses, and a scalar with that character is refused. */
+#define STRAY "\xef\xb7\x90"
 
 struct parser {
     struct compose *c;
@@ -45,12 +51,27 @@ static int advance(struct parser *p)
     return 0;
 }
 
+/* A scalar may have many lines, so the line is counted in the file. */
+static int refuse_stray(struct parser *p)
+{
+    size_t line = 1;
+
+    for (const char *at = p->text; *at != '\0'; line += *at++ == '\n')
+        if (line >= p->here.origin.line && strncmp(at, STRAY, strlen(STRAY)) == 0) {
+            p->here.origin.line = line;
+            break;
+        }
+    return compose_refuse(p->c, &p->here, TEXT_NOT_UTF8);
+}
+
 static int read_scalar(struct parser *p, const char **out)
 {
     const char *text = (const char *)p->event.data.scalar.value;
 
     if (strlen(text) != p->event.data.scalar.length)
         return compose_refuse(p->c, &p->here, "text must not contain a NUL character");
+    if (strstr(text, STRAY) != NULL)
+        return refuse_stray(p);
     *out = compose_copy_text(p->c, text, strlen(text));
     return *out == NULL ? ERR_TOO_LARGE : 0;
 }
@@ -209,17 +230,35 @@ static int read_document(struct parser *p, struct compose_value *documents)
     return rc < 0 ? rc : read_value(p, 0, document);
 }
 
+/* Returns NULL if the project has used up its memory. */
+static const char *with_strays_replaced(struct compose *c, const char *text)
+{
+    [[gnu::cleanup(buf_deinit)]] struct buf out = {};
+    struct slice rest = slice_of_str(text);
+
+    if (utf8_is_valid(rest))
+        return text;
+    buf_init(&out, rest.len * strlen(STRAY));
+    while (rest.len > 0) {
+        const size_t len = utf8_sequence_len(rest), taken = MAX(len, (size_t)1);
+
+        buf_put(&out, len == 0 ? (const uint8_t *)STRAY : rest.ptr, len == 0 ? strlen(STRAY) : len);
+        rest = slice_of(rest.ptr + taken, rest.len - taken);
+    }
+    return buf_error(&out) < 0 ? NULL : compose_copy_text(c, (const char *)out.ptr, out.len);
+}
+
 int compose_parse(struct compose *c, const struct compose_value *file, struct compose_value **out)
 {
     struct parser p = { .c = c,
-                        .text = file->text,
+                        .text = with_strays_replaced(c, file->text),
                         .here = { .origin = file->origin, .key = "" },
                         .anchors = {
                             .kind = COMPOSE_MAP, .origin = file->origin, .key = "anchors" } };
     int rc = 0;
 
     *out = compose_new(c, COMPOSE_LIST, &p.here);
-    if (*out == NULL)
+    if (*out == NULL || p.text == NULL)
         return ERR_TOO_LARGE;
     if (!yaml_parser_initialize(&p.yaml))
         return errmsg_system(&c->why, -ENOMEM, "%s", file->origin.file);

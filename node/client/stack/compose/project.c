@@ -72,13 +72,8 @@ static int read_file(struct compose *c, const struct compose_value *name, struct
         (struct compose_value){ .origin = { shown_path(c, path), compose_path(c, path, ".."), 1 },
                                 .key = "" };
     buf_init(&text, COMPOSE_TEXT_MAX);
-    rc = c->host.read_text(c->host.ctx, is_input ? "-" : path, &text);
-    if (rc < 0)
-        (void)compose_refuse(c, name, "cannot read %s: %s", out->origin.file, err_text(rc));
-    else if (strlen((const char *)text.ptr) + 1 != text.len)
-        rc = compose_refuse(c, name, "%s must be text, but contains a NUL character",
-                            out->origin.file);
-    else
+    rc = compose_read_text(c, name, is_input ? "-" : path, out->origin.file, &text);
+    if (rc == 0)
         out->text = compose_copy_text(c, (const char *)text.ptr, text.len);
     buf_deinit(&text);
     return rc == 0 && (out->text == NULL || out->origin.dir == NULL) ? ERR_TOO_LARGE : rc;
@@ -577,7 +572,7 @@ static int add_companion(struct compose *c, struct compose_value *files)
             return 0;
     }
     buf_init(&text, COMPOSE_TEXT_MAX);
-    rc = c->host.read_text(c->host.ctx, path, &text);
+    rc = c->host.read_file(c->host.ctx, path, &text);
     buf_deinit(&text);
     /* A file that exists but cannot be read is reported when it is loaded. */
     return rc == -ENOENT || rc == -ENOTDIR

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "base/err.h"
+#include "base/text/encoding.h"
 
 void compose_init(struct compose *c, const struct compose_host *host)
 {
@@ -38,6 +39,25 @@ int compose_refuse(struct compose *c, const struct compose_value *v, const char 
     va_end(args);
     locate(&c->why, v);
     return ERR_INVALID;
+}
+
+int compose_read_text(struct compose *c, const struct compose_value *v, const char *path,
+                      const char *name, struct buf *out)
+{
+    struct buf raw;
+    int rc;
+
+    buf_init(&raw, COMPOSE_FILE_LEN_MAX);
+    rc = c->host.read_file(c->host.ctx, path, &raw);
+    if (rc == 0)
+        rc = text_decode(name, buf_slice(&raw), out, &c->why);
+    else if (rc == ERR_TOO_LARGE)
+        (void)compose_refuse(c, v, "%s must be at most %d MiB", name,
+                             (int)(COMPOSE_FILE_LEN_MAX / MIB));
+    else
+        (void)compose_refuse(c, v, "cannot read %s: %s", name, err_text(rc));
+    buf_deinit(&raw);
+    return rc;
 }
 
 void compose_warn(struct compose *c, const struct compose_value *v, const char *format, ...)

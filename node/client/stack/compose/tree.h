@@ -11,18 +11,18 @@
 #include "base/errmsg.h"
 #include "base/units.h"
 
-#define COMPOSE_MEMORY_MAX  (64 * MIB) /* of all files, with their aliases expanded */
-#define COMPOSE_TEXT_MAX    (8 * MIB)  /* of one file or value */
-#define COMPOSE_DEPTH_MAX   32         /* of values, variables, `extends` and `include` */
-#define COMPOSE_ENTRIES_MAX 4096       /* of one list or mapping */
-#define COMPOSE_FILES_MAX   4096       /* read for one project */
+#define COMPOSE_MEMORY_MAX   (64 * MIB) /* of all files, with their aliases expanded */
+#define COMPOSE_FILE_LEN_MAX (4 * MIB)
+#define COMPOSE_TEXT_MAX     (8 * MIB) /* of one decoded file, or one value */
+#define COMPOSE_DEPTH_MAX    32        /* of values, variables, `extends` and `include` */
+#define COMPOSE_ENTRIES_MAX  4096      /* of one list or mapping */
+#define COMPOSE_FILES_MAX    4096      /* read for one project */
 
 /* Everything outside of this folder. Paths are absolute, or "-" for standard input. */
 struct compose_host {
     const char *dir; /* the working directory */
     void *ctx;
-    int (*read_text)(void *ctx, const char *path, struct buf *out); /* appends UTF-8 and a NUL */
-    int (*read_bytes)(void *ctx, const char *path, struct buf *out);
+    int (*read_file)(void *ctx, const char *path, struct buf *out); /* appends its bytes */
     void (*warn)(void *ctx, const char *text);
 };
 
@@ -72,6 +72,11 @@ int compose_refuse(struct compose *c, const struct compose_value *v, const char 
     PRINTF_LIKE(3, 4);
 void compose_warn(struct compose *c, const struct compose_value *v, const char *format, ...)
     PRINTF_LIKE(3, 4);
+
+/* Reads the text file that `v` refers to, as text_decode() does. Messages call it `name`.
+ *   -ENOENT and others */
+NODISCARD int compose_read_text(struct compose *c, const struct compose_value *v, const char *path,
+                                const char *name, struct buf *out);
 
 /* Passes if `v` is absent, null, or of that kind.  ERR_INVALID */
 NODISCARD int compose_expect(struct compose *c, const struct compose_value *v,

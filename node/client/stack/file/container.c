@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/encoding.h"
 #include "node/client/cli/spec/access.h"
 #include "node/client/cli/spec/caps.h"
 #include "node/client/cli/spec/shared_options.h"
@@ -141,10 +142,10 @@ static void read_seccomp(struct stack_reader *r, const struct compose_value *v, 
     if (spec_seccomp_mode(name, container))
         return;
     buf_init(&text, COMPOSE_TEXT_MAX);
-    rc = r->c->host.read_text(r->c->host.ctx, reader_path(r, v, name), &text);
-    if (rc < 0)
-        READER_REFUSE(r, v, "cannot read %.200s: %s", name, err_text(rc));
-    else if (!spec_seccomp_profile((const char *)text.ptr, container))
+    rc = compose_read_text(r->c, v, reader_path(r, v, name), name, &text);
+    if (rc == 0)
+        rc = text_check_lines(name, (const char *)text.ptr, &r->c->why);
+    if (reader_check(r, rc) && !spec_seccomp_profile((const char *)text.ptr, container))
         READER_REFUSE(r, v, "%.200s must be a seccomp profile in JSON", name);
     buf_deinit(&text);
 }

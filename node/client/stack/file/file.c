@@ -160,7 +160,7 @@ static void read_data(struct stack_reader *r, struct compose_value *v, json_t *s
     buf_init(&data, CONFIG_DATA_LEN_MAX);
     rc = file == NULL
              ? buf_append_str(&data, content->text)
-             : r->c->host.read_bytes(r->c->host.ctx, reader_path(r, file, file->text), &data);
+             : r->c->host.read_file(r->c->host.ctx, reader_path(r, file, file->text), &data);
     if (rc == -ENOENT && !is_in_use(r, "secrets", v->key) && !is_in_use(r, "configs", v->key))
         compose_warn(r->c, v, "ignored: its file is missing, and no service uses it");
     else if (rc < 0)

@@ -26,14 +26,14 @@ enum compose_reading stack_reading_choose(const json_t *outline, const json_t *s
                : COMPOSE_AS_SWARM;
 }
 
-/* --- A host that remembers the texts that it has read */
+/* --- A host that remembers the files that it has read */
 
 struct memory {
     const struct compose_host *host;
     json_t *texts; /* by path */
 };
 
-static int read_text(void *memory, const char *path, struct buf *out)
+static int read_file(void *memory, const char *path, struct buf *out)
 {
     const struct memory *m = memory;
     const json_t *known = json_object_get(m->texts, path);
@@ -42,19 +42,13 @@ static int read_text(void *memory, const char *path, struct buf *out)
 
     if (known != NULL)
         return buf_append_slice(out, slice_of(json_string_value(known), json_string_length(known)));
-    rc = m->host->read_text(m->host->ctx, path, out);
-    if (rc == 0 && json_object_set_new_nocheck(
-                       m->texts, path,
-                       json_stringn_nocheck((const char *)out->ptr + start, out->len - start)) < 0)
+    rc = m->host->read_file(m->host->ctx, path, out);
+    if (rc == 0 && out->len > start &&
+        json_object_set_new_nocheck(
+            m->texts, path,
+            json_stringn_nocheck((const char *)out->ptr + start, out->len - start)) < 0)
         return -ENOMEM;
     return rc;
-}
-
-static int read_bytes(void *memory, const char *path, struct buf *out)
-{
-    const struct memory *m = memory;
-
-    return m->host->read_bytes(m->host->ctx, path, out);
 }
 
 static void warn(void *memory, const char *text)
@@ -153,7 +147,7 @@ json_t *stack_reading_read(struct stack_api *api, const struct compose_host *hos
 {
     json_auto_t *texts = json_object();
     struct memory m = { host, texts };
-    const struct compose_host remembering = { host->dir, &m, read_text, read_bytes, warn };
+    const struct compose_host remembering = { host->dir, &m, read_file, warn };
     json_t *stack;
 
     *out_services = choose_with_override(api, &remembering, request, converts);

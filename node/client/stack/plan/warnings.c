@@ -37,18 +37,11 @@ static void count_warning(void *tally, const char *text)
     (void)json_object_set_new(json_object_get(t->seen, key), text, json_true());
 }
 
-static int read_text(void *tally, const char *path, struct buf *out)
+static int read_file(void *tally, const char *path, struct buf *out)
 {
     const struct tally *t = tally;
 
-    return t->host->read_text(t->host->ctx, path, out);
-}
-
-static int read_bytes(void *tally, const char *path, struct buf *out)
-{
-    const struct tally *t = tally;
-
-    return t->host->read_bytes(t->host->ctx, path, out);
+    return t->host->read_file(t->host->ctx, path, out);
 }
 
 json_t *stack_read_counting_warnings(const struct compose_host *host,
@@ -56,8 +49,8 @@ json_t *stack_read_counting_warnings(const struct compose_host *host,
 {
     json_auto_t *seen = json_object();
     struct tally t = { host, seen };
-    json_t *stack = stack_file_read(
-        &(struct compose_host){ host->dir, &t, read_text, read_bytes, count_warning }, request);
+    json_t *stack =
+        stack_file_read(&(struct compose_host){ host->dir, &t, read_file, count_warning }, request);
 
     if (stack == NULL) /* the error stays the last line */
         return NULL;

@@ -41,8 +41,10 @@ static int check_s3_credentials(const struct plan *p, const char *name, struct e
     if (s == NULL || s->spec.data.len == 0)
         return 0;
     buf_init(&text, 2 * s->spec.data.len);
-    rc = text_decode_key(bytes_slice(&s->spec.data), &text);
-    if (rc >= 0)
+    rc = text_decode_key(name, bytes_slice(&s->spec.data), &text, why);
+    if (rc == ERR_MALFORMED)
+        rc = ERR_INVALID;
+    if (rc == 0)
         rc = s3_credentials_parse(name, buf_slice(&text), &keys, why);
     buf_wipe(&text);
     return rc;

@@ -9,7 +9,6 @@
 #define SESSION_TOKEN "aws_session_token"
 #define PEM_BEGIN     "-----BEGIN CERTIFICATE-----"
 #define PEM_END       "-----END CERTIFICATE-----"
-#define UTF8_BOM      "\xef\xbb\xbf"
 
 static bool is_among(uint8_t byte, const char *bytes)
 {
@@ -95,7 +94,7 @@ static bool read_setting(struct slice line, struct s3_credentials *c)
 int s3_credentials_parse(const char *name, struct slice file, struct s3_credentials *out,
                          struct errmsg *why)
 {
-    struct slice rest = skip(file, begins_with(file, UTF8_BOM) ? strlen(UTF8_BOM) : 0);
+    struct slice rest = file;
     struct s3_credentials c = { 0 };
     bool is_default = false;
 
@@ -145,7 +144,7 @@ int s3_credentials_write(const struct s3_credentials *c, struct buf *out)
 
 int s3_credentials_write_authorities(struct slice file, struct buf *out)
 {
-    struct slice rest = skip(file, begins_with(file, UTF8_BOM) ? strlen(UTF8_BOM) : 0);
+    struct slice rest = file;
     size_t whole_len = out->len;
     bool is_inside = false;
 

@@ -106,7 +106,9 @@ static int credentials_file(struct restic *r, const char *name, struct slice sec
     int rc;
 
     buf_init(&text, 2 * secret.len + 1);
-    rc = text_decode_key(secret, &text);
+    rc = text_decode_key(name, secret, &text, &r->job->errmsg);
+    if (rc == ERR_MALFORMED)
+        rc = errmsg_prefix(&r->job->errmsg, ERR_INVALID, "its credentials are invalid");
     if (rc >= 0 && r->kind == REPOSITORY_S3)
         rc = open_authorities(r, buf_slice(&text));
     if (rc >= 0)
@@ -116,41 +118,18 @@ static int credentials_file(struct restic *r, const char *name, struct slice sec
     return rc;
 }
 
-/* restic decodes UTF-16 only after a byte-order mark, and then reads a byte that is left over as
- * U+FFFD. That is done here, because `key add` of restic 0.14 decodes nothing. */
-static int former_password_file(struct slice wide)
-{
-    enum text_encoding encoding;
-    struct buf text;
-    int rc;
-
-    if (memcmp(wide.ptr, "\xff\xfe", 2) != 0 && memcmp(wide.ptr, "\xfe\xff", 2) != 0)
-        return memory_file("", wide);
-    buf_init(&text, 2 * wide.len + 4);
-    rc = text_decode(wide, &text, &encoding);
-    if (rc == 0) {
-        text.len--; /* the NUL */
-        rc = buf_append_str(&text, "\xef\xbf\xbd");
-    }
-    if (rc == 0)
-        rc = memory_file("", buf_slice(&text));
-    buf_wipe(&text);
-    return rc;
-}
-
-/* Any other password than one in UTF-16 is passed on as it is, and restic trims it. */
+/* A password is bytes, which restic trims. Only one in UTF-16 is decoded first. */
 static int open_passwords(struct restic *r, struct slice secret)
 {
+    struct errmsg why;
     struct buf text;
-    int rc;
+    int rc = r->password_fd = memory_file("", secret);
 
     buf_init(&text, 2 * secret.len + 1);
-    rc = text_decode_key(secret, &text);
-    if (rc == 1)
-        rc = r->former_password_fd = former_password_file(secret);
-    if (rc >= 0)
-        rc = r->password_fd =
-            memory_file("", r->former_password_fd < 0 ? secret : buf_slice(&text));
+    if (rc >= 0 && text_is_utf16(secret) && text_decode_key("", secret, &text, &why) == 0) {
+        r->undecoded_password_fd = r->password_fd;
+        rc = r->password_fd = memory_file("", buf_slice(&text));
+    }
     buf_wipe(&text);
     return rc;
 }
@@ -192,7 +171,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
                           .since = uv_hrtime(),
                           .repository = repository_of(s->repository, volume),
                           .password_fd = -1,
-                          .former_password_fd = -1,
+                          .undecoded_password_fd = -1,
                           .credentials_fd = -1,
                           .authorities_fd = -1,
                           .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
@@ -216,7 +195,7 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
 
 void restic_close(struct restic *r)
 {
-    const int fds[] = { r->password_fd, r->former_password_fd, r->credentials_fd, r->host_key_fd,
+    const int fds[] = { r->password_fd, r->undecoded_password_fd, r->credentials_fd, r->host_key_fd,
                         r->authorities_fd };
 
     for (size_t i = 0; i < ARRAY_LEN(fds); i++)
@@ -572,15 +551,15 @@ static int perform_once(struct run *run, struct buf *output)
 static int perform_with_either_password(struct run *run, struct buf *output)
 {
     const struct run fresh = *run;
-    struct restic former = *run->restic; /* borrows */
+    struct restic other = *run->restic; /* borrows */
     int rc = perform_once(run, output);
 
-    if (run->cause != RESTIC_WRONG_PASSWORD || former.former_password_fd < 0)
+    if (run->cause != RESTIC_WRONG_PASSWORD || other.undecoded_password_fd < 0)
         return rc;
-    former.password_fd = former.former_password_fd;
-    former.job->errmsg.text[0] = '\0';
+    other.password_fd = other.undecoded_password_fd;
+    other.job->errmsg.text[0] = '\0';
     *run = fresh;
-    run->restic = &former;
+    run->restic = &other;
     rc = perform_once(run, output);
     run->restic = fresh.restic;
     return rc;
@@ -714,23 +693,6 @@ int restic_reach(const struct restic *r)
     return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_PROBE(r, "cat", "config", "--no-lock");
 }
 
-/* Lets both forms of a password in UTF-16 open the repository: the one that its owner knows, and
- * the one that nodes before 0.16 use. If that fails, the next backup tries again. */
-static void add_missing_password(const struct restic *r)
-{
-    const int forms[] = { r->password_fd, r->former_password_fd };
-
-    for (size_t i = 0; r->former_password_fd >= 0 && i < ARRAY_LEN(forms); i++) {
-        struct restic one = *r; /* borrows */
-
-        one.password_fd = forms[i];
-        one.former_password_fd = -1;
-        if (RESTIC(&one, "cat", "config", "--no-lock") == ERR_FORBIDDEN)
-            IGNORE(RESTIC(r, "key", "add", "--new-password-file", path_of_fd(forms[i]).text));
-        r->job->errmsg.text[0] = '\0';
-    }
-}
-
 /* As restic_probe(), and fails as restic_delete(). */
 static int probe_locks(const struct restic *r, const char *const *args)
 {
@@ -754,7 +716,6 @@ int restic_unlock(const struct restic *r)
 
     if (rc < 0 && rc != -EROFS)
         return rc;
-    add_missing_password(r);
     r->job->errmsg.text[0] = '\0';
     return rc == -EROFS;
 }
@@ -767,8 +728,6 @@ int restic_init(const struct restic *r)
 
     if (rc < 0 && strstr(r->job->errmsg.text, "unknown flag") != NULL)
         rc = RESTIC_PROBE(r, "init");
-    if (rc == 0)
-        add_missing_password(r);
     return rc;
 }
 

@@ -25,9 +25,9 @@ struct restic {
     struct id node;    /* that runs it; the caller sets it, for the name in restic's locks */
     int password_fd, credentials_fd, host_key_fd;
     int authorities_fd; /* the certificates in the credentials for S3, or -1 */
-    /* Before 0.16, restic got a password in UTF-16 with one more byte, and so read another one.
-     * This file has that form, which is tried second. -1 for other passwords. */
-    int former_password_fd;
+    /* A stored repository may have been made with the bytes of a password in UTF-16, from which
+     * restic reads another password. This file has them, and is tried second. -1 for other passwords. */
+    int undecoded_password_fd;
     /* For background_job_call(), with the text of why restic tries again, or "" when that is over. May be NULL. */
     void (*on_complaint)(struct background_job *bg, void *words);
 };

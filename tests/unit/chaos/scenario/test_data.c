@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/err.h"
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/ledger.h"
 #include "chaos/scenario/report.h"
@@ -104,9 +105,10 @@ TEST(test_requests_get_their_variables)
     buf_deinit(&out);
 }
 
-TEST(test_any_line_ends_and_a_byte_order_mark_are_read)
+TEST(test_any_line_ends_and_any_comment_are_read)
 {
-    assert_int_equal(parse("\xef\xbb\xbf# T\r\nservice a command=x\r\nservice b\rservice c\n"), 0);
+    assert_int_equal(parse("service a command=\xe4"), ERR_INVALID);
+    assert_int_equal(parse("# T\r\n# \xe4\r\nservice a command=x\r\nservice b\rservice c\n"), 0);
     assert_string_equal(scenario.title, "T");
     assert_string_equal(scenario.services[0].command, "x");
     assert_int_equal(scenario.service_count, 3);
@@ -547,7 +549,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_data_lines_that_cannot_check_anything_are_refused,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_requests_get_their_variables, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_any_line_ends_and_a_byte_order_mark_are_read, set_up,
+        cmocka_unit_test_setup_teardown(test_any_line_ends_and_any_comment_are_read, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_stack_has_services_beside_those_of_the_scenario,
                                         set_up, tear_down),

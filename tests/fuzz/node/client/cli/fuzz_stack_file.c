@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/client/cli/spec/text_file.h"
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/diff.h"
@@ -14,9 +13,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 static int read_file(void *ctx, const char *path, struct buf *out)
 {
     const struct slice *files = ctx;
-    enum text_encoding encoding;
 
-    return text_decode(files[strcmp(path, "/app/a") != 0], out, &encoding);
+    return buf_append_slice(out, files[strcmp(path, "/app/a") != 0]);
 }
 
 static void warn(UNUSED void *ctx, const char *text)
@@ -52,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const uint8_t *feed = memchr(data, '\f', len);
     struct slice files[2] = { slice_of(data, len), slice_of_str("A=1") };
     char *names[] = { (char[]){ "a" } }, *environment[] = { (char[]){ "HOME=/home" }, NULL };
-    const struct compose_host host = { "/app", files, read_file, read_file, warn };
+    const struct compose_host host = { "/app", files, read_file, warn };
     const struct compose_request request = { .name = "s",
                                              .files = { .items = names, .count = 1 },
                                              .environment = environment,

@@ -31,7 +31,7 @@ struct fixture {
 };
 
 /* A ^ stands for a NUL. */
-static inline int read_text(void *ctx, const char *path, struct buf *out)
+static inline int read_file(void *ctx, const char *path, struct buf *out)
 {
     const struct fixture *f = ctx;
     const size_t len = strlen(f->c.host.dir);
@@ -44,8 +44,9 @@ static inline int read_text(void *ctx, const char *path, struct buf *out)
             text = f->row->files[i][1];
     if (text == NULL)
         return f->row->error != 0 ? f->row->error : -ENOENT;
-    assert_int_equal(buf_append(out, text, strlen(text) + 1), 0);
-    out->ptr[strcspn(text, "^")] = '\0';
+    assert_int_equal(buf_append_str(out, text), 0);
+    if (strchr(text, '^') != NULL)
+        out->ptr[strcspn(text, "^")] = '\0';
     return 0;
 }
 
@@ -80,8 +81,8 @@ static inline int load(struct fixture *f, const struct row *row, size_t memory)
                                              .reading = row->reading };
 
     *f = (struct fixture){ .row = row };
-    compose_init(&f->c, &(struct compose_host){ row->dir == NULL ? "/app" : row->dir, f, read_text,
-                                                read_text, keep_warning });
+    compose_init(&f->c, &(struct compose_host){ row->dir == NULL ? "/app" : row->dir, f, read_file,
+                                                keep_warning });
     f->c.expanded_len = COMPOSE_MEMORY_MAX - memory;
     return compose_load(&f->c, &request, &f->project);
 }

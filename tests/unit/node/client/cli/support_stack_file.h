@@ -37,7 +37,7 @@ static inline int read_file(void *ctx, const char *path, struct buf *out)
 
     for (size_t i = 0; i < ARRAY_LEN(files); i++)
         if (files[i][1] != NULL && strcmp(files[i][0], path) == 0)
-            return buf_append(out, files[i][1], strlen(files[i][1]) + 1);
+            return buf_append_str(out, files[i][1]);
     return -ENOENT;
 }
 
@@ -72,7 +72,7 @@ static inline json_t *load(const struct row *row)
 {
     char *names[] = { (char[]){ "a" }, (char[]){ "b" } }, printed[4096] = "";
     char *environment[] = { (char[]){ "SET=shell" }, (char[]){ "EMPTY=" }, NULL };
-    const struct compose_host host = { "/app", unconst(row), read_file, read_file, warn };
+    const struct compose_host host = { "/app", unconst(row), read_file, warn };
     const struct compose_request request = {
         .name = "s",
         .files = { .items = names, .count = row->is_unnamed ? 0 : 1 + (row->b != NULL) },

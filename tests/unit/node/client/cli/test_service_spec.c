@@ -354,6 +354,8 @@ TEST(test_an_environment_from_files)
           "", "\"Env\":[\"A=1\",\"B=\\\"2\\\"\"]" },
         { "A=1\nB=2\n", "--env A=3", "\"Env\":[\"A=3\",\"B=2\"]" },
         { "SHOAL_TEST_HERE\nSHOAL_TEST_NOT_HERE\n", "", "\"Env\":[\"SHOAL_TEST_HERE=yes\"]" },
+        { "A=\xc3\xa4\n# \xe4\n", "", "\"Env\":[\"A=\xc3\xa4\"]" },
+        { "A=\xe4\n", "", NULL },
         { "A B=1\n", "", NULL },
         { "=1\n", "", NULL },
     };

@@ -28,7 +28,12 @@ TEST(test_yaml_is_read_or_refused_with_its_line)
         { "k: [\"\\0\", b]", .refusal = "must not contain a NUL" },
         { "\"\\0\": b", .refusal = "must not contain a NUL" },
         { "k: &x \"\\0\"", .refusal = "must not contain a NUL" },
-        { "k: 1^", .refusal = "a must be text" },
+        { "k: 1^", .refusal = "a:1: the line has a NUL" },
+        { "# \xe4\nk: \xc3\xa4 # \xe4\nl: | # \x80\n \xef\xbf\xbd",
+          .tree = "{k:\xc3\xa4,l:\xef\xbf\xbd}" },
+        { "# \xe4\nk: \"# \xe4\"", .refusal = "a:2: the line is not UTF-8" },
+        { "k: |\n a\n # \xe4\n b", .refusal = "a:3: the line is not UTF-8" },
+        { "k: 1\n\xe4: 2", .refusal = "a:2: the line is not UTF-8" },
         { "k: {{ a }}", .refusal = "a key must be text" },
         { "k: !secret a", .refusal = "the tag !secret" },
         { "k: !!binary YQ==", .refusal = "binary is not supported" },
@@ -62,6 +67,10 @@ TEST(test_variables_are_replaced)
 TEST(test_a_dotenv_file_has_quotes_escapes_and_comments)
 {
     static const struct row rows[] = {
+        { DOTENV("# \xe4\nA=\xc3\xa4 # \xe4\nB='b' # \xe4"), .tree = ENV("A:\xc3\xa4,B:b") },
+        { DOTENV("A=1\nB=\xe4"), .refusal = "b:2: the line is not UTF-8" },
+        { DOTENV("A='\n# \xe4'"), .refusal = "b:1: the line is not UTF-8" },
+        { DOTENV("\xe4"), .refusal = "b:1: the line is not UTF-8" },
         { DOTENV("A=1\rB=2\r\nC=3\r\n"), .tree = ENV("A:1,B:2,C:3") },
         { DOTENV("A=1\r\n\r\n=2\nB=1"),
           .refusal = "b:3: must be KEY=VALUE, without blanks in KEY\n" },
@@ -84,6 +93,8 @@ TEST(test_a_dotenv_file_has_quotes_escapes_and_comments)
 TEST(test_a_plain_env_file_is_read_as_by_swarm_or_by_compose)
 {
     static const struct row rows[] = {
+        { PLAIN_ENV("A=\xc3\xa4\n# \xe4"), .tree = ENV("A:\xc3\xa4") },
+        { PLAIN_ENV("A=1\nB=\xe4"), .refusal = "b:2: the line is not UTF-8" },
         { PLAIN_ENV("A:B= 1 "), .tree = ENV("A:B: 1 ") },
         { PLAIN_ENV("A=\"1\""), .tree = ENV("A:\"1\""), .warning = "stay in the value" },
         { PLAIN_ENV("A='1'"), .tree = ENV("A:'1'"), .warning = "stay in the value" },

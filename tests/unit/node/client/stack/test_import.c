@@ -48,8 +48,7 @@ static json_t *parse(const char *text)
 
 static int read_file(void *file, const char *path, struct buf *out)
 {
-    return strcmp(path, "/app/compose.yaml") == 0 ? buf_append(out, file, strlen(file) + 1)
-                                                  : -ENOENT;
+    return strcmp(path, "/app/compose.yaml") == 0 ? buf_append_str(out, file) : -ENOENT;
 }
 
 static void keep_quiet(UNUSED void *ctx, UNUSED const char *text)
@@ -88,7 +87,7 @@ static const json_t *find(const json_t *plan, const char *path)
 
 static json_t *read_stack(const char *file)
 {
-    const struct compose_host host = { "/app", unconst(file), read_file, read_file, keep_quiet };
+    const struct compose_host host = { "/app", unconst(file), read_file, keep_quiet };
     char *environment[] = { NULL };
 
     return stack_file_read(&host, &(struct compose_request){ .name = "s",

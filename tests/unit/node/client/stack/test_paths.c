@@ -67,9 +67,8 @@ static json_t *follow(const char *path, const char *dir)
 
 static int read_file(void *text, const char *path, struct buf *out)
 {
-    return strcmp(path, "/srv/app/a") == 0 || strcmp(path, "/a") == 0
-               ? buf_append(out, text, strlen(text) + 1)
-               : -ENOENT;
+    return strcmp(path, "/srv/app/a") == 0 || strcmp(path, "/a") == 0 ? buf_append_str(out, text)
+                                                                      : -ENOENT;
 }
 
 static void warn(UNUSED void *ctx, const char *text)
@@ -81,12 +80,11 @@ static json_t *read_stack(const char *text)
 {
     char *names[] = { (char[]){ "a" } }, *environment[] = { (char[]){ "HOME=/home/u" }, NULL };
 
-    return stack_file_read(
-        &(struct compose_host){ "/srv/app", unconst(text), read_file, read_file, warn },
-        &(struct compose_request){ .name = "s",
-                                   .files = { .items = names, .count = 1 },
-                                   .environment = environment,
-                                   .reading = COMPOSE_AS_COMPOSE });
+    return stack_file_read(&(struct compose_host){ "/srv/app", unconst(text), read_file, warn },
+                           &(struct compose_request){ .name = "s",
+                                                      .files = { .items = names, .count = 1 },
+                                                      .environment = environment,
+                                                      .reading = COMPOSE_AS_COMPOSE });
 }
 
 /* Returns the stack as it is deployed, or NULL. The image of a root that is sent has the name `version`. */
@@ -647,12 +645,12 @@ TEST(test_only_a_new_stack_takes_its_reading_from_the_key)
 TEST(test_a_project_in_the_root_directory_has_relative_paths_too)
 {
     char *environment[] = { NULL };
-    json_auto_t *stack = stack_file_read(
-        &(struct compose_host){ "/", unconst(WEB("'./data:/a'")), read_file, read_file, warn },
-        &(struct compose_request){ .name = "s",
-                                   .usual_file = "a",
-                                   .environment = environment,
-                                   .reading = COMPOSE_AS_COMPOSE });
+    json_auto_t *stack =
+        stack_file_read(&(struct compose_host){ "/", unconst(WEB("'./data:/a'")), read_file, warn },
+                        &(struct compose_request){ .name = "s",
+                                                   .usual_file = "a",
+                                                   .environment = environment,
+                                                   .reading = COMPOSE_AS_COMPOSE });
     json_auto_t *roots = NULL;
 
     all_paths = NULL;

@@ -21,7 +21,7 @@ TEST(test_the_last_rule_that_applies_decides)
         { "a", "a/b/c", true },
         { "a", "ab", false },
         { "a", "b/a", false },
-        { "\xef\xbb\xbf /x/.././a/ \r\n", "a/b", true },
+        { " /x/.././a/ \r\n", "a/b", true },
         { "#a\n.\n!\n../a", "a", false },
         { "*.c", "a.c", true },
         { "*.c", "d/a.c", false },
@@ -59,7 +59,7 @@ TEST(test_a_wrong_rule_is_named_by_its_line)
         const char *rules, *fault;
     } rows[] = {
         { "a\n[a-c][^x]\n\\[\n[\\]\\-]\na]\n#[\n!b\n\\\\", NULL },
-        { "\xef\xbb\xbf#[\r\n\r\nd/[\r\n", "f, line 3: d/[: its [" },
+        { "#[\r\n\r\nd/[\r\n", "f, line 3: d/[: its [" },
         { "[a", "line 1" },
         { "[]", "line 1" },
         { "[^]", "line 1" },

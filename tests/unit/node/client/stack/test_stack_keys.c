@@ -457,7 +457,7 @@ TEST(test_an_outline_has_the_name_and_whether_the_stack_survives)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         char *names[] = { (char[]){ "a" } }, *environment[] = { NULL };
-        const struct compose_host host = { "/app", unconst(&rows[i]), read_file, read_file, NULL };
+        const struct compose_host host = { "/app", unconst(&rows[i]), read_file, NULL };
         const struct compose_request request = { .files = { .items = names, .count = 1 },
                                                  .environment = environment };
         json_auto_t *outline = stack_file_outline(&host, &request);

@@ -14,7 +14,7 @@ TEST(test_only_the_keys_of_the_default_profile_are_written)
     } cases[] = {
         { "as in the guide", "[default]\n" KEYS, WRITTEN },
         { "saved on Windows, without a last line end",
-          "\xef\xbb\xbf[default]\r\naws_access_key_id=ID\r\naws_secret_access_key=K/+=", WRITTEN },
+          "[default]\r\naws_access_key_id=ID\r\naws_secret_access_key=K/+=", WRITTEN },
         { "comments, spaces and a colon",
           "# a\n\n [default] ; b\n\taws_access_key_id : ID # c\n; credential_process = x\n"
           "aws_secret_access_key   =   K/+=  \n#aws_access_key_id=old\n",
@@ -82,7 +82,7 @@ TEST(test_only_whole_certificates_are_written_as_authorities)
     static const char *const cases[][2] = {
         { ONLY_ID, "" },
         { ONLY_ID PEM("AA=="), PEM("AA==") },
-        { "\xef\xbb\xbf" PEM("AA==") ONLY_ID PEM("BB=="), PEM("AA==") PEM("BB==") },
+        { PEM("AA==") ONLY_ID PEM("BB=="), PEM("AA==") PEM("BB==") },
         { "  -----BEGIN CERTIFICATE----- \r\n\r\n AA==\r\n-----END CERTIFICATE-----", PEM("AA==") },
         { "-----BEGIN CERTIFICATE-----\n" ONLY_ID, "" },
         { "-----BEGIN CERTIFICATE-----\n" ONLY_ID PEM("AA=="), PEM("AA==") },

@@ -83,7 +83,6 @@ TEST(test_each_bad_line_is_refused_with_its_number)
         { "state-dir = /a\n\nstate-dir = /b", "3: state-dir: is already set in line 1" },
         { "fast = flase", "1: fast: must be true or false" },
         { "fast =", "1: fast: must be true or false" },
-        { "\xff\xfe#", "1: the file is UTF-16" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

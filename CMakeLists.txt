@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(shoal VERSION 0.16.0 LANGUAGES C)
+project(shoal VERSION 0.17.0 LANGUAGES C)
 if(CMAKE_SIZEOF_VOID_P LESS 8)
   message(FATAL_ERROR "32-bit systems are not supported; on a Raspberry Pi, install the 64-bit system")
 endif()

@@ -12,8 +12,9 @@ git cat-file -e "$RELEASE^{tree}" 2>/dev/null ||
     { echo "skipped: the git history lacks ${RELEASE:0:8}; in a shallow clone, run git fetch --unshallow"; exit 77; }
 RELEASE=$(git rev-parse "$RELEASE")
 
-# release/version compares the program with the tree around the script.
-as_names() { sed -n '/\/lib[^/]*$/d; /release\/version/d; s|^tests/e2e/\(.*\)\.sh$|\1|p' | sort -u; }
+# release/version compares the program with the tree around the script. The upgrades from earlier releases do
+# not test the last release's promises.
+as_names() { sed -En '/\/lib[^/]*$/d; /release\/version|upgrade\/(cluster|state)_/d; s|^tests/e2e/(.*)\.sh$|\1|p' | sort -u; }
 all_scripts() { git ls-tree -r --name-only "$RELEASE" tests/e2e; }
 
 has_lost() { git diff -U0 "$RELEASE" -- "$1" | sed '/^--- /d; /^- *#/d' | grep -E "^-.*($2)" >/dev/null; } # FILE PATTERN
@@ -26,23 +27,23 @@ changed_scripts() {
             { git grep -lF "${file##*/}" "$RELEASE" -- tests/e2e || true; } | cut -d : -f 2
         fi
     done
-    corrections | sed 's|^\([^ ]*\) .*|tests/e2e/\1.sh|'
+    differences | sed 's|^\([^ ]*\) .*|tests/e2e/\1.sh|'
 }
 
-corrections() { sed -n "s/^${RELEASE:0:8} | //p" "$HERE/corrected.txt"; }
+differences() { sed -n "s/^${RELEASE:0:8} | //p" "$HERE/differences.txt"; }
 
 judge() { # SCRIPT STATUS LOG
     local excused
-    excused=$(corrections | awk -F ' [|] ' -v script="$1" '$1 == script { print $2 }')
+    excused=$(differences | awk -F ' [|] ' -v script="$1" '$1 == script { print $2 }')
     [ ! -e "$3.sentences" ] || sed "s|^|reworded: $1: |" "$3.sentences"
     if [ "$2" = 77 ]; then
         echo "$(grep -m 1 ^skipped "$3") ($1)"
     elif [ "$2" = 0 ] && [ -z "$excused" ]; then
         echo "holds: $1"
     elif [ "$2" = 0 ]; then
-        echo "BROKEN: $1 passes, so delete its line in tests/compat/corrected.txt"
+        echo "BROKEN: $1 passes, so delete its line in tests/compat/differences.txt"
     elif [ -n "$excused" ] && grep -m 1 ^FAILED "$3" | grep -qE -- "$excused"; then
-        echo "corrected: $1"
+        echo "allowed: $1"
     else
         echo "BROKEN: $1"
         { grep -A 10 ^FAILED "$3" || tail -n 10 "$3"; } | sed 's/^/    /'
@@ -72,7 +73,7 @@ git -C "$SCRATCH/tree" checkout -q --detach "$RELEASE"
 { grep '^ldd()' "$HERE/../e2e/lib_cluster.sh" && cat "$HERE/lib_sentences.sh"; } >>"$SCRATCH/tree/tests/e2e/lib_cluster.sh"
 
 export HERE RELEASE SCRATCH
-export -f run_script judge corrections
+export -f run_script judge differences
 # shellcheck disable=SC2016 # that shell expands it
 xargs -r -n 1 -P $(($(nproc) * 3)) bash -c 'run_script "$0"' <<<"$scripts" | tee "$SCRATCH/verdicts"
 broken=$(grep -c ^BROKEN "$SCRATCH/verdicts") || true

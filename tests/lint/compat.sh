@@ -35,9 +35,9 @@ script lost_command 'expect_error "old words" shoal 1 gone'
 script state_of_volume 'expect_match_within 0 "in sync" shoal 1 volume status data'
 script state_of_files 'expect_match_within 0 "no changes" shoal 1 stack diff'
 script state_of_stack 'expect_match_within 0 "blog survives" shoal 1 survival'
-script corrected 'expect_exit 1 shoal 1 leave'
-script corrected_elsewhere 'expect_exit 1 shoal 1 join'
-script corrected_needlessly true
+script differs 'expect_exit 1 shoal 1 leave'
+script differs_elsewhere 'expect_exit 1 shoal 1 join'
+script differs_needlessly true
 script shared '. ../lib_shared.sh'
 script untouched false
 script extended false
@@ -48,13 +48,13 @@ git rev-parse HEAD >tests/gate/releases.txt
 rm tests/e2e/a/{later,data,json,error,expected_status,other_*,lost_*,state_*}.sh
 script sentence true
 echo true | tee tests/e2e/lib_shared.sh >>tests/e2e/a/extended.sh
-printf "$(git rev-parse --short=8 HEAD) | a/%s | leave | why\\n" corrected{,_elsewhere,_needlessly} >tests/compat/corrected.txt
+printf "$(git rev-parse --short=8 HEAD) | a/%s | leave | why\\n" differs{,_elsewhere,_needlessly} >tests/compat/differences.txt
 
 ! SHOAL_BUILD=$work/build bash tests/compat/run.sh >said || { echo "breaks do not fail the run"; exit 1; }
 grep -oE '^[a-zA-Z]+: a/[a-z_]+' said | LC_ALL=C sort | diff - <(
-    printf 'BROKEN: a/%s\n' corrected_elsewhere corrected_needlessly data json later lost_{command,option} \
+    printf 'BROKEN: a/%s\n' data differs_elsewhere differs_needlessly json later lost_{command,option} \
         other_{program,status} state_of_{files,stack,volume}
-    printf '%s\n' 'corrected: a/corrected' 'holds: a/'{error,expected_status,sentence,shared} \
+    printf '%s\n' 'allowed: a/differs' 'holds: a/'{error,expected_status,sentence,shared} \
         'reworded: a/'{error,expected_status,later,sentence}
 )
 echo "the release's scripts are judged rightly"

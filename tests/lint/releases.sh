@@ -27,6 +27,11 @@ verdict "$work/bad" "a release that is not both listed and tested; see packaging
 
 cmp -s "$work/manual" "$work/gate" || echo "$list: must have the releases of $page, oldest first" >"$work/bad"
 verdict "$work/bad" "another order"
-grep -sHv -e '^#' -e "^$(tail -n 1 "$work/gate") | .* | .* | ." tests/compat/corrected.txt >"$work/bad" || true
-verdict "$work/bad" "a corrected result of an earlier release, or one without a reason"
+differences=tests/compat/differences.txt
+grep -sHvE -e '^#' -e "^$(tail -n 1 "$work/gate") [|] .* [|] .* [|] (changelog|never promised): ." $differences >"$work/bad" || true
+verdict "$work/bad" "a difference from an earlier release, or one without a reason"
+{ grep -sv '^#' $differences || true; } | sed -n 's/.* | changelog: //p' | while read -r title; do
+    grep -qF "**$title**" CHANGELOG.md || echo "$differences: CHANGELOG.md has no entry **$title**"
+done >"$work/bad"
+verdict "$work/bad" "a difference that the changelog does not list"
 echo "$page and $list have the same $(wc -l <"$work/gate") releases"

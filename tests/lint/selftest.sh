@@ -229,8 +229,12 @@ releases_tree() { # with two releases
 }
 releases_tree
 passes releases
-mkdir tests/compat && echo 'aaaaaaaa | a | b | c' >tests/compat/corrected.txt
-catches releases corrected.txt "an exception that has outlived its release"
+mkdir tests/compat && echo 'aaaaaaaa | a | b | never promised: c' >tests/compat/differences.txt
+catches releases differences.txt "an exception that has outlived its release"
+echo 'bbbbbbbb | a | b | changelog: Title.' >tests/compat/differences.txt && echo '**Other.** Text' >CHANGELOG.md
+catches releases 'has no entry' "a difference that the changelog lacks"
+echo '**Title.** Text' >CHANGELOG.md
+passes releases
 sed -i '$d' tests/gate/releases.txt
 catches releases 'releases.txt: lacks bbbbbbbb' "a release that only the manual lists"
 releases_tree && sed -i /aaaaaaaa/d docs/reference/versions.md

@@ -1,0 +1,8 @@
+#!/usr/bin/env bash
+# What a node of version 0.16.0 stored opens whole.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_upgrade.sh
+
+upgrade_state 4c6863cb

@@ -1,4 +1,4 @@
-# The portable client, client/shoal in the build folder: `./dev client`. docs/decisions/portable-client.md
+# The portable client, client/shoal in the build folder: `./dev client`. docs/decisions/development.md
 # It is linked from the objects of the whole program, but with base/sys/posix and other copies of the outside libraries.
 add_library(client_main OBJECT node/main_client.c base/sys/posix/posix.c node/tools/container_copy.c)
 target_compile_definitions(client_main PRIVATE _GNU_SOURCE)

@@ -3,7 +3,7 @@
 #
 # It runs in a unit of its own and needs nothing of Shoal, because the new program may not work at all.
 # Its progress is in DIR, so that it can be started again at any point; until it has a result, a second
-# unit does that at boot. The files: docs/formats/maintenance.md.
+# unit does that at boot. The files: docs/formats/runtime.md.
 set -u
 DIR=$1 LIMIT=$2
 UNITS=/etc/systemd/system RESUME=shoal-upgrade-resume.service

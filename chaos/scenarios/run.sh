@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs scenarios one after the other: run.sh [PATTERN]. Reports go to build/chaos, a table to its
-# results.md, and with REWRITE=1 into docs/benchmarks/faults.md. `everything` and `*-endure` take long:
+# results.md, and with REWRITE=1 into docs/benchmarks/cluster.md. `everything` and `*-endure` take long:
 # they run only by their full name. MINUTES sets the length of random phases, and SEED their faults.
 set -u
 : "${SHOAL_BUILD:?build directory}"
@@ -64,7 +64,7 @@ for name in $names; do
     [ ! -s "$out/$name.json" ] || row "$name" >>"$out/results.md"
 done
 if [ -n "${REWRITE:-}" ]; then # the table ends the page; scenarios that did not run keep their rows
-    page=$scenarios/../../docs/benchmarks/faults.md
+    page=$scenarios/../../docs/benchmarks/cluster.md
     {
         sed '/^| scenario /,$d' "$page"
         sed -n 1,2p "$out/results.md"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# What metrics and the web page cost an idle manager: docs/benchmarks/observing.md.
+# What metrics and the web page cost an idle manager: docs/benchmarks/cluster.md.
 set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh

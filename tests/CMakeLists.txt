@@ -1,4 +1,4 @@
-# A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
+# A file in the right folder is a test: there is nothing to register. README.md lists the places.
 # Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, released, released-between,
 # clients, machine, portable, kernel, lint, mutation.
 

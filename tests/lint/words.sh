@@ -19,7 +19,7 @@ verdict "$work/bad" "a phrase that users should not have to interpret: docs/refe
 # These have no other meaning here, so they are also refused in names and comments.
 private='(?<![a-z])(agendas?|conductors?|errands?|shelf|upkeep|(?<!shoal overlay )lanes?|remembered cluster'
 private+='|fetch(es|ed|ing)? ahead|fault_(set|system|prefix))(?![a-z])'
-sources '*.c' '*.h' '*.md' '*.8' | grep -vx docs/reference/glossary.md |
+sources '*.c' '*.h' '*.md' '*.8' | grep -vx -e docs/reference/glossary.md -e tests/lint/README.md |
     xargs -d '\n' grep -HniP "$private" >"$work/bad" || true
-verdict "$work/bad" "a private word: docs/reference/glossary.md has the standard term"
+verdict "$work/bad" "a private word: tests/lint/README.md has the standard term"
 echo "no promises, no riddles, no private words"

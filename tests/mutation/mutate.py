@@ -2,7 +2,7 @@
 """Plants bugs in pure code, one at a time, and lists those that no unit or scenario test notices.
 
 A mutant is compiled from memory and linked in front of the libraries, so neither the tree nor the build changes.
-It is run only by the tests that reach its statement: docs/decisions/mutation-tests.md.
+It is run only by the tests that reach its statement: tests/README.md.
 The working directory is the tree, and SHOAL_BUILD is a finished build of it (default: build/ci)."""
 import argparse
 import collections

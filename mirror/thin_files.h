@@ -1,4 +1,4 @@
-/* mirror/thin_files.h - Allocates and frees the disk space of a thin copy: docs/decisions/thin-images.md. Blocks.
+/* mirror/thin_files.h - Allocates and frees the disk space of a thin copy: docs/decisions/mirrors.md. Blocks.
  *
  * Its image and checksums are sparse files. Its file `margin` holds space that they get when the disk is
  * short of it. A copy is thin if it has that file, so an older release cannot make it forget that. */

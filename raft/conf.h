@@ -74,7 +74,7 @@ void raft_conf_leave(const struct raft_conf *joint, struct raft_conf *out);
 bool raft_conf_equal(const struct raft_conf *a, const struct raft_conf *b);
 
 /* Writes the canonical encoding to `buf` of at least RAFT_CONF_LEN_MAX bytes; returns its length.
- * docs/formats/raft.md. */
+ * docs/formats/wal.md. */
 size_t raft_conf_encode(const struct raft_conf *c, uint8_t *buf);
 
 /* Accepts exactly what raft_conf_encode() writes.

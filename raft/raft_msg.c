@@ -1,4 +1,4 @@
-/* raft/raft_msg.c - Messages as bytes: docs/formats/raft.md.
+/* raft/raft_msg.c - Messages as bytes: docs/formats/wal.md.
  *
  * Each kind is one table of rows, read by one encoder and one decoder. Unlike the msgpack of other
  * messages, decoding allocates and copies nothing: entries are nearly all the bytes that managers

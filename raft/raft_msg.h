@@ -2,7 +2,7 @@
  * decodes them.
  *
  * An envelope (kind, cluster, epoch, sender, receiver, term) and one body per kind. The bytes are
- * described in docs/formats/raft.md. Decoding checks every bound; raft_step() checks whether the
+ * described in docs/formats/wal.md. Decoding checks every bound; raft_step() checks whether the
  * fields fit together. */
 #ifndef RAFT_RAFT_MSG_H
 #define RAFT_RAFT_MSG_H

@@ -16,7 +16,7 @@
  * leader stops counting that when it gets the node's request, so the node ignores the leader's
  * messages until the leader has answered.
  *
- * docs/decisions/restored-disk.md has the argument and its limits. */
+ * docs/decisions/managers.md has the argument and its limits. */
 #include <string.h>
 
 #include "raft/core.h"

@@ -407,7 +407,7 @@ void commit_to(struct raft *r, raft_index index)
  * for an election timeout may have been restarted from an older copy of its disk. Its earlier
  * acknowledgements therefore commit nothing new until it answers again. The limit does not grow
  * with the round trip, because replacing a disk takes no longer on a distant node.
- * docs/decisions/restored-disk.md has the argument. */
+ * docs/decisions/managers.md has the argument. */
 static raft_index counted_match(const struct raft *r, const struct progress *p)
 {
     bool silent = r->now - p->contact_at >= r->cfg.election_timeout_ns;

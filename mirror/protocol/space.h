@@ -1,5 +1,5 @@
 /* mirror/protocol/space.h - Decides how a thin copy shares its disk: its margin, the free space that its file
- * system shows, and when the space of deleted files goes back. Pure. Reasons: docs/decisions/thin-images.md. */
+ * system shows, and when the space of deleted files goes back. Pure. Reasons: docs/decisions/mirrors.md. */
 #ifndef MIRROR_PROTOCOL_SPACE_H
 #define MIRROR_PROTOCOL_SPACE_H
 

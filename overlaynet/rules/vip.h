@@ -5,7 +5,7 @@
  * backend: one rule looks up (virtual IP, random slot) in one flat map. After that it is an
  * ordinary connection between two containers: no hop, no change of source, and conntrack keeps
  * what is established when a backend leaves the map. A virtual IP without a ready backend refuses
- * at once. Why so: docs/decisions/virtual-ips.md.
+ * at once. Why so: docs/decisions/network-rules.md.
  *
  * What is in the map is a plan. It goes to the kernel as a whole table, as new contents of the maps,
  * or as its difference from the plan in force, which is a few slots for each backend that came or left. */

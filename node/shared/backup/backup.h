@@ -5,7 +5,7 @@
  *     backup_encode        on any thread: compresses and encrypts the draft
  *     backup_decode        on any thread: decrypts a file and checks every object in it
  *
- * No I/O. The bytes: docs/formats/backup.md. */
+ * No I/O. The bytes: docs/formats/store.md. */
 #ifndef NODE_SHARED_BACKUP_BACKUP_H
 #define NODE_SHARED_BACKUP_BACKUP_H
 

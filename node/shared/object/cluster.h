@@ -78,7 +78,7 @@ FIELDS_STRUCT(gossip_secret, GOSSIP_SECRET_FIELDS);
     X(S, 2, BYTES, LEN(16), manager, NULL, SECRET(OPTIONAL))
 FIELDS_STRUCT(join_secrets, JOIN_SECRETS_FIELDS);
 
-/* These sign the tokens of tasks: docs/formats/task-identity.md. */
+/* These sign the tokens of tasks: docs/formats/dispatch.md. */
 #define ISSUER_KEYS_MAX    8
 #define ISSUER_MODULUS_LEN 256 /* RSA-2048 */
 #define ISSUER_KEY_FIELDS(X, S)                                                             \

@@ -1,4 +1,4 @@
-/* Decides whether a node may delete a volume, a copy or a backup. docs/decisions/deleting-data.md
+/* Decides whether a node may delete a volume, a copy or a backup. docs/decisions/volume-sets.md
  * gives the reasons.
  *
  * Terms:

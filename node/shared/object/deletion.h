@@ -1,5 +1,5 @@
 /* node/shared/object/deletion.h - Decides whether a node may delete a volume, a copy or a backup:
- * docs/decisions/deleting-data.md. Pure.
+ * docs/decisions/volume-sets.md. Pure.
  *
  * Deleting needs evidence: a user's command, or a newer whole copy that was seen. Every zero in these
  * records means "not known", and keeps the data. */

@@ -1,5 +1,5 @@
 /* node/shared/object/grant.h - A grant gives a role to whoever shows a certificate, an SSH key or a token:
- * docs/formats/grants.md. A grant never changes; revoking removes it. */
+ * docs/formats/store.md. A grant never changes; revoking removes it. */
 #ifndef NODE_SHARED_OBJECT_GRANT_H
 #define NODE_SHARED_OBJECT_GRANT_H
 

@@ -1,5 +1,5 @@
 /* node/shared/object/node_images.h - Declares two lists: the images that a node has, and the
- * images that the leader tells it to keep. See docs/formats/images.md. Pure.
+ * images that the leader tells it to keep. See docs/formats/dispatch.md. Pure.
  *
  * An image is identified by keys, which are hashes of its digests and names. Hashes keep a
  * node's report short. They also hide names: a worker learns only the names of images that it

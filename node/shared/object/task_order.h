@@ -1,4 +1,4 @@
-/* node/shared/object/task_order.h - Reads and writes a task's `order`: docs/formats/tasks.md. Its lowest byte is
+/* node/shared/object/task_order.h - Reads and writes a task's `order`: docs/formats/dispatch.md. Its lowest byte is
  * an enum task_order, and the others have the details. It is 0 without an order. Pure. */
 #ifndef NODE_SHARED_OBJECT_TASK_ORDER_H
 #define NODE_SHARED_OBJECT_TASK_ORDER_H

@@ -39,7 +39,7 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
     X(S, 4, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
 
-/* What the labels of its services have done to a volume: docs/formats/volume-protection.md. */
+/* What the labels of its services have done to a volume: docs/formats/volume-copies.md. */
 #define VOLUME_PROTECTION_FIELDS(X, S)                                                             \
     X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                                 \
     X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                                 \

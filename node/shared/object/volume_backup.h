@@ -1,4 +1,4 @@
-/* node/shared/object/volume_backup.h - These types record the backups of a volume: docs/formats/volume-backups.md.
+/* node/shared/object/volume_backup.h - These types record the backups of a volume: docs/formats/stack-backups.md.
  *
  * The managers keep the settings and one job in the volume. The job's node gets it as a command for a copy
  * (volume_copy.h), and the two secrets as rows of its assignment. */

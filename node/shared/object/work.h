@@ -4,7 +4,7 @@
  * A stored spec that ends the daemon would end it again at each start. So work on one service is
  * enclosed in work_begin() and work_end(), and a crash in between is counted. After
  * WORK_CRASHES_MAX, that part of the daemon skips that version of the service:
- * docs/decisions/quarantine.md.
+ * docs/decisions/managers.md.
  *
  * Pure, in the way of base/log.h: nothing is noted or skipped until the program calls work_setup().
  * Only for the thread of the loop. */

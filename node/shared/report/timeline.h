@@ -1,5 +1,5 @@
 /* node/shared/report/timeline.h - Keeps a week of the memory, processor time and restarts of services, containers
- * and nodes, in a fixed size: docs/decisions/timeline.md. Pure.
+ * and nodes, in a fixed size: docs/decisions/history.md. Pure.
  *
  * A timeline is a list of frames. A frame has the figures of one span of time, and names the nodes that have
  * measured them: its sources. A node makes a frame of one slot at each sample. Managers merge the frames of all

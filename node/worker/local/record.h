@@ -1,7 +1,7 @@
 /* node/worker/local/record.h - Declares what this host stores about its own networks and standalone
  * containers. Pure.
  *
- * The file is described in docs/formats/local.md. The runtime stores the rest of a container. */
+ * The file is described in docs/formats/runtime.md. The runtime stores the rest of a container. */
 #ifndef NODE_WORKER_LOCAL_RECORD_H
 #define NODE_WORKER_LOCAL_RECORD_H
 

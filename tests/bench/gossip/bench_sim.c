@@ -1,4 +1,4 @@
-/* The figures of docs/benchmarks/gossip.md: detection, false positives, dissemination, healing and
+/* The figures of docs/benchmarks/cluster.md: detection, false positives, dissemination, healing and
  * load in the simulator. Compares the core with models of memberlist's and SWIM's rules, with the
  * same seeds and faults. Options: --quick (a tenth of the trials), --max=N (no larger groups),
  * --large[=N] (groups of 10 000; the core needs about 12 GiB), --only=RULES (for crash and

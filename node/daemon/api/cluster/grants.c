@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/grants.c - Answers the requests below /access/grants: docs/formats/grants.md. */
+/* node/daemon/api/cluster/grants.c - Answers the requests below /access/grants: docs/formats/store.md. */
 #include "node/daemon/api/http/object_stream.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"

@@ -1,5 +1,5 @@
 /* node/worker/storage/backup/history.h - Decides from the snapshots in a repository which one a restore takes, and
- * which ones the retention may remove: docs/formats/volume-backups.md. Does no I/O. */
+ * which ones the retention may remove: docs/formats/stack-backups.md. Does no I/O. */
 #ifndef NODE_WORKER_STORAGE_BACKUP_HISTORY_H
 #define NODE_WORKER_STORAGE_BACKUP_HISTORY_H
 

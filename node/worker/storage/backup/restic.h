@@ -1,4 +1,4 @@
-/* node/worker/storage/backup/restic.h - Runs restic on the repository of one volume: docs/decisions/restic.md. Blocks.
+/* node/worker/storage/backup/restic.h - Runs restic on the repository of one volume: docs/decisions/volume-sets.md. Blocks.
  *
  * Secrets are files in memory, which restic and ssh open through /proc. The file with the keys for S3 is
  * written here, and is never the user's. Each run of restic waits for its turn in queue.h. */

@@ -1,5 +1,5 @@
 /* node/worker/storage/transfer/rsync.h - Runs rsync at the two ends of a copy, each with a socket to the other:
- * docs/decisions/rsync.md.
+ * docs/decisions/volume-sets.md.
  *
  * For the thread of a background job: these calls block, and leave it in a mount namespace of its own, in
  * which no symbolic link below the directory is followed and no device there can be opened. */

@@ -225,7 +225,7 @@ TEST(test_the_address_of_a_replaced_task_on_a_lost_node_is_withdrawn)
     close_bench(&b);
 }
 
-/* Its containers still answer: see docs/decisions/traffic-process.md. */
+/* Its containers still answer: see docs/decisions/draining.md. */
 TEST(test_others_send_requests_to_a_node_whose_daemon_is_stopped)
 {
     struct node_description stopped = { .stopped = true };

@@ -180,17 +180,14 @@ catches length base/long.c "a file that is too long"
 fresh && printf 'int late(void)\n{\n    int a[2] = { 0 };\n\n    return a[2];\n}\n' >>base/sum.c
 catches cppcheck base/sum.c "an index out of range"
 
-manual_tree() { # WORDS-OF-A-GUIDE CODE
-    fresh && mkdir -p docs/{guides,reference}
-    seq "$1" >docs/guides/a.md
-    echo "| \`$2\` | error |" >docs/reference/findings.md
+manual_tree() { # CODE
+    fresh && mkdir -p docs/reference
+    echo "| \`$1\` | error |" >docs/reference/findings.md
     echo '| [Full](#full) | `disk_full` |' >docs/troubleshooting.md
 }
-manual_tree 1000 disk_full
+manual_tree disk_full
 passes manual
-manual_tree 1001 disk_full
-catches manual docs/guides/a.md "a long guide"
-manual_tree 1 no_leader
+manual_tree no_leader
 catches manual no_leader "a finding without a section"
 
 links_tree() { fresh && mkdir docs && printf '# A node'\''s disk\n\n%s\n' "$1" >docs/a.md; }

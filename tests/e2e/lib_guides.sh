@@ -8,29 +8,33 @@ GUIDES_SEEN=
 AT=1
 
 guide_end() { [ ${#STEPS[@]} = 0 ] || fail "$GUIDE: neither run nor left out: ${STEPS[0]}"; }
-guide() { # NAME
+examples() { python3 "$TREE/tests/manual/examples.py" "$@"; }
+guide_is_seen() { GUIDES_SEEN+=" $1${2:+#$2} "; } # NAME [SECTION]
+guide() { # NAME [SECTION]: a page of docs/guides, or only the section with that anchor
     guide_end
     GUIDE=$TREE/docs/guides/$1.md
-    GUIDES_SEEN+=" $1 "
-    say "-- $1, after $SECONDS s"
-    mapfile -d '' STEPS < <(python3 "$TREE/tests/manual/examples.py" list "$GUIDE")
+    GUIDE_TEXT=$(examples text "$GUIDE" "${@:2}") || fail "there is no guide $*"
+    guide_is_seen "$@"
+    say "-- $*, after $SECONDS s"
+    mapfile -d '' STEPS < <(examples list "$GUIDE" "${@:2}")
 }
-leave_out_guide() { GUIDES_SEEN+=" $1 "; say "-- $1 is left out, $2"; } # NAME WHY
-guides_run_in() { # SCRIPT NAME..: these guides need other surroundings, which that test has
-    local name
-    for name in "${@:2}"; do
-        grep -qE "^guide $name\$|^GUIDE=.*/$name.md\$" "$TREE/tests/e2e/$1" || fail "$1 does not follow the guide $name"
-        GUIDES_SEEN+=" $name "
-    done
+leave_out_guide() { guide_is_seen "${@:2}"; say "-- ${*:2} is left out, $1"; } # WHY NAME [SECTION]
+guide_runs_in() { # SCRIPT NAME [SECTION]: this guide needs other surroundings, which that test has
+    grep -qxE "guide ${*:2}|GUIDE=.*/${*:2}.md" "$TREE/tests/e2e/$1" || fail "$1 does not follow the guide ${*:2}"
+    guide_is_seen "${@:2}"
 }
 guides_end() {
-    local page
+    local page name sections section
     guide_end
     for page in "$TREE"/docs/guides/*.md; do
-        [[ $GUIDES_SEEN == *" $(basename "$page" .md) "* ]] || fail "$page: neither opened nor left out"
+        name=$(basename "$page" .md)
+        sections=$(examples sections "$page")
+        for section in $sections; do
+            [[ $GUIDES_SEEN == *" $name "* || $GUIDES_SEEN == *" $name#$section "* ]] || fail "$page#$section: neither opened nor left out"
+        done
     done
 }
-guide_yaml() { awk '/^```/ { if (open) exit; open = $0 == "```yaml"; next } open' "$GUIDE"; } # its first such block
+guide_yaml() { awk '/^```/ { if (open) exit; open = $0 == "```yaml"; next } open' <<<"$GUIDE_TEXT"; } # its first such block
 
 as_user() { # LINE: after the sed script $REPLACE
     host client env TZ=UTC PATH="$SHOAL_BUILD:$PATH" HOME="$WORK" SHOAL_HOST="$WORK/$AT/run/shoal.sock" \

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2034
-# For replays of what self-hosted platforms ask of Docker: docs/reference/platforms.md. Source it, then: platform_up.
+# For replays of what self-hosted platforms ask of Docker: docs/guides/tools.md. Source it, then: platform_up.
 . "$(dirname "${BASH_SOURCE[0]}")/lib_local.sh"
 
 SOCKET=$WORK/1/run/shoal.sock # on a real machine, /var/run/docker.sock leads to it

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The references of commands, settings, compose keys, metrics, reasons, events and exit statuses are current.
+# The references of commands, settings, compose keys, limits, metrics, reasons, events and exit statuses are current.
 # REWRITE=1 writes them. The referee has each compose key.
 . "$(dirname "$0")/lib.sh"
 python3 tests/manual/references.py "$SHOAL_BUILD/shoal" >"$work/bad"

@@ -1,7 +1,9 @@
 """Finds the commands in the manual's examples.
 
-examples.py list PAGE       prints each command of its blocks and the output shown for it, each ended by NUL
-examples.py parse PROGRAM   gives each `shoal` command of the manual to PROGRAM, and prints those that it refuses
+examples.py text PAGE [SECTION..]  prints the page, or these of its sections, which are named by the anchors of their `##` headings
+examples.py list PAGE [SECTION..]  prints each command of their blocks and the output shown for it, each ended by NUL
+examples.py sections PAGE          prints the sections that have commands; `top` is what precedes the first heading
+examples.py parse PROGRAM          gives each `shoal` command of the manual to PROGRAM, and prints those that it refuses
 """
 import re
 import shlex
@@ -30,6 +32,18 @@ def in_blocks(text):
         elif has_output and line:
             found[-1][1] += line + "\n"
     return found
+
+
+def sections(text):
+    """Maps the anchor of each `##` heading to the text of its section."""
+    top, *parts = re.split(r"^## (.*)\n", text, flags=re.M)
+    anchors = [re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in parts[::2]]
+    return {"top": top, **dict(zip(anchors, parts[1::2]))}
+
+
+def text_of(page, *anchors):
+    text = Path(page).read_text(encoding="utf-8")
+    return "".join(sections(text)[anchor] for anchor in anchors) if anchors else text
 
 
 def calls(line):
@@ -69,6 +83,10 @@ def parse(program):
 
 if sys.argv[1] == "parse":
     parse(sys.argv[2])
+elif sys.argv[1] == "text":
+    print(text_of(*sys.argv[2:]))
+elif sys.argv[1] == "sections":
+    print(*(anchor for anchor, text in sections(text_of(sys.argv[2])).items() if in_blocks(text)))
 else:
-    for example in in_blocks(Path(sys.argv[2]).read_text(encoding="utf-8")):
+    for example in in_blocks(text_of(*sys.argv[2:])):
         print(*example, sep="\0", end="\0")

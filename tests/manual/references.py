@@ -3,6 +3,7 @@
 With REWRITE=1 it writes them: all that follows a page's comment. Where the sources have only names, as of events, they
 decide which rows a table has. The other cells are written in the page, and must not be empty.
 """
+import math
 import os
 import re
 import subprocess
@@ -167,7 +168,9 @@ def compose(_):
     refused = re.search(r'refused\[\] =\s+"(.*)"', text)[1].split()
     return (f"\n## Supported\n{table(('in', 'keys'), compose_keys(text))}"
             f"\n## Ignored with a warning\n\nExcept in the places that are listed above.\n{table(('keys', 'reason'), ignored)}"
-            f"\n## Ignored without a warning\n\nThese change nothing: {code(*harmless)}, and keys that start with `x-`.\n"
+            f"\n## Ignored without a warning\n\nThese keys are accepted: {code(*harmless)}, and keys that start with `x-`.\n"
+            "They change nothing, except that in a stack with `survive`, `expose` becomes a label of the container, so that "
+            "[proxies see the ports](tasks.md#the-docker-socket-in-a-task).\n"
             f"\n## Refused\n\nEach unknown key, and in `build`: {code(*refused)}.\n")
 
 
@@ -202,7 +205,41 @@ def exit_statuses(page):
     return explained(page, ("status", "meaning"), sorted(set(numbers), key=int))
 
 
-for make in commands, configuration, compose, metrics, reasons, events, exit_statuses:
+# What is limited, and the file and the name of its constant.
+LIMITS = (
+    ("managers of a cluster", "node/manager/admission/admit.c", "MANAGERS_MAX"),
+    ("floating addresses of a cluster", "node/shared/object/floating.h", "FLOATING_MAX"),
+    ("host names of the HTTPS proxy", "node/shared/https/served.h", "HTTPS_HOSTS_MAX"),
+    ("grants of a cluster, including expired grants", "node/shared/object/grant.h", "GRANTS_MAX"),
+    ("receivers of notifications", "node/shared/object/receiver.h", "RECEIVERS_MAX"),
+    ("services of a stack", "node/shared/object/stack.h", "STACK_SERVICES_MAX"),
+    ("revisions that a stack keeps", "node/shared/object/stack.h", "STACK_REVISIONS_MAX"),
+    ("revisions that a service keeps", "node/shared/object/revision.h", "REVISIONS_MAX"),
+    ("network rules of a service", "node/shared/object/allow.h", "ALLOW_RULES_MAX"),
+    ("networks of a task, including the ingress network", "node/shared/object/task_spec.h", "TASK_NETWORKS_MAX"),
+    ("networks of a standalone container", "node/worker/local/record.h", "LOCAL_ENDPOINTS_MAX"),
+    ("sidecars of a task", "node/shared/object/sidecar.h", "SIDECARS_MAX"),
+    ("connections of a task to its socket from `--api-access`", "node/worker/task_api/limits.h", "TASK_CONNECTIONS_MAX"),
+    ("connections of all tasks of a node to such sockets", "node/worker/task_api/limits.h", "NODE_CONNECTIONS_MAX"),
+    ("connections of one `shoal service forward`", "node/client/cli/services/service_forward.c", "CONNECTIONS_MAX"),
+    ("connections to the built-in registry", "runtime/serve/server.h", "SERVER_CONNECTIONS_MAX"),
+    ("bytes of a secret", "node/shared/object/secret.h", "SECRET_DATA_LEN_MAX"),
+    ("bytes of a config", "node/shared/object/secret.h", "CONFIG_DATA_LEN_MAX"),
+    ("stages of a Dockerfile", "runtime/dockerfile/recipe.h", "RECIPE_STAGES_MAX"),
+)
+
+
+def limits(_):
+    rows = []
+    for subject, path, name in LIMITS:
+        found = re.search(rf"^#define {name} +\(?([\d *]+)\)? *(/\*|$)", source(path), re.M)
+        if not found:
+            sys.exit(f"{path} does not define {name} as a product of numbers: correct LIMITS in {__file__}")
+        rows.append((subject, str(math.prod(map(int, found[1].split("*"))))))
+    return table(("what", "at most"), rows)
+
+
+for make in commands, configuration, compose, limits, metrics, reasons, events, exit_statuses:
     path = Path("docs/reference", make.__name__.replace("_", "-") + ".md")
     introduction, old = path.read_text(encoding="utf-8").split(MARK)
     new = make(old)

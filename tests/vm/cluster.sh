@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2016 # the machine expands
-# Three machines, and what docs/start/by-hand.md says, word for word: sourced by run.sh.
+# Three machines, and what docs/start/install.md says, word for word: sourced by run.sh.
 
 boots_three() {
     local i

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A cluster with PostgreSQL, whose data and WAL are on two volumes, is rebuilt on new hosts by
-# docs/guides/volume-protection.md. It runs from this host's /usr.
+# docs/guides/backups.md. It runs from this host's /usr.
 set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh

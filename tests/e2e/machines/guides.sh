@@ -20,7 +20,7 @@ machine_put laptop "$SHOAL" /usr/local/bin/shoal
 release "$VERSION"
 expect_exit 0 laptop shoal init --package /home/me ssh://root@h1
 
-guide clusters
+guide access several-clusters
 REPLACE='s|ssh://root@s1|--package /home/me ssh://root@h2|'
 run 2
 expect_match '^staging +\* '
@@ -28,7 +28,7 @@ run 2
 expect_success ' h1 ' laptop shoal node ls
 expect_success ' h2 ' laptop shoal --context staging node ls
 
-guide web-page
+guide operations the-web-page
 serve_page() { # MACHINE COMMAND..: the step, which runs until the test ends
     "${@:2}" bash -c "${STEPS[0]/admin@/root@}" </dev/null >"$WORK/$1/url" &
     expect_within 60 grep -q '^http://127.0.0.1:' "$WORK/$1/url"

@@ -29,27 +29,40 @@ given_images() {
 given_images
 can_mirror() { [ -c /dev/fuse ] && [ -c /dev/loop-control ]; }
 
-guides_run_in chaos/guide.sh chaos
-guides_run_in machines/guides.sh clusters upgrades web-page
-guides_run_in stack/from_ci.sh deploy-from-ci
-guides_run_in stack/guides_servers.sh follow-a-tag https registries
+guide_runs_in chaos/guide.sh chaos
+guide_runs_in machines/guides.sh access several-clusters
+guide_runs_in machines/guides.sh operations the-web-page
+guide_runs_in machines/guides.sh upgrades
+guide_runs_in stack/from_ci.sh deploy-from-ci
+guide_runs_in stack/guides_servers.sh https
+guide_runs_in stack/guides_servers.sh registries use-a-private-registry
+guide_runs_in stack/guides_servers.sh registries send-an-image-from-your-computer
+guide_runs_in stack/guides_servers.sh registries deploy-a-new-build-under-the-same-tag
+guide_runs_in stack/guides_servers.sh updates follow-a-tag
 
-guide operations
+guide operations check-the-cluster
 await
-leave_out 1 "runs below, when there are operations"
 
-guide networks
+guide machines connect-nodes-across-clouds-and-nat
 leave_out 1 "the cluster exists"
 await
 
-guide access
+guide access ssh
 ssh-keygen -q -t ed25519 -N '' -C alice@laptop -f alice
 leave_out 2 "needs SSH"
-run 2
-leave_out 3 "needs SSH or TLS"
-run 3
+run 1
 
-guide standalone-containers
+guide access tls
+run 1
+leave_out 3 "needs SSH or TLS"
+
+guide access tokens
+run 1
+
+guide access revoke-a-grant
+run 2
+
+guide special-containers standalone-containers
 run 3
 
 # --- Services
@@ -59,24 +72,24 @@ for name in shop blog; do given shoal service create -d --name $name --network b
 given shoal service create --name web --network back --replicas 3 --update-monitor 1s --rollback-monitor 1s \
     --update-parallelism 0 --rollback-parallelism 0 web:1
 
-guide task-identity
+guide secrets task-identity
 run 7
 given shoal service rm reports
 
-guide build-images
+guide registries build-an-image
 printf 'FROM web:1\nCOPY index.html /www/\n' >site/Dockerfile
 run 3
 
-guide updates
+guide updates rolling-updates
 run 1
 run_with_exit 1
 run 2
 
-guide canaries
+guide updates canaries
 run 2
 given shoal service update --canary 0 web
 
-guide secrets
+guide secrets secrets
 run 5
 
 guide network-rules
@@ -87,33 +100,33 @@ run_with_exit 7
 expect_match_within 90 'has refused blog' shoal 1 doctor
 run 2
 
-guide logs
+guide operations logs
 run 1
 leave_out 1 "needs a collector"
 run 1
 given shoal log-level info
 leave_out 1 "does not end"
 
-guide readiness-checks
+guide updates readiness-checks
 run 2
 await
 given shoal exec web.1 busybox rm /tmp/busy
 
-guide rebalancing
+guide jobs-and-scaling rebalancing
 leave_out 1 "shows a passing moment"
 run 5
 
-guide autoscaling
+guide jobs-and-scaling autoscaling
 run 2
 given shoal service rm web shop blog
 
-guide scheduled-jobs
+guide jobs-and-scaling scheduled-jobs
 run 1
 given shoal service update --force report
 await
 run 1
 
-guide sidecars
+guide special-containers sidecars
 run 2
 leave_out 1 "needs a proxy"
 
@@ -123,7 +136,7 @@ run 1
 leave_out 1 "needs Watchtower"
 given shoal service rm proxy
 
-guide gpus-and-devices
+guide special-containers gpus-licences-and-devices
 leave_out 1 "needs a GPU"
 run 2
 leave_out 2 "needs other nodes"
@@ -144,7 +157,7 @@ run_with_exit 1
 run 5
 cd ..
 
-guide volumes
+guide volumes keep-data-in-a-volume
 guide_yaml >compose.yaml
 given shoal stack deploy guestbook
 # This file lacks the key. The mirror would stay for its points, and take over in the guide of standby copies.
@@ -156,16 +169,15 @@ expect_within 90 has_no_mirror
 await
 leave_out 4 "needs a lost volume"
 
-guide volume-moves
+guide volumes move-a-volume
 [[ $(rows 1 guestbook_db) != *\ h3 ]] || given shoal volume move guestbook_data h1
 run 1
 expect_running 1 guestbook_db 1
 
-guide operations
-leave_out 1 "ran above"
+guide operations follow-long-operations
 run 1
 
-guide volume-protection
+guide backups volume-backups-in-the-compose-file
 head -c 24 /dev/urandom | base64 | tee shop-password.txt >backup-password.txt
 guide_yaml | sed "s|/mnt/backups|$WORK/shop-backups|" >protected.yaml
 given DB_PASSWORD=example shoal stack deploy -c protected.yaml shop
@@ -174,7 +186,7 @@ run 2
 expect_exit 0 shoal 1 operation wait trial:shop_data
 leave_out 2 "runs below, when the cluster is lost"
 
-guide stack-backups
+guide backups back-up-a-stack
 mkdir wiki-backups
 { guide_yaml | sed "s|s3:https.*|$WORK/wiki-backups|; /backup_keys/d; /trial/d" && cat; } >wiki.yaml <<'YAML'
 services:
@@ -185,23 +197,23 @@ run 3
 leave_out 1 "runs below, when the cluster is lost"
 given shoal stack rm wiki
 
-guide volume-backups
+guide backups back-up-a-single-volume
 REPLACE="s|/mnt/backups|$WORK/backups|"
 run 8
 
-guide volume-restore
+guide backups restore-a-single-volume
 run 1
 REPLACE="s/af42239d/$(awk 'NR == 2 { print $1 }' <<<"$OUT")/"
 run 3
 leave_out 5 "needs a second lost cluster; e2e/volume/backup has these commands"
 
-guide drain
+guide machines drain-reboot-or-replace-a-machine
 run 2
 leave_out 6 "reboots or removes a machine"
 given shoal volume move guestbook_data h3
 
 if can_mirror; then
-    guide volume-mirrors
+    guide volumes mirror-a-volume
     REPLACE=s/20G/64M/
     given shoal service create --name app --update-monitor 1s --mount source=app_data,target=/data web:1
     run 1
@@ -209,10 +221,10 @@ if can_mirror; then
     leave_out 1 "needs a mirror that is behind"
     given shoal volume mirror --off app_data
 else
-    leave_out_guide volume-mirrors "skipped: the kernel lacks FUSE or loop devices"
+    leave_out_guide "skipped: the kernel lacks FUSE or loop devices" volumes mirror-a-volume
 fi
 
-guide volume-standby
+guide volumes keep-a-standby-copy
 run 2
 host_kill 3
 expect_within 90 node_is 1 3 down
@@ -220,11 +232,13 @@ run_with_exit 1
 run 2
 leave_out 5 "needs a diverged copy"
 
-guide notifications
+guide operations notifications
 leave_out 3 "needs the internet"
-run 1
 
-guide recovery
+guide operations look-back
+run 2
+
+guide machines back-up-and-recover-the-cluster
 run 3
 host_kill 2
 expect_match_within 90 no_leader shoal 1 doctor --format json
@@ -242,7 +256,7 @@ for i in 5 6; do
 done
 given_images
 
-guide volume-protection
+guide backups volume-backups-in-the-compose-file
 leave_out 2 "ran above"
 cp shop-password.txt backup-password.txt # the guide of backups has made another
 given DB_PASSWORD=example shoal stack deploy -c protected.yaml shop
@@ -250,7 +264,7 @@ await
 run 1
 given shoal stack rm shop
 
-guide stack-backups
+guide backups back-up-a-stack
 leave_out 3 "ran above"
 REPLACE="s|s3:https[^ ]*|$WORK/wiki-backups|; s|--credentials-file [^ ]*||; s|ssh://.*||" # e2e/machines/restore has SSH
 run 1
@@ -300,14 +314,14 @@ YAML
     expect_state blog-old_db 1 good
     expect_state blog_db 1 bad
 
-    guide back-to-compose
+    guide ../start/from-compose go-back-to-compose
     REPLACE='s/ busybox tar/ web:1 busybox tar/; s/blog_db:/former_db:/'
     store last
     run 5
     expect_prints last cat uploads/2026/12/photo.jpg
     expect_prints last as_user 'docker run --rm -v former_db:/db web:1 cat /db/table'
 else
-    for page in survive rewind back-to-compose; do leave_out_guide $page "skipped: the kernel lacks FUSE or loop devices"; done
+    for page in survive rewind; do leave_out_guide "skipped: the kernel lacks FUSE or loop devices" $page; done
 fi
 guides_end
 say "the guides work, after $SECONDS s"

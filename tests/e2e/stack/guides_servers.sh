@@ -25,18 +25,23 @@ REPLACE="s|registry.example[a-z./]*/web|$IMAGE|; s|login registry.example|login 
     s|service create|& --update-monitor 100ms|
     s,^docker build\|^shoal image send,DOCKER_HOST=unix://$WORK/2/run/shoal.sock &,"
 
-guide registries
+guide registries use-a-private-registry
 push 1 first
 echo "services: {web: {image: '$IMAGE:1', deploy: {update_config: {monitor: 100ms}}}}" >compose.yaml
 printf 'FROM %s:1\nCOPY compose.yaml /\n' "$IMAGE" >Dockerfile
-run 5
+run 3
+
+guide registries send-an-image-from-your-computer
+run 2
 expect_exit 0 d image inspect web:2
+
+guide registries deploy-a-new-build-under-the-same-tag
 push 1 second
 run 1
 expect_tasks_print web 1 second cat index.html
 expect_exit 0 shoal 1 service rm web shop_web
 
-guide follow-a-tag
+guide updates follow-a-tag
 push stable first
 run 1
 push stable second

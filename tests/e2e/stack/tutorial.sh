@@ -35,7 +35,7 @@ transcript() { # SECTION: the commands whose output it shows become the steps of
     GUIDE=$TUTORIAL/tutorial.md
     REPLACE="s/192.0.2.50/$(address 50)/; s/^curl/& -fsS -m 10 --noproxy '*'/"
     tutorial_blocks console "$1" | sed 's/^/    /' >transcript
-    mapfile -d '' STEPS < <(python3 "$TREE/tests/manual/examples.py" list transcript)
+    mapfile -d '' STEPS < <(examples list transcript)
 }
 is_in_sync() { prints_match 'its mirror is on h., and in sync' shoal 1 volume status guestbook_data; }
 page() { host client curl -fsS -m 60 --noproxy '*' "http://$(address "$1"):8080/"; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A volume is backed up under a writer, and its cluster is rebuilt on new hosts by docs/guides/volume-backups.md.
+# A volume is backed up under a writer, and its cluster is rebuilt on new hosts by docs/guides/backups.md.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

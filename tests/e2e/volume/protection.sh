@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A stack file protects a volume, and a new cluster is built from it and the repository, by
-# docs/guides/volume-protection.md. tests/bench/volumes/rebuild.sh does that with PostgreSQL.
+# docs/guides/backups.md. tests/bench/volumes/rebuild.sh does that with PostgreSQL.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

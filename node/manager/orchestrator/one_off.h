@@ -1,5 +1,5 @@
 /* node/manager/orchestrator/one_off.h - Makes and expires the job that runs a one-off command in a new container
- * of a service: docs/reference/working-in-services.md. Pure.
+ * of a service: docs/guides/operations.md. Pure.
  *
  * The manager that serves the client creates the job, and removes it when the command ends or the client goes.
  * Because that manager may be lost, it also renews a lease, which is the job's `last_execution`. The leader

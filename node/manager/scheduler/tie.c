@@ -1,5 +1,5 @@
 /* node/manager/scheduler/tie.c - Finds the volumes whose claims or data tie a task to one
- * node. docs/reference/volume-claims.md has the rules.
+ * node. docs/reference/volumes.md says what users can rely on.
  *
  * Terms:
  *   - The predecessor is the earlier task of the same slot (home.c).

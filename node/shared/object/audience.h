@@ -1,5 +1,5 @@
 /* node/shared/object/audience.h - A label lists the audiences for which a service's tasks get tokens:
- * docs/guides/task-identity.md. Pure. */
+ * docs/guides/secrets.md. Pure. */
 #ifndef NODE_SHARED_OBJECT_AUDIENCE_H
 #define NODE_SHARED_OBJECT_AUDIENCE_H
 

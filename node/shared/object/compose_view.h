@@ -1,5 +1,5 @@
 /* node/shared/object/compose_view.h - Shows the tasks of stacks with `survive` as the containers that Compose
- * would have made on one machine: docs/reference/docker-socket.md. Pure.
+ * would have made on one machine: docs/reference/tasks.md. Pure.
  *
  * A viewer is such a task that mounts docker.sock. Its node gets the view from the leader, who leaves out
  * what that node may not know. */

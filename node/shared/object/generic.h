@@ -1,7 +1,7 @@
 /* node/shared/object/generic.h - Generic resources are GPUs and other things that nodes offer and tasks reserve.
  *
  * A node has each kind either as one count or as names. A task reserves a count, and is assigned that
- * count or so many names: docs/guides/gpus-and-devices.md. Pure. */
+ * count or so many names: docs/guides/special-containers.md. Pure. */
 #ifndef NODE_SHARED_OBJECT_GENERIC_H
 #define NODE_SHARED_OBJECT_GENERIC_H
 

@@ -1,5 +1,5 @@
 /* node/shared/object/host_access.h - A task can get parts of its host: privileges, devices, and ports on one address
- * or interface (docs/guides/gpus-and-devices.md). Pure.
+ * or interface (docs/guides/special-containers.md). Pure.
  *
  * They are labels of the container, because Docker's clients drop fields that they do not know: an
  * update with one of them would open a port on all addresses. */

@@ -1,5 +1,5 @@
 /* node/shared/object/readiness.h - Labels of a task's container describe its readiness check and its
- * primary check: docs/reference/task-options.md. Pure. */
+ * primary check: docs/reference/tasks.md. Pure. */
 #ifndef NODE_SHARED_OBJECT_READINESS_H
 #define NODE_SHARED_OBJECT_READINESS_H
 

@@ -1,5 +1,5 @@
 /* node/shared/object/receiver.h - A receiver is where the managers send notifications or a heartbeat:
- * docs/reference/notifications.md. */
+ * docs/reference/operations.md. */
 #ifndef NODE_SHARED_OBJECT_RECEIVER_H
 #define NODE_SHARED_OBJECT_RECEIVER_H
 

@@ -1,4 +1,4 @@
-/* node/shared/object/sidecar.h - Sidecars are further containers of a task: docs/guides/sidecars.md.
+/* node/shared/object/sidecar.h - Sidecars are further containers of a task: docs/reference/tasks.md.
  *
  * They are JSON in a label of the main container, because Docker's clients drop fields that they do
  * not know. The containers of a task have numbers: the main one is 0, the sidecars follow in the order

@@ -1,5 +1,5 @@
 /* node/shared/object/takeover.h - Describes what the survivor of two machines continues with when it takes
- * over: docs/reference/two-machines.md. It is the answer to GET and POST /swarm/takeover, and the
+ * over: docs/guides/machines.md. It is the answer to GET and POST /swarm/takeover, and the
  * survivor stores it until it is done. */
 #ifndef NODE_SHARED_OBJECT_TAKEOVER_H
 #define NODE_SHARED_OBJECT_TAKEOVER_H

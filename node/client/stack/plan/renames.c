@@ -1,7 +1,7 @@
 /* A Compose file does not say that a service was renamed, and some users deploy several files into
  * one stack. So a service counts as the new name of another only if it begins to write to that one's
  * files, and the two are alike. The surer it is that the files are an edit of those that had the old
- * service, the less alike they need to be. docs/decisions/compose.md lists the rules. */
+ * service, the less alike they need to be. test_stack_renames.c has the cases. */
 #include "node/client/stack/plan/renames.h"
 
 #include <string.h>

@@ -1,5 +1,5 @@
 /* node/manager/images/follow/follow.h - Updates services whose tags have moved in their registries:
- * docs/guides/follow-a-tag.md. Pure; node/daemon/tag_watch.h drives it on the leader.
+ * docs/guides/updates.md. Pure; node/daemon/tag_watch.h drives it on the leader.
  *
  * Invariants:
  *   - Only a registry's answer counts. The nodes' images could downgrade a service during an outage.

@@ -1,5 +1,5 @@
 /* node/manager/storage/backup/backup_jobs.h - Takes users' requests to back up and restore volumes
- * (docs/guides/volume-backups.md). backup_jobs.c describes the steps that follow. Pure. */
+ * (docs/guides/backups.md). backup_jobs.c describes the steps that follow. Pure. */
 #ifndef NODE_MANAGER_STORAGE_BACKUP_BACKUP_JOBS_H
 #define NODE_MANAGER_STORAGE_BACKUP_BACKUP_JOBS_H
 

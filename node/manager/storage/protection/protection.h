@@ -1,5 +1,5 @@
 /* node/manager/storage/protection/protection.h - Gives the volumes of a service the backups, standby copies and
- * mirrors that its labels ask for: docs/guides/volume-protection.md. Pure. */
+ * mirrors that its labels ask for: docs/guides/backups.md. Pure. */
 #ifndef NODE_MANAGER_STORAGE_PROTECTION_PROTECTION_H
 #define NODE_MANAGER_STORAGE_PROTECTION_PROTECTION_H
 

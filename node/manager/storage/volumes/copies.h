@@ -1,5 +1,5 @@
 /* node/manager/storage/volumes/copies.h - Decides where copies of volumes go: moves
- * (docs/guides/volume-moves.md), standby copies and failovers. Pure.
+ * (docs/guides/volumes.md), standby copies and failovers. Pure.
  *
  * A request stores the work in the volume. The nodes' commands follow from what is stored
  * (node/shared/object/volume_copy.h), so a new leader continues where the last one stopped. */

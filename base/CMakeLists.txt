@@ -1,4 +1,4 @@
-shoal_library(base DIR . PURE FOLDERS collections fields text time LIBS PkgConfig::MSGPACK PkgConfig::JANSSON
+shoal_library(base DIR . PURE FOLDERS collections fields previous text time LIBS PkgConfig::MSGPACK PkgConfig::JANSSON
   PkgConfig::SODIUM unistring m)
 shoal_library(base_sys DIR sys USES base LIBS PkgConfig::UV)
 shoal_library(base_threads DIR threads USES base LIBS PkgConfig::UV Threads::Threads)

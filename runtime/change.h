@@ -39,7 +39,4 @@ bool runtime_container_is_starting(struct runtime *rt, const char *id);
  * No reader delays the report of an exit, and each gets the rest of the output afterwards. */
 void runtime_stream_yield(struct runtime_stream *s);
 
-/* What runtime_config.may_go_back says. */
-bool runtime_may_go_back(const struct runtime *rt);
-
 #endif /* RUNTIME_CHANGE_H */

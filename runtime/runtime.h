@@ -149,9 +149,6 @@ struct runtime_config {
     void (*on_ready)(void *owner, int err, const char *message);
     void (*on_event)(void *owner, enum container_event_kind kind,
                      const struct container_info *info);
-    /* Whether an upgrade may still be undone: images are then stored as every release reads them.
-     * On threads that may block; NULL = no. */
-    bool (*may_go_back)(void *owner);
 };
 
 /* Copies `config`. After a success runtime_close() must be called.

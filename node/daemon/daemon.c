@@ -25,6 +25,8 @@
 #include "node/daemon/daemon_options.h"
 #include "node/daemon/maintenance/machine.h"
 #include "node/daemon/member/member.h"
+#include "node/daemon/member/migrate/format.h"
+#include "node/daemon/member/migrate/migrate.h"
 #include "node/daemon/periodic_tasks.h"
 #include "node/daemon/shutdown.h"
 #include "node/shared/options/help.h"
@@ -363,6 +365,21 @@ static int guard_start(const struct daemon_options *o)
     return rc;
 }
 
+/* Returns the exit status, or 0. Changes nothing, so that the version which the state is meant for finds
+ * it as it was. */
+static int check_release(const struct daemon_options *o)
+{
+    release_number format;
+    struct errmsg why;
+    int rc = format_check(o->state_dir, &format, &why);
+
+    if (rc == 0 && !o->shut_down)
+        rc = machine_check_installation(&(struct machine){ .state_dir = o->state_dir }, &why);
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+    return rc == ERR_UNSUPPORTED ? 2 : rc < 0; /* systemd does not restart after status 2 */
+}
+
 /* The directory may be there already, with another owner or mode. */
 static int set_boundary(const char *dir, mode_t mode)
 {
@@ -443,20 +460,11 @@ int daemon_open_runtime(const struct daemon_options *options, struct runtime_con
     return runtime_open(cfg, out);
 }
 
-static bool may_go_back(void *owner)
-{
-    const struct daemon *d = owner;
-
-    return machine_is_installing(&(struct machine){ .state_dir = d->options.state_dir });
-}
-
 static int open_runtime(struct daemon *d)
 {
-    struct runtime_config cfg = { .loop = &d->loop,
-                                  .owner = d,
-                                  .on_ready = on_runtime_ready,
-                                  .on_event = on_container,
-                                  .may_go_back = may_go_back };
+    struct runtime_config cfg = {
+        .loop = &d->loop, .owner = d, .on_ready = on_runtime_ready, .on_event = on_container
+    };
 
     return daemon_open_runtime(&d->options, &cfg, &d->runtime);
 }
@@ -577,6 +585,7 @@ static int start(struct daemon *d)
                  "cannot write %s/crashes: %s; if a service crashes the daemon, the service will "
                  "not be quarantined",
                  d->options.state_dir, err_text(rc));
+    migrate_state_dir(d->options.state_dir);
     watchdog_open(&d->watchdog, &d->loop);
     mirror_support_begin(&d->mirror_support, d->options.run_dir, d->options.state_dir);
     rc = open_runtime(d);
@@ -653,10 +662,13 @@ int daemon_main(int argc, char **argv, const char *commit)
     (void)signal(SIGPIPE, SIG_IGN); /* cannot fail for this signal */
     /* Its memory has keys and secrets: no core dumps. Programs that it starts are not affected. */
     IGNORE(prctl(PR_SET_DUMPABLE, 0));
+    if (!d->options.shut_down && sd_notify_is_expected() && guard_start(&d->options) < 0)
+        return 1;
+    rc = check_release(&d->options);
+    if (rc != 0)
+        return rc;
     if (d->options.shut_down)
         return shutdown_main(&d->options);
-    if (sd_notify_is_expected() && guard_start(&d->options) < 0)
-        return 1;
     memory_lock_code();
     if (lock_state(&d->options, &d->state_lock) < 0 || start(d) < 0)
         return 1;

@@ -9,6 +9,8 @@ shoal_library(manager_scheduler DIR scheduler PURE USES base overlaynet_address 
   manager_storage)
 shoal_library(manager_orchestrator DIR orchestrator PURE USES base node_object node_store node_https manager_plan
   manager_storage manager_allocator manager_scheduler)
+shoal_library(manager_versions DIR versions PURE USES base node_object manager_plan manager_findings manager_storage
+  manager_orchestrator)
 shoal_library(manager_policy DIR policy PURE USES base node_object manager_plan manager_storage manager_liveness
   manager_scheduler manager_orchestrator)
 shoal_library(manager_images DIR images PURE USES base node_object node_store node_https manager_plan manager_storage)
@@ -36,7 +38,7 @@ shoal_library(manager_survival DIR storage/survival PURE USES base overlaynet_ad
 shoal_library(manager_explain DIR explain PURE USES base overlaynet_address node_object node_store node_oidc node_https
   node_report node_release manager_plan manager_findings manager_storage manager_allocator manager_scheduler
   manager_orchestrator manager_policy manager_volumes manager_scope manager_admission manager_stacks manager_maintenance
-  manager_survival)
+  manager_survival manager_versions)
 shoal_library(manager_storage_operations DIR storage/operations PURE USES base node_object manager_volumes
   manager_admission manager_stacks)
 shoal_library(manager_operations DIR operations PURE USES base node_object node_store manager_plan manager_storage
@@ -45,7 +47,7 @@ shoal_library(manager_operations DIR operations PURE USES base node_object node_
 shoal_library(manager_dispatcher DIR dispatcher PURE USES base node_object node_store manager_storage manager_allocator)
 shoal_library(manager_reconcile DIR reconcile PURE USES base node_object node_store manager_plan manager_storage
   manager_liveness manager_allocator manager_scheduler manager_orchestrator manager_policy manager_images
-  manager_volumes manager_keys manager_stacks)
+  manager_volumes manager_keys manager_stacks manager_versions)
 shoal_library(manager DIR . PURE USES node_object node_store manager_plan manager_findings manager_storage
   manager_liveness manager_allocator manager_scheduler manager_orchestrator manager_policy manager_images
   manager_volumes manager_keys manager_scope manager_admission manager_takeover manager_stacks manager_follow

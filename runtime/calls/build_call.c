@@ -9,7 +9,6 @@
 #include "base/err.h"
 #include "runtime/build/builder.h"
 #include "runtime/container/job.h"
-#include "runtime/host/tree.h"
 
 /* With neither a need nor an event, it is the end. */
 struct message {
@@ -37,15 +36,6 @@ struct runtime_build {
     struct message *asking;
     bool is_held, has_ended;
 };
-
-/* Versions before 0.9 kept buildah's storage there. */
-static void remove_former_cache(struct runtime *rt)
-{
-    const struct path aside = blob_scratch_path(&rt->images.blobs);
-
-    if (file_rename(path_of("%s/build-cache", rt->state_dir.text).text, aside.text) == 0)
-        tree_remove_leftover(aside.text);
-}
 
 /* --- On the threads */
 
@@ -79,7 +69,6 @@ static int run_build(struct job *job)
 
     (void)post(b, &(struct message){ .err = builder_run(b, &job->errmsg) });
     builder_clean_up(b);
-    remove_former_cache(job->rt);
     return 0;
 }
 
@@ -252,8 +241,6 @@ static int run_cache_job(struct job *job)
     int rc = build_cache_prune(&job->rt->build_cache, j->prunes ? &j->prune : NULL,
                                &job->rt->closing, &j->records);
 
-    if (j->prunes)
-        remove_former_cache(job->rt);
     return rc < 0 ? errmsg_system(&job->errmsg, rc, "the build cache") : 0;
 }
 

@@ -311,8 +311,3 @@ int runtime_check_throttles(const struct runtime *rt, const struct container_lim
 {
     return throttle_check(&rt->cgroup, limits, why);
 }
-
-bool runtime_may_go_back(const struct runtime *rt)
-{
-    return rt->config.may_go_back != NULL && rt->config.may_go_back(rt->config.owner);
-}

@@ -99,8 +99,6 @@ static int open_host(struct opening *o)
     if (rc == 0) {
         rc = image_store_init(&rt->images, rt->state_dir.text, f);
         o->images_open = rc == 0;
-        rt->images.blobs.may_go_back = rt->config.may_go_back;
-        rt->images.blobs.owner = rt->config.owner;
     }
     if (rc == 0) {
         build_cache_init(&rt->build_cache, &rt->images.layers);

@@ -498,8 +498,7 @@ static uint64_t draft_from(struct blob_store *store, const char *form, const str
     uint64_t draft = 0;
     struct stat st;
 
-    if (fd >= 0 && fstat(fd, &st) == 0 && is_worth_an_outline(fd, (uint64_t)st.st_size) &&
-        (store->may_go_back == NULL || !store->may_go_back(store->owner))) {
+    if (fd >= 0 && fstat(fd, &st) == 0 && is_worth_an_outline(fd, (uint64_t)st.st_size)) {
         const struct outline_head head = { .size = (uint64_t)st.st_size, .chain = *chain };
 
         draft = take_number(store);

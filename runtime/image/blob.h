@@ -30,9 +30,7 @@
 #include "runtime/limits.h"
 
 struct blob_store {
-    struct path dir;                  /* STATE/blobs */
-    bool (*may_go_back)(void *owner); /* as in runtime_config; or NULL */
-    void *owner;
+    struct path dir;     /* STATE/blobs */
     uv_mutex_t settling; /* held while a blob changes its form; taken before `mutex` */
     uv_mutex_t mutex;    /* guards what follows, and touch against removal */
     struct list uses;    /* oldest first */

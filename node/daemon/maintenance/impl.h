@@ -6,6 +6,7 @@
 #include <limits.h>
 
 #include "base/collections/list.h"
+#include "base/release.h"
 #include "node/daemon/maintenance/machine.h"
 #include "node/daemon/maintenance/upgrade_agent.h"
 #include "node/manager/maintenance/coordinator.h"
@@ -35,6 +36,9 @@ struct upgrade_agent {
     struct machine machine; /* a worker thread's while `is_obeying` */
     bool is_obeying;
     struct download download;
+    release_number format;     /* that is on the disk, as far as this process has raised it */
+    release_number raising_to; /* 0: `raising` is not under way */
+    uv_work_t raising;
 
     /* As the leader */
     struct coordinator coordinator;
@@ -44,6 +48,7 @@ struct upgrade_agent {
 };
 
 void upgrade_agent_release(struct upgrade_agent *m); /* may free it */
+void upgrade_agent_follow_version(struct upgrade_agent *m);
 
 /* commands.c */
 NODISCARD int commands_serve(void *upgrade_agent, const struct peer_call *call);

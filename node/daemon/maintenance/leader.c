@@ -129,6 +129,7 @@ static void on_timer(uv_timer_t *timer)
 
 void upgrade_agent_tick(struct upgrade_agent *m)
 {
+    upgrade_agent_follow_version(m);
     if (!uv_is_active((uv_handle_t *)&m->timer) && leading_manager(m) != NULL)
         (void)uv_timer_start(&m->timer, on_timer, 0, PASS_MS); /* an open handle */
 }

@@ -1,6 +1,7 @@
 /* node/daemon/maintenance/machine.c - Carries out the steps of an upgrade or a reboot on this machine. */
 #include "node/daemon/maintenance/machine.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -12,6 +13,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/previous/previous.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
@@ -138,6 +140,23 @@ bool machine_is_installing(const struct machine *m)
     char text[8];
 
     return job_read(m, "run", text, sizeof(text)) && !job_read(m, "result", text, sizeof(text));
+}
+
+int machine_check_installation(const struct machine *m, struct errmsg *why)
+{
+    DIR *saved =
+        machine_is_installing(m) ? opendir(path_of("%s/previous", job_of(m).text).text) : NULL;
+    struct release_file file;
+    int rc = 0;
+
+    for (const struct dirent *e; saved != NULL && (e = readdir(saved)) != NULL;)
+        if (release_file_parse(e->d_name, &file) && release_of(file.version) < RELEASE_PREVIOUS)
+            rc = errmsg_set(why, ERR_UNSUPPORTED,
+                            "version %s cannot join a running cluster of %s; upgrade to %s first",
+                            shoal_version, file.version, release_name(RELEASE_PREVIOUS).text);
+    if (saved != NULL)
+        closedir(saved);
+    return rc;
 }
 
 static bool guard_runs(const struct machine *m)

@@ -33,6 +33,10 @@ enum command_outcome machine_install(struct machine *m, const struct maintenance
 /* Whether an installation has begun and has no result yet. Any thread. */
 bool machine_is_installing(const struct machine *m);
 
+/* Refuses an installation that skips a release, which the leader of an earlier release may have ordered.
+ * The guard then goes back.  ERR_UNSUPPORTED */
+NODISCARD int machine_check_installation(const struct machine *m, struct errmsg *why);
+
 enum command_outcome machine_reboot(struct machine *m, const struct maintenance_command *command,
                                     struct errmsg *why);
 

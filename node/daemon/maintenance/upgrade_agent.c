@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/log.h"
 #include "base/sys/file.h"
 #include "node/daemon/maintenance/impl.h"
+#include "node/daemon/member/migrate/format.h"
 
 int upgrade_agent_open(uv_loop_t *loop, const struct daemon_options *options, struct member *member,
                        struct upgrade_agent **out)
@@ -33,6 +35,39 @@ int upgrade_agent_open(uv_loop_t *loop, const struct daemon_options *options, st
                              &(struct peer_upgrade_agent){ m, commands_serve, pieces_serve });
     *out = m;
     return 0;
+}
+
+/* While this node's installation can still be undone, its state must stay open to the last release. */
+static void raise_format(uv_work_t *work)
+{
+    struct upgrade_agent *m = CONTAINER_OF(work, struct upgrade_agent, raising);
+    struct errmsg why;
+
+    if (machine_is_installing(&(struct machine){ .state_dir = m->state_dir }))
+        return;
+    if (format_raise(m->state_dir, m->raising_to, &why) == 0)
+        m->format = m->raising_to;
+    else
+        log_warn_limited("format", "upgrade", "%s; trying again", why.text);
+}
+
+static void on_format_raised(uv_work_t *work, UNUSED int status)
+{
+    struct upgrade_agent *m = CONTAINER_OF(work, struct upgrade_agent, raising);
+
+    m->raising_to = 0;
+    upgrade_agent_release(m);
+}
+
+void upgrade_agent_follow_version(struct upgrade_agent *m)
+{
+    const release_number version = MIN(member_cluster_version(m->member), release_current());
+
+    if (m->raising_to != 0 || version <= m->format)
+        return;
+    m->raising_to = version;
+    m->holds++;
+    CHECK(uv_queue_work(m->timer.loop, &m->raising, raise_format, on_format_raised) == 0);
 }
 
 void upgrade_agent_release(struct upgrade_agent *m)

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/daemon/member/migrate/migrate.h"
 #include "node/shared/object/fixed_texts.h"
 #include "node/worker/host/memory.h"
 #include "node/worker/images/images.h"
@@ -93,7 +94,7 @@ void member_start(struct member *m)
         takeover_resume(m);
     if (m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED || !m->identity.is_member)
         return;
-    rc = damage_take_back(m);
+    rc = migrate_store(m);
     if (rc == 0)
         rc = member_resolve_addresses(m);
     if (rc == 0)

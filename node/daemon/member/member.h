@@ -28,6 +28,7 @@
 #define NODE_DAEMON_MEMBER_MEMBER_H
 
 #include "base/attr.h"
+#include "base/release.h"
 #include "node/shared/object/condition.h"
 #include "runtime/runtime.h"
 
@@ -164,9 +165,12 @@ void member_shut_down(struct member *m);
 /* --- Reading. All borrow until control returns to the loop. */
 enum member_state member_state(const struct member *m);
 const char *member_error(const struct member *m);
-const struct id *member_node_id(const struct member *m);   /* NULL: not active */
-const char *member_address(const struct member *m);        /* advertised; "" while not active */
-struct manager *member_manager(const struct member *m);    /* NULL: not a manager */
+const struct id *member_node_id(const struct member *m); /* NULL: not active */
+const char *member_address(const struct member *m);      /* advertised; "" while not active */
+struct manager *member_manager(const struct member *m);  /* NULL: not a manager */
+
+/* The cluster's version, as the leader has told it; 0: it has not, or has never raised it. */
+release_number member_cluster_version(const struct member *m);
 struct links *member_links(const struct member *m);        /* NULL: not active */
 struct agent_driver *member_agent(const struct member *m); /* NULL: not active */
 struct copier *member_copier(const struct member *m);      /* NULL: not active */

@@ -57,8 +57,6 @@ static int resolve_advertised(struct member *m)
     char address[HOST_ADDRESS_LEN];
     int rc;
 
-    if (wanted == NULL && !str_is_empty(m->file.advertise) && !m->file.is_chosen)
-        return 0; /* joined with an earlier version, which did not keep what the user wrote */
     rc = wanted != NULL ? resolve(m, wanted, "address to advertise", address)
                         : choose_only(m, address);
     if (rc < 0)
@@ -139,8 +137,7 @@ int member_keep_addresses(struct member *m, const struct member_address_request 
 
     /* A client knows only the resolved address, not the interface or name that the user wrote. */
     if (r->advertise == NULL || strcmp(r->advertise, former->advertise) == 0) {
-        kept.advertise =
-            former->is_chosen ? NULL : first_of(former->advertise_as, former->advertise);
+        kept.advertise = former->is_chosen ? NULL : str_or(former->advertise_as, NULL);
         rc = str_set(&m->file.advertise, former->advertise);
     }
     return rc < 0 ? rc : member_set_addresses(m, &kept);

@@ -4,7 +4,7 @@
  *     node/     identity: keys, certificate, roots (identity.h); file "keys-for"
  *     member/   file "member" (struct member_file) and its spare, file "data-key" (with autolock: in node/)
  *     raft/ store/   of a manager     agent/   the assignment     overlay/   its epoch
- *     takeover  a file of member_takeover.c, which outlasts the membership
+ *     takeover  a file of member_takeover.c, which outlasts the membership, as does migrate/format.h's
  *
  * A node is a member if its identity has a certificate. It is written last at init and join, and
  * removed first when the node leaves. */
@@ -15,12 +15,14 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/file.h"
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_rekey.h"
+#include "node/daemon/member/migrate/migrate.h"
 #include "runtime/volume/stranded.h"
 
 #define MEMBER_FILE_LEN_MAX 65536
@@ -32,6 +34,16 @@ const char *member_dir(const struct member *m, const char *name, char out[DAEMON
 {
     (void)snprintf(out, DAEMON_PATH_MAX + 64, "%s/%s", m->cfg.options->state_dir, name);
     return out;
+}
+
+struct path member_path(const struct member *m, const char *name)
+{
+    return path_of("%s/%s", m->cfg.options->state_dir, name);
+}
+
+bool member_has(const struct member *m, const char *name)
+{
+    return access(member_path(m, name).text, F_OK) == 0;
 }
 
 /* Gossip needs this at each start, also on a full disk. The spare may keep the previous version, so
@@ -77,7 +89,7 @@ int member_read_file(struct member *m)
     if (rc == 0 && fields_decode(&member_file_type, buf_slice(&bytes), &m->file, NULL) < 0)
         rc = ERR_CORRUPT;
     buf_deinit(&bytes);
-    return rc;
+    return rc < 0 ? rc : migrate_member_file(m);
 }
 
 int member_save_data_key(const struct member *m)

@@ -3,6 +3,7 @@
 #ifndef NODE_DAEMON_MEMBER_MEMBER_IMPL_H
 #define NODE_DAEMON_MEMBER_MEMBER_IMPL_H
 
+#include "base/sys/file.h"
 #include "node/daemon/member/member.h"
 #include "node/daemon/member/member_list.h"
 #include "node/manager/role/manager.h"
@@ -390,7 +391,9 @@ const char *member_dir(const struct member *m, const char *name, char out[DAEMON
 NODISCARD int member_save(struct member *m);
 NODISCARD int member_save_file(struct member *m); /* without the identity */
 NODISCARD int member_write_file(const struct member *m,
-                                const struct member_file *file); /* on any thread */
+                                const struct member_file *file);   /* on any thread */
+struct path member_path(const struct member *m, const char *name); /* below the state directory */
+bool member_has(const struct member *m, const char *name);         /* such a file */
 NODISCARD int member_read_file(struct member *m);
 NODISCARD int member_read_data_key(struct member *m);
 NODISCARD int member_save_data_key(const struct member *m);
@@ -416,7 +419,6 @@ void saver_finish(struct member *m); /* blocks until the running save is on disk
 uint64_t member_raft_id_in(const struct member *m, const struct store *s);
 
 /* member_damage.c */
-NODISCARD int damage_take_back(struct member *m);     /* a sound store that was set aside */
 NODISCARD int damage_start_manager(struct member *m); /* or continues as a worker */
 void damage_set_aside(const struct member *m); /* once a majority has promoted this node again */
 

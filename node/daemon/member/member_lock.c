@@ -59,7 +59,7 @@ static void set(struct member *m, const uint8_t *key, uint64_t index)
 
     if (key == NULL ? !m->has_unlock_key
                     : m->has_unlock_key && sodium_memcmp(key, m->unlock_key, UNLOCK_KEY_LEN) == 0) {
-        if (key != NULL && m->file.lock_index == 0) /* Versions up to 0.6 saved none. */
+        if (key != NULL && m->file.lock_index == 0) /* the file has none yet */
             (void)save_index(m, index);
         return;
     }

@@ -12,17 +12,13 @@
 #include "base/log.h"
 #include "base/sys/file.h"
 #include "base/sys/state_file.h"
+#include "node/daemon/member/migrate/migrate.h"
 #include "node/transport/driver/raft_rekey.h"
 #include "node/worker/agent/assignment_rekey.h"
 
 #define MARK_FILE "rekey-due" /* in member/ */
 #define HASH_FILE "key-hash"  /* in rekey/: of the key of the copies, once they are complete */
 #define HASH_LEN  32
-
-static struct path in_state(const struct member *m, const char *name)
-{
-    return path_of("%s/%s", m->cfg.options->state_dir, name);
-}
 
 static struct path in_copy(const struct member *m, const char *name)
 {
@@ -43,7 +39,7 @@ static void hash_key(const uint8_t key[DATA_KEY_LEN], uint8_t out[HASH_LEN])
 
 int rekey_mark(const struct member *m)
 {
-    return state_file_write(in_state(m, "member").text, MARK_FILE, slice_of_str(""));
+    return state_file_write(member_path(m, "member").text, MARK_FILE, slice_of_str(""));
 }
 
 /* --- Steps that make the copies */
@@ -52,7 +48,7 @@ int rekey_mark(const struct member *m)
  * before it looks for the file. */
 static int check_folder(struct rekey *r, const char *name)
 {
-    const struct path dir = in_state(r->m, name);
+    const struct path dir = member_path(r->m, name);
     struct stat st;
     int rc = state_dir_make(in_copy(r->m, "").text);
 
@@ -66,7 +62,7 @@ static int check_folder(struct rekey *r, const char *name)
 static int copy_log(struct rekey *r, const char *name)
 {
     const struct member *m = r->m;
-    const struct path dir = in_state(m, name);
+    const struct path dir = member_path(m, name);
     struct raft_driver_config from = { .loop = m->cfg.loop,
                                        .dir = dir.text,
                                        .cluster = m->identity.cert.cluster,
@@ -97,7 +93,7 @@ static int copy_assignment(struct rekey *r, const char *name)
     member_assignment_key(r->m->data_key, from);
     member_assignment_key(r->key, to);
     if (rc == 0)
-        rc = assignment_rekey(in_state(r->m, name).text, from, dir.text, to);
+        rc = assignment_rekey(member_path(r->m, name).text, from, dir.text, to);
     sodium_memzero(from, sizeof(from));
     sodium_memzero(to, sizeof(to));
     return rc;
@@ -109,21 +105,21 @@ static int write_hash(struct rekey *r, const char *name)
     int rc = dir_sync(r->m->cfg.options->state_dir);
 
     hash_key(r->key, hash);
-    return rc < 0
-               ? rc
-               : state_file_write(in_state(r->m, name).text, HASH_FILE, slice_of(hash, HASH_LEN));
+    return rc < 0 ? rc
+                  : state_file_write(member_path(r->m, name).text, HASH_FILE,
+                                     slice_of(hash, HASH_LEN));
 }
 
 static int write_keys(struct rekey *r, const char *name)
 {
-    return identity_lock(in_state(r->m, name).text, &r->m->identity.keys, r->key, r->unlock_key);
+    return identity_lock(member_path(r->m, name).text, &r->m->identity.keys, r->key, r->unlock_key);
 }
 
 /* --- Steps that put the copies to use */
 
 static int sync_folder(struct rekey *r, const char *name)
 {
-    return dir_sync(in_state(r->m, name).text);
+    return dir_sync(member_path(r->m, name).text);
 }
 
 static int remove_old(struct rekey *r, const char *name)
@@ -141,12 +137,12 @@ static int move_copy(struct rekey *r, const char *name)
 
     if (rc < 0)
         return rc == -ENOENT ? 0 : rc;
-    return file_rename(in_copy(r->m, name).text, in_state(r->m, name).text);
+    return file_rename(in_copy(r->m, name).text, member_path(r->m, name).text);
 }
 
 static int end(struct rekey *r, const char *name)
 {
-    const struct path member = in_state(r->m, "member");
+    const struct path member = member_path(r->m, "member");
     int rc = sync_folder(r, "");
 
     if (rc == 0)
@@ -197,7 +193,7 @@ static int settle(struct rekey *r)
     uint8_t hash[HASH_LEN];
     struct buf stored;
     bool is_in_use;
-    int rc = identity_unlock(in_state(m, "node").text, r->unlock_key, m->data_key, &m->identity);
+    int rc = identity_unlock(member_path(m, "node").text, r->unlock_key, m->data_key, &m->identity);
 
     if (rc < 0)
         return rc;
@@ -228,7 +224,7 @@ static void make_copies(struct rekey *r)
         log_error("member",
                   "cannot change the data key: %s: %s; nothing is lost, and the next unlock tries "
                   "again",
-                  in_state(r->m, steps[i].name).text, err_text(rc));
+                  member_path(r->m, steps[i].name).text, err_text(rc));
         return;
     }
 }
@@ -239,8 +235,8 @@ int rekey_run(struct member *m, const uint8_t unlock_key[UNLOCK_KEY_LEN])
     int rc = settle(&r);
 
     if (rc == 0)
-        rc = damage_take_back(m); /* while the key that opens it still exists */
-    if (rc < 0 || m->file.raft_id == 0 || find(in_state(m, "member/" MARK_FILE)) < 0)
+        rc = migrate_store(m); /* while the key that opens it still exists */
+    if (rc < 0 || m->file.raft_id == 0 || find(member_path(m, "member/" MARK_FILE)) < 0)
         return rc;
     make_copies(&r);
     rc = settle(&r);

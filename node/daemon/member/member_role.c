@@ -130,6 +130,11 @@ static void take_trust(struct member *m, const struct cluster_record *record)
     saver_request(m, SAVE_WITH_IDENTITY);
 }
 
+release_number member_cluster_version(const struct member *m)
+{
+    return release_of(m->record.oldest_release);
+}
+
 void role_on_cluster(void *ctx, const struct cluster_record *record)
 {
     struct member *m = ctx;

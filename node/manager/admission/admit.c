@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "base/version.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/policy/removed.h"
@@ -116,6 +117,12 @@ int admit_node_join(struct admit *a, const struct node *node)
 
     if (store_removal(a->store, &node->id) != NULL)
         return refuse(a, ERR_REMOVED, "node %s was removed from the cluster", node->id.text);
+    if (description_is_too_old(a->store, &node->description))
+        return refuse(a, ERR_CONFLICT,
+                      "this machine has Shoal %.20s, and the cluster needs %s or later; install "
+                      "version %s on it, and join again",
+                      node->description.engine.version,
+                      release_name(cluster_version(a->store)).text, shoal_version);
     if (node->spec.role == ROLE_MANAGER && check_stores_volumes(a, node) < 0)
         return ERR_CONFLICT;
     if (node->spec.role == ROLE_MANAGER && check_room_for_manager(a) < 0)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/release.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/keys/gossip_key.h"
 #include "node/shared/identity/backup_key.h"
@@ -39,7 +40,9 @@ static int create_ingress(struct admit *a)
 
 int admit_cluster_init(struct admit *a, const struct cluster *cluster, const struct node *first)
 {
-    struct node node = *first; /* borrowed */
+    struct release_name release = release_name(release_current());
+    struct cluster new = *cluster; /* both borrow */
+    struct node node = *first;
     int rc;
 
     if (store_the_cluster(a->store) != NULL)
@@ -53,7 +56,8 @@ int admit_cluster_init(struct admit *a, const struct cluster *cluster, const str
                           cluster->address_pools.items[i]);
     }
     node.spec_since = 1; /* it is new */
-    rc = transaction_create(a->out, OBJECT_CLUSTER, cluster_object(cluster));
+    new.oldest_release = release.text;
+    rc = transaction_create(a->out, OBJECT_CLUSTER, cluster_object(&new));
     if (rc == 0)
         rc = transaction_create(a->out, OBJECT_NODE, node_object(&node));
     return rc < 0 ? rc : create_ingress(a);

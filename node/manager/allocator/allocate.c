@@ -460,7 +460,7 @@ static bool can_have_gateway(struct plan *p, const struct node *node, const stru
     return n != NULL && host_overlap_find(node, n).kind != HOST_OVERLAP_ADDRESS;
 }
 
-/* Gives a node its addresses on an ingress network. Older versions gave it an IPv4 address only. */
+/* Gives a node its addresses on an ingress network. A stored gateway may lack one of the families. */
 static void allocate_gateway(struct allocator *a, struct plan *p, const struct node *node,
                              const struct id *network)
 {

@@ -540,6 +540,7 @@ static void offer_cluster(const struct derivation *d)
                                  .gossip_keys = c->gossip_keys,
                                  .role = n->spec.role,
                                  .data_port = c->data_port,
+                                 .oldest_release = c->oldest_release,
                                  .claims = n->claims,
                                  .floating = c->floating,
                                  .kept_images = n->kept_images,

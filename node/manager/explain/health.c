@@ -27,6 +27,7 @@
 #include "node/manager/scope/scope.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/storage.h"
+#include "node/manager/versions/cluster_version.h"
 #include "node/shared/object/kernel_modules.h"
 #include "node/shared/object/programs.h"
 #include "node/shared/oidc/issuer.h"
@@ -258,27 +259,6 @@ static void check_managers(struct checkup *c)
         finding_add(c->out, FINDING_EVEN_MANAGERS, NULL,
                     "%" PRIu64 " managers tolerate no more failures than %" PRIu64, count,
                     count - 1);
-}
-
-static void check_versions(struct checkup *c)
-{
-    const struct node *first = NULL;
-    struct store_iter it;
-
-    STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
-        const char *version = n->description.engine.version;
-
-        if (str_is_empty(version))
-            continue;
-        if (first == NULL)
-            first = n;
-        if (strcmp(version, first->description.engine.version) == 0)
-            continue;
-        finding_add(c->out, FINDING_VERSIONS_DIFFER, &n->id,
-                    "%s runs version %s, %s runs version %s", node_name(first),
-                    first->description.engine.version, node_name(n), version);
-        return;
-    }
 }
 
 /* `owners` maps each key to the first node that was seen with it. */
@@ -515,7 +495,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         check_node(&c, n);
     check_managers(&c);
-    check_versions(&c);
+    cluster_version_check(s, &health);
     health_check_keys(s, &health);
     STORE_EACH (&it, s, OBJECT_NETWORK, struct network, network)
         if (!network->pending_delete)

@@ -124,6 +124,13 @@
       "check that its daemon runs, and allow TCP to its port (default 2377) from all nodes") \
     F(FINDING_VERSIONS_DIFFER, "versions_differ", SEVERITY_NOTE, "Nodes run different versions.", \
       "finish the upgrade; `shoal node ls` shows the version of each node") \
+    F(FINDING_VERSION_NOT_RAISED, "versions_differ", SEVERITY_NOTE, \
+      "A node runs the last release, so the cluster's version has not risen.", \
+      "upgrade {NODE}; if it is lost for good, run `shoal node rm --force {NODE}`") \
+    F(FINDING_VERSION_TOO_OLD, "versions_differ", SEVERITY_ERROR, \
+      "A node runs a release that cannot share the cluster.", \
+      "on {NODE}, run `shoal daemon --shut-down`, and install the cluster's version; if the node is " \
+      "lost for good, run `shoal node rm --force {NODE}`") \
     F(FINDING_EARLY_BUILD, "versions_differ", SEVERITY_NOTE, "A node is too old to report.", \
       "finish the upgrade") \
     F(FINDING_DUPLICATE_IDENTITY, "duplicate_identity", SEVERITY_ERROR, \

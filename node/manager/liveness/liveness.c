@@ -4,6 +4,7 @@
  *   left           DOWN at once
  *   unreachable    the state stays, and becomes DOWN after a grace time
  *   nothing yet    READY stays, unconfirmed, and becomes DOWN a grace time after this leader began
+ *   too old        the same, because the stored version may be from before an offline upgrade
  *
  * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time.
  *
@@ -183,7 +184,7 @@ static enum node_state state_of(const struct liveness *l, const struct plan *p,
     mono_ns now = p->now.mono;
 
     *at = MONO_NEVER;
-    if (heard == NULL) {
+    if (heard == NULL || description_is_too_old(p->store, &n->description)) {
         if (n->status.state != NODE_READY)
             return n->status.state;
         *at = grace_end(l, l->started, MAX(grace, l->unknown_grace), /*is_starting=*/true);
@@ -201,12 +202,15 @@ static enum node_state state_of(const struct liveness *l, const struct plan *p,
     return n->status.state;
 }
 
-static const char *message_of(const struct liveness *l, const struct node *n, enum node_state state)
+static const char *message_of(const struct liveness *l, const struct plan *p, const struct node *n,
+                              enum node_state state)
 {
     const struct heard *heard = omap_get(&l->by_node, id_slice(&n->id));
 
     if (state == NODE_READY)
         return "";
+    if (description_is_too_old(p->store, &n->description))
+        return "its version of Shoal is too old for the cluster; see `shoal doctor`";
     if (heard != NULL && heard->what == CONTROL_LEFT)
         return "the node left or was stopped";
     return "the node does not respond";
@@ -386,7 +390,7 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         if (state != n->status.state) {
             if (node_is_unconfirmed(n))
                 two_machines_doubt_copies(p, &id);
-            set_state(p, &id, state, message_of(l, n, state));
+            set_state(p, &id, state, message_of(l, p, n, state));
             changed = true;
         } else if (state == NODE_READY && is_in_doubt(l, p, n) != node_is_unconfirmed(n)) {
             set_doubt(p, &id, !node_is_unconfirmed(n));

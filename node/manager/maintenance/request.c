@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/text/digest.h"
+#include "base/version.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/maintenance/impl.h"
 #include "node/shared/release/release.h"
@@ -129,6 +130,23 @@ static int check_not_older(struct admit *a, const struct maintenance *m)
     return 0;
 }
 
+/* A release shares a cluster only with the one before it. */
+static int check_next(struct admit *a, const struct maintenance *m)
+{
+    const release_number target = release_of(m->target), present = release_current();
+
+    if (release_skips(present, target))
+        return refuse(a, ERR_CONFLICT,
+                      "an upgrade from %s to %s would skip a release; upgrade to %s first",
+                      shoal_version, m->target, release_name(present + 1).text);
+    if (target > present && cluster_version(a->store) < present)
+        return refuse(a, ERR_CONFLICT,
+                      "the upgrade to %s is not complete, so the next one cannot begin; "
+                      "`shoal doctor` names what is left to do",
+                      release_name(present).text);
+    return 0;
+}
+
 static int check_majority(struct admit *a, const struct maintenance *m)
 {
     size_t managers = nodes_count_managers(a->store);
@@ -170,6 +188,8 @@ int admit_maintenance(struct admit *a, const struct maintenance_request *r, cons
         rc = check_capable(a, &m);
     if (rc == 0)
         rc = is_upgrade ? check_not_older(a, &m) : check_majority(a, &m);
+    if (rc == 0 && is_upgrade)
+        rc = check_next(a, &m);
     if (rc == 0)
         rc = (last == NULL ? transaction_create : transaction_update)(a->out, OBJECT_MAINTENANCE,
                                                                       maintenance_object(&m));

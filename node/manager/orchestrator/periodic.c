@@ -196,10 +196,6 @@ void periodic_reconcile(struct plan *p, const struct service *seen)
 
     if (s == NULL || p->err != 0)
         return;
-    /* A job without this status was stored by an older manager, which may have run the present
-     * iteration already. */
-    if (s->schedule == NULL)
-        s->job_status->iteration.index++;
     if (s->schedule == NULL || s->schedule->planned_at > now + CLOCK_STEP_NS)
         p->err = plan_next(s, now);
     if (n.open == 0 && n.stopping == 0)

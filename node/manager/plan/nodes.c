@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/previous/previous.h"
+
 const struct node *live_node_lacking(const struct store *s, enum capability c)
 {
     struct store_iter it;
@@ -12,6 +14,18 @@ const struct node *live_node_lacking(const struct store *s, enum capability c)
             !node_has(&n->description, c))
             return n;
     return NULL;
+}
+
+release_number cluster_version(const struct store *s)
+{
+    const struct cluster *c = store_the_cluster(s);
+
+    return MAX(release_of(c == NULL ? NULL : c->oldest_release), RELEASE_PREVIOUS);
+}
+
+bool description_is_too_old(const struct store *s, const struct node_description *d)
+{
+    return !str_is_empty(d->engine.version) && release_of(d->engine.version) < cluster_version(s);
 }
 
 size_t nodes_count_managers(const struct store *s)

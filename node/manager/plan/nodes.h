@@ -2,8 +2,15 @@
 #ifndef NODE_MANAGER_PLAN_NODES_H
 #define NODE_MANAGER_PLAN_NODES_H
 
+#include "base/release.h"
 #include "node/manager/plan/plan.h"
 #include "node/shared/object/capability.h"
+
+/* The oldest release that may run in the cluster. */
+release_number cluster_version(const struct store *s);
+
+/* Such a node cannot join, gets no assignment, and counts as down. A node without a version is not too old. */
+bool description_is_too_old(const struct store *s, const struct node_description *d);
 
 /* Nodes whose desired role is manager. */
 size_t nodes_count_managers(const struct store *s);

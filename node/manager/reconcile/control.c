@@ -34,6 +34,8 @@
 #include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/storage.h"
+#include "node/manager/versions/cluster_version.h"
+#include "node/manager/versions/migrate.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/work.h"
 #include "node/shared/store/survey.h"
@@ -308,6 +310,9 @@ static void mark_change(struct control *c, const struct store_change *change)
         break;
     case OBJECT_CLUSTER:
         c->nodes_dirty = c->networks_dirty = c->all_dirty = true;
+        break;
+    case OBJECT_MAINTENANCE: /* the end of an upgrade lets the cluster's version rise */
+        c->nodes_dirty = true;
         break;
     case OBJECT_NETWORK:
         c->networks_dirty = c->all_dirty = true;
@@ -779,6 +784,8 @@ static void reconcile_nodes(struct control *c, struct plan *p)
 
 static void decide(struct control *c, struct plan *p)
 {
+    if (!c->is_queue_complete) /* the first pass of a leader, or after a plan that was cut */
+        objects_migrate(p);
     if (times_is_ahead(c->latest, p->now.wall) && conditions_trust_own_clock(&c->conditions, p)) {
         times_reconcile(p);
         c->latest = p->now.wall;
@@ -801,6 +808,8 @@ static void decide(struct control *c, struct plan *p)
         c->all_dirty = true;
     if (c->volumes_dirty || c->all_dirty)
         volumes_follow_nodes(p);
+    if (c->nodes_dirty || c->volumes_dirty || c->all_dirty)
+        cluster_version_reconcile(p);
     if (c->images_dirty && p->now.mono >= c->images_due) {
         c->images_due = mono_after(p->now.mono, image_keepers_reconcile(p));
         c->images_dirty = false;

@@ -3,6 +3,7 @@
  * requests. On any other manager the pass only keeps the dispatcher ready to lead. */
 #include "base/err.h"
 #include "base/log.h"
+#include "node/manager/plan/nodes.h"
 #include "node/manager/plan/successor.h"
 #include "node/manager/role/manager_impl.h"
 #include "node/manager/role/membership.h"
@@ -360,7 +361,9 @@ static void take_hello(struct manager *m, const struct id *from, struct hello *h
 {
     struct report description = { .description = &hello->description };
 
-    if (dispatcher_hello(m->dispatcher, from, hello) < 0)
+    if (description_is_too_old(m->store, &hello->description))
+        dispatcher_gone(m->dispatcher, from); /* its description is stored for `shoal doctor` */
+    else if (dispatcher_hello(m->dispatcher, from, hello) < 0)
         log_warn("manager", "cannot send node %s its assignment: out of memory", from->text);
     if (control_reported(m->control, from, &description, manager_now()) < 0)
         log_warn("manager", "dropped the description of node %s; the node will resend it",

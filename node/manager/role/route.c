@@ -7,6 +7,8 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/previous/previous.h"
+#include "node/manager/plan/nodes.h"
 #include "node/manager/role/manager_impl.h"
 
 #define ROUTE_LEN 8 /* the sender's raft id before each raft message on a link */
@@ -38,6 +40,14 @@ static bool needs_refusal(const struct manager *m)
     return true;
 }
 
+/* A manager that has gone back to an earlier release would drop what it cannot read from the log's
+ * entries. So it gets none of them, and no vote. */
+static bool is_too_old(const struct manager *m, const struct id *node)
+{
+    return link_is_up(m->cfg.links, node) &&
+           release_or_previous(link_release(m->cfg.links, node)) < cluster_version(m->store);
+}
+
 void route_send(void *ctx, raft_node_id to, struct slice bytes)
 {
     struct manager *m = ctx;
@@ -45,7 +55,7 @@ void route_send(void *ctx, raft_node_id to, struct slice bytes)
     struct buf framed;
     int rc;
 
-    if (node == NULL || m->is_dismissed)
+    if (node == NULL || m->is_dismissed || is_too_old(m, node))
         return;
     buf_init(&framed, LINK_MESSAGE_LEN_MAX);
     rc = buf_append(&framed, &m->cfg.raft_id, ROUTE_LEN);
@@ -105,7 +115,7 @@ void route_on_message(void *ctx, const struct link_peer *from, UNUSED enum link_
     struct manager *m = ctx;
     raft_node_id raft_id;
 
-    if (m->raft == NULL || message.len < ROUTE_LEN)
+    if (m->raft == NULL || message.len < ROUTE_LEN || is_too_old(m, &from->node))
         return;
     memcpy(&raft_id, message.ptr, ROUTE_LEN);
     if (!is_of_sender(m, raft_id, &from->node)) {

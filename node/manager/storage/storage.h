@@ -109,6 +109,9 @@ static inline bool volume_holds_tasks(const struct volume *v)
     return v != NULL && (volume_is_paused(v) || volume_has_leftover_on(v, &v->node_id));
 }
 
+/* Whether the volume is mounted by a process of an earlier release, which speaks an earlier protocol. */
+bool volume_has_old_mount(const struct volume *v);
+
 /* True if a task without a node has to wait for one of its volumes. Its status then says so. */
 bool task_wait_for_move(struct plan *p, const struct task *t);
 

@@ -113,7 +113,10 @@ FIELDS_STRUCT(issuer, ISSUER_FIELDS);
     X(S, 24, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)             \
     X(S, 25, LIST, OF(receiver, RECEIVERS_MAX), receivers, NULL, OPTIONAL)                   \
     X(S, 26, OPT, issuer, issuer, NULL, OPTIONAL)                                            \
-    X(S, 27, BOOL, ANY, had_pipeline, NULL, OPTIONAL) /* a grant of the role `deploy` was revoked */
+    X(S, 27, BOOL, ANY, had_pipeline, NULL,                                                  \
+      OPTIONAL) /* a grant of the role `deploy` was revoked */                               \
+    /* The cluster's version, such as "0.17": node/manager/versions/cluster_version.h. */    \
+    X(S, 28, STR, LEN(16), oldest_release, "ClusterVersion", OPTIONAL)
 FIELDS_STRUCT(cluster, CLUSTER_FIELDS);
 
 /* A node that was removed: rejected until its certificate has expired. Its id is the node's. */

@@ -112,7 +112,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 24, LIST, OF(copy_command, COPY_COMMANDS_MAX), copy_commands, NULL, OPTIONAL)            \
     X(S, 25, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)                  \
     X(S, 26, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                  \
-    X(S, 50, STR, ANY, overlap, NULL, OPTIONAL) /* a warning about that node's address */
+    X(S, 27, STR, LEN(16), oldest_release, NULL, OPTIONAL) /* the cluster's version */            \
+    X(S, 50, STR, ANY, overlap, NULL, OPTIONAL)            /* a warning about that node's address */
 FIELDS_STRUCT(cluster_record, CLUSTER_RECORD_FIELDS);
 
 /* Exactly one member is set, or `gone`. The order of keys is the order in which rows are applied:

@@ -94,7 +94,7 @@ enum task_cause {
 
 /* Whether a task may run on its node beside another one of its slot. A number on the wire, too. */
 enum task_sharing {
-    TASK_SHARING_UNKNOWN = 0, /* made by a manager of 0.1 */
+    TASK_SHARING_UNKNOWN = 0, /* stored without this field */
     TASK_SHARING_ALONE = 1,
     TASK_SHARING_BESIDE = 2, /* in a start-first update */
 };

@@ -26,6 +26,7 @@
 #include "base/buf.h"
 #include "base/collections/list.h"
 #include "base/noise.h"
+#include "base/release.h"
 #include "base/time/round_trip.h"
 #include "node/transport/link/frame.h"
 #include "node/transport/link/msg.h"
@@ -121,6 +122,7 @@ struct conn {
     struct cert cert;    /* what the peer showed, once admitted */
     enum node_role role; /* what it was granted */
     bool knows_relays;
+    release_number release; /* by its hello */
 };
 
 /* Starts to connect. A failure later is reported by on_down.  Negative errno, -ENOMEM */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/release.h"
 
 int offer_encode(struct buf *out)
 {
@@ -28,9 +29,11 @@ int offer_check(struct slice payload)
 int hello_encode(const struct identity *identity, enum link_purpose purpose, struct buf *out)
 {
     struct cert cert = identity->cert;
-    struct link_hello h = {
-        .version = LINK_VERSION, .purpose = purpose, .knows_relays = true, .takes_more_credit = true
-    };
+    struct link_hello h = { .version = LINK_VERSION,
+                            .purpose = purpose,
+                            .knows_relays = true,
+                            .takes_more_credit = true,
+                            .release = release_current() };
     struct errmsg err;
     int rc;
 

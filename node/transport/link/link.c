@@ -629,6 +629,13 @@ mono_ns link_delay(const struct links *l, const struct id *node)
     return conn_shared_delay(&l->shared, rtt != 0 ? rtt : MAX(p->last_rtt, 1));
 }
 
+release_number link_release(const struct links *l, const struct id *node)
+{
+    const struct peer *p = peer_find(l, node);
+
+    return p == NULL || p->conn == NULL ? 0 : p->conn->release;
+}
+
 void links_set_strain(struct links *l, mono_ns strain)
 {
     l->shared.strain = strain;

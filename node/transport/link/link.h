@@ -43,6 +43,7 @@
 
 #include "base/attr.h"
 #include "base/id.h"
+#include "base/release.h"
 #include "base/rope.h"
 #include "base/slice.h"
 #include "base/units.h"
@@ -231,6 +232,9 @@ NODISCARD int link_get_info(const struct links *l, const struct id *node, struct
 /* Returns link_info.delay also while the link is down: from its last round trip and the present strain.
  * 0: the node is unknown. */
 mono_ns link_delay(const struct links *l, const struct id *node);
+
+/* The release that the node has named in its handshake; 0: it has named none, or there is no link. */
+release_number link_release(const struct links *l, const struct id *node);
 
 /* The cluster is overloaded, so handshakes and pings may take so much longer. A link that is given up
  * only has to be made again, which adds to the load. */

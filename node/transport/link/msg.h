@@ -30,7 +30,8 @@ FIELDS_ENUM(link_purpose, LINK_PURPOSE_ENUM);
     X(S, 3, OPT, cert, cert, NULL, OPTIONAL) /* absent: a joiner */                      \
     X(S, 4, LIST, OF(trust_root, TRUST_ROOTS_MAX), roots, NULL, OPTIONAL)                \
     X(S, 5, BOOL, ANY, knows_relays, NULL, OPTIONAL)      /* LINK_RELAY */               \
-    X(S, 6, BOOL, ANY, takes_more_credit, NULL, OPTIONAL) /* than LINK_STREAM_WINDOW */
+    X(S, 6, BOOL, ANY, takes_more_credit, NULL, OPTIONAL) /* than LINK_STREAM_WINDOW */  \
+    X(S, 7, U32, ANY, release, NULL, OPTIONAL)            /* base/release.h */
 FIELDS_STRUCT(link_hello, LINK_HELLO_FIELDS);
 
 #define ENROLL_DOMAIN "shoal enrolment 1" /* of the signature */

@@ -163,6 +163,7 @@ static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
     if ((c->is_dialler || c->tunnel != NULL) && hello->purpose != LINK_PURPOSE_MEMBER)
         return ERR_MALFORMED;
     c->knows_relays = hello->knows_relays;
+    c->release = hello->release;
     if (hello->cert != NULL && (rc = peer_admit(l, c, hello->cert)) < 0) {
         note_refusal(l, c, &hello->cert->node, hello->cert, rc);
         return rc;

@@ -40,7 +40,7 @@ FIELDS_STRUCT(saved_ports, SAVED_PORTS_FIELDS);
 struct ports {
     struct omap by_key; /* -> struct port_entry *, owned */
     mono_ns check_at;   /* MONO_NEVER: there is nothing to watch */
-    bool is_loaded;     /* else the file is of an earlier version, or there is none */
+    bool is_loaded;     /* else the saved assignment has no list of ports */
     bool has_released;  /* see ports_is_released() */
 };
 
@@ -73,7 +73,7 @@ void ports_end(struct ports *p, bool has_ingress, mono_ns now);
 
 /* All ports get the result of `from`, if it has one. */
 void ports_inherit(struct ports *p, const struct ports *from);
-/* All ports are served: an earlier version has opened them. */
+/* All ports are served: without a list, the previous daemon has opened all. */
 void ports_adopt(struct ports *p);
 
 /* Adds the numbers whose listeners ports_check() needs. False: there are none. */

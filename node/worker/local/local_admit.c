@@ -9,11 +9,8 @@
 #include "node/worker/local/interface.h"
 #include "node/worker/local/local_impl.h"
 #include "node/worker/local/policy.h"
-#include "runtime/change.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/spec.h"
-
-#define FORMER_PORTS_MAX 32768 /* 0.11 cannot read a file with more */
 
 static int check_aliases(const struct local_endpoint *e, struct errmsg *why)
 {
@@ -245,12 +242,6 @@ int local_admit_container(struct local *l, struct container_spec *spec, struct l
 
     if (r->ports.count > LOCAL_PORTS_MAX)
         return errmsg_set(why, ERR_INVALID, "ports: must be at most %d", LOCAL_PORTS_MAX);
-    if ((r->ports.count > FORMER_PORTS_MAX || ports_published_count(r) > OVERLAY_PUBLISH_MAX) &&
-        runtime_may_go_back(l->cfg.runtime))
-        return errmsg_set(
-            why, ERR_INVALID,
-            "ports: must be at most %d exposed and %d published until this node's upgrade is over",
-            FORMER_PORTS_MAX, OVERLAY_PUBLISH_MAX);
     for (size_t i = 0; i < r->gateway_names.count; i++)
         if (!names_is_word(r->gateway_names.items[i]))
             return errmsg_set(why, ERR_INVALID, "extra host \"%.64s\": must be a host name",

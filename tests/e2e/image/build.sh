@@ -197,9 +197,7 @@ for signal in TERM KILL; do
     daemon_start 1
     expect_store 1
 done
-mkdir -p "$STATE/build-cache/overlay" # of an earlier version
 expect_success 'Using cache' build_text 'FROM base:1\nRUN ls'
-expect_within 30 test ! -e "$STATE/build-cache"
 within 30 is_clean || fail "the builds have left something"
 expect_error 'No such image' d image inspect never
 

@@ -42,8 +42,6 @@ static json_t *subnets_json(const struct network *n)
         const struct subnet_config c = with_auxiliary(list->items[i], asked);
         json_t *one = NULL;
 
-        if (strcmp(c.subnet, "-") == 0) /* "none", as versions up to 0.9 have stored it */
-            continue;
         IGNORE(fields_to_json(&subnet_config_type, &c, FIELDS_JSON_PLAIN, &one));
         list_json_add(&json, one); /* NULL: no memory */
     }

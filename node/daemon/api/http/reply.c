@@ -26,7 +26,7 @@ static void answer(struct request *r, unsigned status, struct MHD_Response *resp
     r->status = status;
     if (response == NULL)
         return; /* the sweep or the client's patience ends it */
-    reply_header(r, "Api-Version", str_or(r->offered_version, API_VERSION));
+    reply_header(r, "Api-Version", API_VERSION);
     reply_header(r, "Docker-Experimental", "false");
     reply_header(r, "Ostype", "linux");
     reply_header(r, "Server", "Shoal");

@@ -103,7 +103,6 @@ struct request {
     char *args[ROUTE_ARGS_MAX]; /* what the pattern's wildcards stand for */
     unsigned minor;             /* of the version asked for: 1.<minor> */
     bool names_version;
-    const char *offered_version; /* static; NULL = API_VERSION */
     bool is_anonymous;           /* it came to the metrics address */
     enum access_role role;       /* of its client; 0: none, or not known yet */
     struct id grant;             /* that gives it the role; none: it needs no grant */

@@ -18,18 +18,8 @@
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/unset.h"
 #include "node/daemon/api/system/registries.h"
-#include "runtime/change.h"
 
-#define DOCKER_VERSION     "28.1.1" /* the last with API_VERSION */
-#define FORMER_API_VERSION "1.47"   /* the newest that 0.12 serves */
-
-/* A client keeps the version that it has agreed on, also when a failed upgrade takes this node back. */
-static void offer_version(struct request *r)
-{
-    const struct runtime *rt = r->api->cfg.runtime;
-
-    r->offered_version = rt != NULL && runtime_may_go_back(rt) ? FORMER_API_VERSION : API_VERSION;
-}
+#define DOCKER_VERSION "28.1.1" /* the last with API_VERSION */
 
 static const char *membership_text(enum api_membership m)
 {
@@ -48,7 +38,6 @@ void handle_ping(struct request *r)
         (void)snprintf(swarm, sizeof(swarm), "active/%s", st.is_manager ? "manager" : "worker");
     else
         (void)snprintf(swarm, sizeof(swarm), "%s", membership_text(st.membership));
-    offer_version(r);
     reply_text(r, MHD_HTTP_OK, "text/plain; charset=utf-8", "OK");
     reply_header(r, "Swarm", swarm);
     reply_header(r, "Builder-Version", "1");
@@ -71,11 +60,10 @@ void handle_version(struct request *r)
         return;
     }
     arch = platform_architecture(u.machine);
-    offer_version(r);
     json_put_text(&engine, "Name", "Engine");
     json_put_text(&engine, "Version", version);
     json_put_text(&engine, "Details.GitCommit", commit);
-    json_put_text(&engine, "Details.ApiVersion", r->offered_version);
+    json_put_text(&engine, "Details.ApiVersion", API_VERSION);
     json_put_text(&engine, "Details.MinAPIVersion", API_VERSION_MIN);
     json_put_text(&engine, "Details.Arch", arch);
     json_put_text(&engine, "Details.Os", "linux");
@@ -87,7 +75,7 @@ void handle_version(struct request *r)
              json_pack("[o, {s:s, s:s}]", json_built(&engine), "Name", "Shoal", "Version",
                        shoal_version));
     json_put_text(&b, "Version", version);
-    json_put_text(&b, "ApiVersion", r->offered_version);
+    json_put_text(&b, "ApiVersion", API_VERSION);
     json_put_text(&b, "MinAPIVersion", API_VERSION_MIN);
     json_put_text(&b, "GitCommit", commit);
     json_put_text(&b, "GoVersion", "");

@@ -279,6 +279,12 @@ bool volume_may_be_claimed(const struct plan *p, const char *name)
     return true;
 }
 
+bool volume_has_old_mount(const struct volume *v)
+{
+    return v->mirror != NULL && v->mirror->is_mounted &&
+           (v->mirror->of_holder.has_old_mount || v->mirror->of_holder.refuses_spare);
+}
+
 struct volume *volume_create(struct plan *p, const char *name, const struct node *holder)
 {
     struct volume *v = plan_create_volume(p);

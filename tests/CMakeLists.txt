@@ -9,13 +9,13 @@ set(contract "e2e/(docker/.*|container/.*|cluster/docker|stack/deploy)")
 set(portable "e2e/(daemon/remote_(ssh|tls)|container/files|image/send)")
 # These need builds of the released commits, which only ./dev ci waits for.
 set(released "e2e/(upgrade/(cluster|state)_.*|stack/managed)")
-# The gate upgrades from the first and the last release. ./dev prerelease does from those between them.
+# The gate opens the states of the first and the last release. ./dev prerelease opens those between them.
 file(STRINGS gate/releases.txt between)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS gate/releases.txt)
 list(REMOVE_AT between 0 -1)
 list(TRANSFORM between REPLACE "^(.......).*" "\\1")
 list(JOIN between "|" between)
-set(released_between "e2e/(upgrade/(cluster|state)_(${between}|outlines).*|stack/managed)")
+set(released_between "e2e/(upgrade/state_(${between}).*|stack/managed)")
 # These also run under ASan: the API, streams and the life cycle of containers. ./dev ci runs them only there.
 string(JOIN "|" also_asan "${contract}" "e2e/(exec|local|task)/.*" "e2e/volume/move"
   "e2e/(cluster/(bad_input|empty_texts)|image/(build|build_version_2|commit|formats|peers))"
@@ -330,7 +330,7 @@ foreach(script ${scripts})
   string(REGEX REPLACE "\\.sh$" "" name ${name})
   if(name MATCHES "^(lint|machine|kernel)/")
     shoal_add_test(${name} 3000 bash ${script})
-  elseif(name MATCHES "^e2e/stack/(tutorial|guides)$") # the work of several tests
+  elseif(name MATCHES "^e2e/(stack/(tutorial|guides)|upgrade/cluster_.*)$") # the work of several tests
     shoal_add_test(${name} 1200 bash ${script})
   else()
     shoal_add_test(${name} 600 bash ${script})
@@ -342,12 +342,6 @@ foreach(script ${scripts})
     shoal_add_test(clients/${name} 600 bash ${script})
   endif()
 endforeach()
-
-# A leader of the early build replaces the tasks of a daemon that is away for 3 s, and has no setting for that time.
-# Beside the other upgrades, on two cores, a restart can take longer.
-if(TEST ${SHOAL_TEST_PREFIX}e2e/upgrade/cluster_4af5701)
-  set_tests_properties(${SHOAL_TEST_PREFIX}e2e/upgrade/cluster_4af5701 PROPERTIES RUN_SERIAL TRUE)
-endif()
 
 # The other scripts that plant bugs take too long for a test.
 shoal_add_test(mutation/selftest 300 bash ${CMAKE_SOURCE_DIR}/tests/mutation/selftest.sh)

@@ -26,7 +26,7 @@ make_package() { # VERSION [ANOTHER PROGRAM]
     for unit in shoal shoal-containers; do
         sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' "$SOURCE/packaging/$unit.service" >"$root/usr/lib/systemd/system/$unit.service"
     done
-    install -m 755 "$SOURCE"/packaging/{postinst,prerm,postrm} "$root/DEBIAN"
+    install -m 755 "$SOURCE"/packaging/p*{inst,rm} "$root/DEBIAN"
     printf '%s\n' 'Package: shoal' "Version: $1~$SYSTEM" "Architecture: $(dpkg --print-architecture)" \
         'Maintainer: Shoal maintainers <shoal@localhost>' 'Description: test' >"$root/DEBIAN/control"
     dpkg-deb --root-owner-group -Znone --build "$root" "$(package_of "$1")" >/dev/null
@@ -35,8 +35,7 @@ make_package() { # VERSION [ANOTHER PROGRAM]
 # The package of a released commit has that commit's units and maintainer scripts.
 make_released_package() { # COMMIT VERSION PROGRAM
     mkdir "$WORK/source-$1"
-    git -C "$SOURCE" archive "$1" packaging '*/shoal*.service' |
-        tar -C "$WORK/source-$1" -x --transform 's,^node,packaging,' # up to 0.5, the units are in node/
+    git -C "$SOURCE" archive "$1" packaging | tar -C "$WORK/source-$1" -x
     SOURCE=$WORK/source-$1 make_package "$2" "$3"
 }
 

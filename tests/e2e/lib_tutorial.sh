@@ -88,7 +88,7 @@ tutorial_postgres() {
     tutorial_root postgres postgresql{,-client}-"$version" $libraries
     rm -rf "postgres$bin/../lib/bitcode" "postgres/usr/share/postgresql/$version/man"
     mkdir -p postgres/usr/share/zoneinfo postgres/var/lib/postgresql/data
-    tutorial_libraries postgres "postgres$bin"/{postgres,initdb,pg_isready}
+    tutorial_libraries postgres "postgres$bin"/{postgres,initdb,pg_isready,psql}
     # Debian's pg8000 knows no SCRAM.
     cat >postgres/start <<'START'
 #!/bin/sh -e

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2016 # the shells inside expand
-# Upgrades from a released program: upgrade_cluster COMMIT, upgrade_state COMMIT. Source it after
-# lib_cluster.sh.
+# Upgrades from a released program: upgrade_state COMMIT, upgrade_offline COMMIT, and what the rolling upgrades
+# share. Source it after lib_cluster.sh.
 
 CURRENT=$SHOAL
 
@@ -19,6 +19,7 @@ is_early() { [ "$RELEASE" = 4af5701 ]; } # the early build of 0.1.0
 has_protections() { ! is_early && [ "$RELEASE" != 4490a00 ]; }
 is_since_0_13() { has_protections && [ "$RELEASE" != 47a59ab2 ] && [ "$RELEASE" != b12904fa ]; }
 is_since_0_14() { is_since_0_13 && [ "$RELEASE" != e2fb048c ]; }
+is_since_0_15() { is_since_0_14 && [ "$RELEASE" != 5dd916d5 ]; }
 
 # --- A database, and its protections: the claim of its volume, a network rule, and a grant
 
@@ -172,219 +173,29 @@ expect_ledger_mirrored_on() { expect_match_within 90 "its mirror is on h$1, and 
 
 # --- A cluster
 
-# Each manager, of whichever version, takes a change that all nodes carry out, and reaches tasks of all.
-works_together() { # STEP
-    local i id
-    for i in 1 2 3; do
-        shoal "$i" service create -d --name "step$1-$i" --mode global --network back --secret word \
-            --stop-grace-period 0s web:1 sh -c 'cat /run/secrets/word; exec sleep 1d' >/dev/null ||
-            fail "step $1: host $i takes no service"
-        expect_running "$i" "step$1-$i" 4
-        for id in $(rows "$i" "step$1-$i" | cut -d ' ' -f 1); do
-            expect_exit 0 shoal "$i" exec "$id" sh -c 'wget -q -O - http://web/'
-            expect_match '^web '
-        done
-        has_logs() { [ "$(shoal "$i" service logs "step$1-$i" 2>/dev/null | grep -c 'kept')" = 4 ]; }
-        within 20 has_logs "$1" || fail "step $1: host $i does not have the logs of all tasks"
-        is_early || shoal "$i" service rm "step$1-$i" >/dev/null
-    done
-    # On the early build, a task with the address of a removed one is unreachable for up to a minute.
-    # So there the services above stay, and one without a network is removed.
-    is_early || return 0
-    for i in 1 2 3; do
-        expect_exit 0 shoal "$i" service create -d --name "brief$1-$i" --stop-grace-period 0s web:1 sleep 1d
-        expect_running "$i" "brief$1-$i" 1
-        expect_exit 0 shoal "$i" service rm "brief$1-$i"
-    done
-}
+runs_version() { shoal 1 node ls --format json | holds "select(.HOSTNAME == \"h$1\") | .VERSION == \"$2\""; } # HOST VERSION
 
-versions_are() { # MANAGER TEXT: the versions of hosts 1 to 4
-    [ "$(shoal "$1" node ls --format json | jq -rs 'sort_by(.HOSTNAME) | map(.VERSION) | join(" ")')" = "$2" ]
-}
-doctor_says() { [ "$(shoal "$1" doctor | grep -cE "$3")" = "$2" ]; } # MANAGER COUNT PATTERN
-
-# Managers of both versions show that the worker and one manager are upgraded.
-expect_mixed() { # UPGRADED_MANAGER RELEASED_MANAGER
-    local i versions=(0.1.0 0.1.0 0.1.0 "$VERSION") early=0
-    versions[$1 - 1]=$VERSION
-    for i in "$@"; do
-        within 30 versions_are "$i" "${versions[*]}" || fail "node ls on host $i: $(shoal "$i" node ls)"
-        expect_exit 0 shoal "$i" node ls
-        expect_match ' ADDRESS +PROBLEMS +VERSION$'
-        expect_match " h$1 .* $VERSION\$"
-        expect_match " h$2 .* 0.1.0\$"
-    done
-    within 30 doctor_says "$1" 1 "runs version (0.1.0, .* $VERSION|$VERSION, .* 0.1.0)" ||
-        fail "doctor does not name both versions: $(shoal "$1" doctor)"
-    ! is_early || early=2
-    within 30 doctor_says "$1" $early 'runs an early build of 0.1.0' ||
-        fail "doctor does not name $early early builds: $(shoal "$1" doctor)"
-    expect_exit 0 "$RELEASED" --socket "$WORK/$1/run/shoal.sock" version
-    expect_match "^shoal $VERSION "
-    expect_exit 0 shoal "$2" version
-    expect_match '^shoal 0.1.0 '
+# Machines with the last release, whose version is $LAST. Needs lib_machines.sh and lib_maintenance.sh.
+last_release_up() { # COUNT
+    need_released "$(tail -n 1 "$SOURCE/tests/gate/releases.txt")"
+    LAST=$("$RELEASED" --version | cut -d ' ' -f 2)
+    make_package "$VERSION"
+    make_released_package "$RELEASE" "$LAST" "$RELEASED"
+    export SHOAL=$RELEASED
+    packaged_cluster_up "$1" "$LAST"
 }
 
 expect_upgraded() {
-    within 30 versions_are 1 "$VERSION $VERSION $VERSION $VERSION" || fail "node ls: $(shoal 1 node ls)"
-    expect_exit 0 shoal 1 node ls
-    expect_match ' ADDRESS +PROBLEMS$'
+    local i
+    for i in $(seq 1 "$HOSTS"); do
+        expect_within 30 runs_version "$i" "$VERSION"
+        expect_match_within 60 "^${VERSION%.*}\$" cat "$WORK/$i/state/format"
+    done
+    expect_exit 0 api 1 GET /swarm
+    expect_json ".ClusterVersion == \"${VERSION%.*}\""
+    expect_success ' ADDRESS +PROBLEMS$' shoal 1 node ls
     run_command shoal 1 doctor --format json
-    expect_json '.Nodes == 4 and all(.Findings[]; .Code != "versions_differ")'
-}
-
-all_containers() { local i; for i in 1 2 3 4; do containers "$i"; done | sort; }
-
-# A web server on each of the four hosts, which a client keeps asking, and the database on the worker.
-start_work() {
-    local i
-    shoal 1 network create back >/dev/null
-    echo kept | shoal 1 secret create word - >/dev/null
-    shoal 1 service create -d --name web --mode global --network back --secret word -p 8080:80 \
-        --stop-grace-period 1s web:1 sh -c "$(web_server web)" >/dev/null
-    expect_running 1 web 4
-    start_db 4
-    for i in 1 2 3 4; do within 20 ask "$i" || fail "host $i does not answer"; done
-    for i in 1 2 3 4; do LOAD_PAUSE=0.1 load_start "host$i" ask_cheaply "$i"; done
-    CONTAINERS=$(all_containers)
-    [ "$(wc -l <<<"$CONTAINERS")" -ge 5 ] || fail "the containers cannot be listed: $CONTAINERS"
-}
-
-expect_all_answered() { # LOAD
-    local good bad
-    read -r good bad <<<"$(load_stop "$1")"
-    say "$1: $good requests answered, $bad failed"
-    [ "$good" -gt 20 ] || fail "too few requests of the load $1 to judge by"
-    [ "$bad" = 0 ] || fail "requests of the load $1 failed"
-}
-
-explain_loss() { # TASK: the ends of the logs, which `fail` shows, rarely reach back to the loss
-    all_containers | grep "^$1 "
-    shoal 1 service ps web
-    shoal 1 service ps db
-    grep -h "$1" "$WORK"/*/log | grep -v ' audit: \| exec: ' | tail -n 8
-} 2>&1
-
-expect_work_undisturbed() {
-    local i lost
-    lost=$(comm -23 - <(all_containers) <<<"$CONTAINERS")
-    [ -z "$lost" ] || fail "containers were replaced: $lost"$'\n'"$(explain_loss "${lost%% *}")"
-    for i in 1 2 3 4; do expect_all_answered "host$i"; done
-}
-
-# A cluster of 0.1.0 is upgraded host by host, the leader last, while its services run: no request fails and
-# no container is touched, and between the steps nodes of both versions do all kinds of work for each other.
-# Afterwards the volume that was in use is claimed, and its service can be protected.
-upgrade_cluster() { # COMMIT
-    local i lead order step other
-    need_released "$1"
-    export SHOAL=$RELEASED
-    cluster_up 4
-    cluster_join 3
-    make_image
-    shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
-    start_work
-
-    lead=$(leader 1)
-    order="4 $(for i in 1 2 3; do [ "$i" = "$lead" ] || printf '%s ' "$i"; done)$lead"
-
-    step=0
-    for i in $order; do
-        step=$((step + 1))
-        export SHOAL=$RELEASED
-        daemon_stop "$i"
-        export SHOAL=$CURRENT
-        daemon_start "$i"
-        for other in 1 2 3; do expect_ready "$other" "$i"; done
-        say "-- host $i is upgraded"
-        [ $step != 2 ] || expect_mixed "$i" "$lead"
-        works_together $step
-    done
-
-    expect_upgraded
-    protect
-    expect_protected
-    expect_work_undisturbed
-    say "upgraded host by host"
-}
-
-runs_version() { shoal 1 node ls --format json | holds "select(.HOSTNAME == \"h$1\") | .VERSION == \"$2\""; } # HOST VERSION
-copies() { ls -A "$WORK/1/state/runtime/volumes/.copies"; }
-expect_all_kept() { # MANAGER
-    expect_protected
-    expect_prints "$standby" copies
-    ! is_since_0_13 || expect_address_receiver_and_grant "$1"
-    [ -n "$LEDGER" ] || return 0
-    expect_ledger_mirrored_on 2
-    expect_ledger_whole
-}
-
-# The worker holds the ledger's volume, and host 2 has its mirror.
-start_mirrored_ledger() {
-    local i
-    for i in 2 4; do mkdir "$WORK/$i/state/notes"; done
-    start_ledger 4 /var/lib/shoal/notes
-    allow_ledger_on 2
-    expect_ledger_mirrored_on 2
-    take_point 2 # only now, or the mirror would lack it
-    CONTAINERS=$(sort -u - <(containers 4) <<<"$CONTAINERS")
-}
-
-# The upgraded daemon replaces the mirror's process. The holder's process keeps the released version while it has a mount.
-mirror_process() { machine 2 pidof shoal-mirror; }
-runs_new_mirror() { machine 2 cmp "/proc/$(mirror_process)/exe" - <"$SHOAL_BUILD/shoal-mirror"; }
-
-# The move makes the mirror's copy the one that the task reads.
-expect_mirror_whole() {
-    expect_success 'volume ledger is on h2' shoal 1 volume move ledger h2
-    expect_within 60 test -s "$WORK/2/state/notes/rows"
-    expect_ledger_whole
-}
-
-# A cluster upgrades itself with `shoal upgrade`, and then goes back host by host. Its services, a claimed volume with a
-# standby copy, a network rule and a grant are in use all the while. From 0.13.1 on, so are a floating address, a receiver
-# and a mirrored volume under writes, from 0.14.0 on with points. Needs lib_machines.sh and lib_maintenance.sh.
-upgrade_and_return() { # COMMIT VERSION
-    local i lead manager standby
-    need rsync
-    need_released "$1"
-    make_package "$VERSION"
-    make_released_package "$RELEASE" "$2" "$RELEASED"
-    export SHOAL=$RELEASED
-    packaged_cluster_up 4 "$2"
-    start_work
-    protect
-    expect_success 'has a standby copy on h1' shoal 1 volume standby --every 1h rows h1
-    standby=$(copies)
-    if is_since_0_13; then
-        add_address_receiver_and_grant
-        LOAD_PAUSE=0.1 load_start floating ask_cheaply $FLOATING
-        if can_mirror; then start_mirrored_ledger; fi
-    fi
-    expect_all_kept 1
-
-    say "-- the released client and leader upgrade the cluster"
-    expect_success "^all nodes run $VERSION" shoal 1 upgrade "$(package_of "$VERSION")"
-    export SHOAL=$CURRENT
-    expect_upgraded
-    [ -z "$LEDGER" ] || expect_within 60 runs_new_mirror
-    expect_all_kept 1
-    works_together 0
-
-    say "-- the way back: the followers, the leader, and the worker"
-    lead=$(leader 1)
-    for i in $(seq 1 3 | grep -vx "$lead") "$lead" 4; do
-        expect_exit 0 install_package "$i" "$2"
-        for manager in 1 2 3; do expect_ready "$manager" "$i"; done
-        expect_within 30 runs_version "$i" "$2"
-        say "-- host $i has gone back"
-        expect_all_kept $((i == 4 ? 1 : i))
-        [ "$i" = 4 ] || works_together "$i"
-    done
-    expect_work_undisturbed
-    ! is_since_0_13 || expect_all_answered floating
-    [ -z "$LEDGER" ] || expect_mirror_whole
-    say ok
+    expect_json ".Nodes == $HOSTS"' and all(.Findings[]; .Code != "versions_differ")'
 }
 
 # --- Stored state
@@ -505,6 +316,34 @@ expect_formats_of_0_13() {
     say "kept: the address, the receiver, the grant, the build cache, the history and the issuer"
 }
 
+# A stack with a folder and a file of its project, and a backup of that stack.
+store_project() {
+    mkdir -p "$WORK/project/data" "$WORK/stacks"
+    echo sent >"$WORK/project/data/sent"
+    echo setting >"$WORK/project/site.conf"
+    echo word >"$WORK/project/password"
+    cat >"$WORK/project/compose.yaml" <<END
+x-shoal: {survive: true, backup: {repository: $WORK/stacks, password-secret: password}}
+services:
+  www: {image: "web:1", command: [sleep, 1d], stop_signal: KILL, volumes: ["./data:/data", "./site.conf:/site.conf:ro"]}
+secrets: {password: {file: password}}
+END
+    expect_exit 0 shoal 1 stack deploy -c "$WORK/project/compose.yaml" wiki
+    expect_exit 0 shoal 1 exec wiki_www.1 sh -c 'echo written >/data/written; busybox sync /data/written /data'
+    expect_within 120 shoal 1 stack backup wiki
+}
+
+expect_project() {
+    local stack
+    expect_running 1 wiki_www 1
+    expect_success 'no changes' shoal 1 stack deploy -c "$WORK/project/compose.yaml" wiki
+    expect_exit 0 shoal 1 stack restore --repository "$WORK/stacks" --password-file "$WORK/project/password" --as copy wiki
+    for stack in wiki copy; do
+        expect_prints $'sent\nwritten\nsetting' shoal 1 exec "${stack}_www.1" cat /data/sent /data/written /site.conf
+    done
+    say "kept: the project's files, and the stack's backup"
+}
+
 # What a released node stored opens whole. All processes of the node are killed in the middle of an update of a
 # service; the current program then finds every object, finishes the update and takes new work.
 upgrade_state() { # COMMIT
@@ -530,6 +369,7 @@ upgrade_state() { # COMMIT
     is_early || store_later_formats
     ! has_protections || store_protections
     ! is_since_0_13 || store_formats_of_0_13
+    [ -z "$LEDGER" ] || ! is_since_0_15 || store_project
     shoal 1 service update -d --env-add VERSION=2 web >/dev/null
     has_version_2() { grep -qx 2 "$WORK/1/state/runtime/volumes/keep/_data/versions"; }
     within 20 has_version_2 || fail "the update does not begin"
@@ -561,7 +401,45 @@ upgrade_state() { # COMMIT
     is_early || expect_later_formats
     ! has_protections || expect_stored_protections
     ! is_since_0_13 || expect_formats_of_0_13
+    [ ! -d "$WORK/project" ] || expect_project
     shoal 1 service create -d --name more --network back web:1 sleep 1d >/dev/null
     expect_running 1 more 1
     say "the state opens whole"
+}
+
+# The manual's way from any release: all nodes are shut down, and start with the current program. Three of them are managers.
+# The worker with the database is upgraded last, and `while_worker_is_behind` runs before that.
+upgrade_offline() { # COMMIT
+    local i
+    need_released "$1"
+    export SHOAL=$RELEASED
+    cluster_up 5
+    HOSTS=4 cluster_join
+    make_image
+    expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
+    expect_exit 0 shoal 1 network create back
+    expect_exit 0 shoal 2 secret create word - <<<kept
+    expect_exit 0 shoal 3 service create -d --name web --replicas 3 --network back --secret word --stop-signal KILL web:1 sleep 1d
+    expect_running 1 web 3
+    start_db 4
+    for i in 4 3 2 1; do shut_down "$i"; done
+    mkdir -p "$WORK/1/state/runtime/build-cache/overlay" # as the first releases left it
+
+    for i in 1 2 3; do SHOAL=$CURRENT daemon_start "$i"; done
+    daemon_start 4
+    export SHOAL=$CURRENT
+    for i in 1 2 3; do expect_ready "$i" 1 2 3; done
+    while_worker_is_behind
+    shut_down 4
+    daemon_start 4
+    expect_ready 1 4
+    HOSTS=4 expect_upgraded
+    expect_running 1 db 1
+    expect_running 1 web 3
+    for i in 1 2 3; do
+        expect_prints kept shoal "$i" exec "web.$i" cat /run/secrets/word
+        expect_match_within 60 "^$ROW\$" shoal "$i" exec "web.$i" curl -sSf -m 5 http://db/
+    done
+    expect_exit 1 test -e "$WORK/1/state/runtime/build-cache"
+    say "upgraded offline"
 }

@@ -1,37 +1,26 @@
 #!/usr/bin/env bash
-# The manual lists exactly the releases from which the gate upgrades, and each of them has its two upgrade tests.
+# Each release has a test of its stored state, and what serves only an earlier release than the last is gone.
 . "$(dirname "$0")/lib.sh"
-list=tests/gate/releases.txt page=docs/reference/versions.md
-
-# The table has the newest version first, and only that one may be in development.
-awk -F ' *[|] *' -v bad="$work/bad" '
-    /^## / { is_inside = $0 == "## Releases" }
-    !is_inside || !/^\|/ || ++row <= 2 || (row == 3 && $3 == "in development") { next }
-    $3 ~ /^[0-9a-f]+$/ && length($3) == 8 { print $3; next }
-    { print FILENAME ":" FNR ": " $2 " has no commit of 8 digits" >bad }
-' "$page" | tac >"$work/manual"
-cut -c 1-8 "$list" >"$work/gate"
+list=tests/gate/releases.txt differences=tests/compat/differences.txt
 
 {
     awk '!/^[0-9a-f]+$/ || length != 40 { print FILENAME ":" FNR ": must be a full hash" }' "$list"
-    comm -23 <(sort "$work/manual") <(sort "$work/gate") | sed "s|.*|$list: lacks &, which $page lists|"
-    comm -13 <(sort "$work/manual") <(sort "$work/gate") | sed "s|.*|$page: lacks &, which $list lists|"
-    while read -r commit; do
-        for kind in cluster state; do
-            compgen -G "tests/e2e/upgrade/${kind}_${commit:0:7}*.sh" >/dev/null ||
-                echo "tests/e2e/upgrade/${kind}_$commit.sh: is missing"
-        done
-    done <"$work/gate"
-} >>"$work/bad"
-verdict "$work/bad" "a release that is not both listed and tested; see packaging/README.md"
+    cut -c 1-7 "$list" | while read -r commit; do
+        compgen -G "tests/e2e/upgrade/state_$commit*.sh" >/dev/null || echo "tests/e2e/upgrade/state_$commit.sh: is missing"
+    done
+} >"$work/bad"
+verdict "$work/bad" "a release whose stored state is not tested; see packaging/README.md"
 
-cmp -s "$work/manual" "$work/gate" || echo "$list: must have the releases of $page, oldest first" >"$work/bad"
-verdict "$work/bad" "another order"
-differences=tests/compat/differences.txt
-grep -sHvE -e '^#' -e "^$(tail -n 1 "$work/gate") [|] .* [|] .* [|] (changelog|never promised): ." $differences >"$work/bad" || true
+# The second number of the version rises by one with each release.
+read -r major minor < <(sed -n 's/^project(shoal VERSION \([0-9]*\)\.\([0-9]*\)\..*/\1 \2/p' CMakeLists.txt)
+last=$major.$((minor - 1))
+sources 'base/previous/*' | xargs -r grep -LE "upgrade from $last\b" | sed "s/$/: is not for the upgrade from $last/" >"$work/bad" || true
+verdict "$work/bad" "code for an earlier release than the last: delete it, and each branch that uses it"
+
+grep -sHvE -e '^#' -e "^$(tail -n 1 "$list" | cut -c 1-8) [|] .* [|] .* [|] (changelog|never promised): ." $differences >"$work/bad" || true
 verdict "$work/bad" "a difference from an earlier release, or one without a reason"
 { grep -sv '^#' $differences || true; } | sed -n 's/.* | changelog: //p' | while read -r title; do
     grep -qF "**$title**" CHANGELOG.md || echo "$differences: CHANGELOG.md has no entry **$title**"
 done >"$work/bad"
 verdict "$work/bad" "a difference that the changelog does not list"
-echo "$page and $list have the same $(wc -l <"$work/gate") releases"
+echo "the states of $(wc -l <"$list") releases are tested, and base/previous serves only $last"

@@ -218,11 +218,11 @@ reach_tree && sed -i 's/| no$/| no | no/' tests/e2e/overlay/reach.txt
 catches reach 'reach.txt:3: needs one cell' "a cell without a source"
 
 releases_tree() { # with two releases
-    fresh && mkdir -p docs/reference tests/gate tests/e2e/upgrade
-    printf '%s\n' '## Releases' '| version | commit | how |' '|---|---|---|' '| 0.3.0 | in development | a |' \
-        '| 0.2.0 | bbbbbbbb | a |' '| 0.1.0 | aaaaaaaa | a |' '## Minimum versions' '| a | 0.2.0 | b |' >docs/reference/versions.md
+    fresh && mkdir -p base/previous tests/gate tests/e2e/upgrade
+    echo 'project(shoal VERSION 0.3.0 LANGUAGES C)' >CMakeLists.txt
+    echo '/* For the upgrade from 0.2 */' >base/previous/previous.h
     printf '%s%032d\n' aaaaaaaa 1 bbbbbbbb 2 >tests/gate/releases.txt
-    touch tests/e2e/upgrade/{cluster,state}_{aaaaaaa,bbbbbbbb}.sh
+    touch tests/e2e/upgrade/state_{aaaaaaa,bbbbbbbb}.sh
 }
 releases_tree
 passes releases
@@ -232,18 +232,12 @@ echo 'bbbbbbbb | a | b | changelog: Title.' >tests/compat/differences.txt && ech
 catches releases 'has no entry' "a difference that the changelog lacks"
 echo '**Title.** Text' >CHANGELOG.md
 passes releases
-sed -i '$d' tests/gate/releases.txt
-catches releases 'releases.txt: lacks bbbbbbbb' "a release that only the manual lists"
-releases_tree && sed -i /aaaaaaaa/d docs/reference/versions.md
-catches releases 'versions.md: lacks aaaaaaaa' "a release that only the gate lists"
-releases_tree && sed -i 's/^| 0.2.0 .*/&\n| 0.1.5 | | a |/' docs/reference/versions.md
-catches releases '0.1.5 has no commit' "a release without a commit"
-releases_tree && sort -r -o tests/gate/releases.txt tests/gate/releases.txt
-catches releases 'oldest first' "releases in another order"
+sed -i s/0.3.0/0.4.0/ CMakeLists.txt
+catches releases 'previous.h: is not for the upgrade from 0.3' "code for the release before the last"
 releases_tree && sed -i 's/0*2$//' tests/gate/releases.txt
 catches releases 'releases.txt:2: must be a full hash' "a short hash"
 releases_tree && rm tests/e2e/upgrade/state_bbbbbbbb.sh
-catches releases 'state_bbbbbbbb.sh' "a release without a test"
+catches releases 'state_bbbbbbb.sh' "a release without a test"
 
 # tidy needs a real build directory: what is found, what is remembered, what is forgotten again.
 fresh

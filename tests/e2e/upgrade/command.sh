@@ -73,6 +73,9 @@ expect_prints "$NEW" version_on 1 5
 
 say "-- the last run is not taken for the present state"
 expect_success "^all nodes run $NEW" shoal 1 upgrade
+expect_match_within 60 "^${NEW%.*}\$" cat "$WORK/5/state/format"
+expect_exit 0 machine 5 systemctl stop shoal.service
+rm "$WORK/5/state/format" # or the earlier version would not start
 expect_exit 0 install_package 5 "$VERSION"
 expect_match_within 90 "^$VERSION\$" version_on 1 5
 expect_error "^h5: runs $VERSION" shoal 1 upgrade

@@ -14,6 +14,7 @@ LINK = re.compile(r"\[([^\]]*)\]\((?!\w+:)([^)#\s]+)(#[^)\s]*)?\)")
 # Pages outside docs/ that the site has too, with their names there.
 OUTSIDE = {
     ROOT / "README.md": "about.md",
+    ROOT / "CHANGELOG.md": "changelog.md",
     ROOT / "CONTRIBUTING.md": "contributing.md",
     ROOT / "node/daemon/api/README.md": "reference/api.md",
 }

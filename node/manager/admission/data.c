@@ -299,20 +299,53 @@ static bool fits_entry(const struct transaction *t)
     return len <= ROTATION_LEN_MAX;
 }
 
+static const char *base_name(const struct data_object *o)
+{
+    return str_or(str_map_get(&o->spec.labels, LABEL_STACK_VERSION_OF), o->spec.name);
+}
+
+static bool is_in_use(const struct admit *a, unsigned kind, const struct data_object *o)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (data_is_used_by(&s->spec.task, kind, &o->head.id))
+            return true;
+    return false;
+}
+
+/* Returns the name of the version that has taken the place of `old`, or NULL. A deploy gives a changed
+ * file's data a new name, and keeps the old version for a rollback. */
+static const char *successor_of(const struct admit *a, unsigned kind, const struct data_object *old)
+{
+    const char *replaced_by = rotation_of(kind, &old->head)->replaced_by;
+    struct store_iter it;
+
+    if (!str_is_empty(replaced_by))
+        return replaced_by;
+    if (is_in_use(a, kind, old))
+        return NULL;
+    STORE_EACH (&it, a->store, kind, struct data_object, other)
+        if (strcmp(base_name(other), base_name(old)) == 0 && is_in_use(a, kind, other))
+            return str_or(rotation_of(kind, &other->head)->replaced_by, other->spec.name);
+    return NULL;
+}
+
 int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struct slice data,
                       struct rotated *out)
 {
     const struct data_object *old = find_data(a, kind, id);
-    const char *what = object_kind_text(kind);
+    const char *what = object_kind_text(kind), *successor;
     struct store_iter it;
     int rc;
 
     *out = (struct rotated){ .id = admit_fresh_id(a) };
     if (old == NULL)
         return refuse(a, ERR_NOT_FOUND, "%s %s not found", what, id->text);
-    if (!str_is_empty(rotation_of(kind, &old->head)->replaced_by))
+    successor = successor_of(a, kind, old);
+    if (successor != NULL)
         return refuse(a, ERR_CONFLICT, "%s %s is an old version; update %s instead", what,
-                      old->spec.name, rotation_of(kind, &old->head)->replaced_by);
+                      old->spec.name, successor);
     rc = check_len(a, data_kind(kind), data.len);
     if (rc == 0)
         rc = check_managers_have(a, CAPABILITY_POLICIES, "rotation");

@@ -56,6 +56,7 @@ deploy_gives c
 say "-- a changed file wins, also if it returns to what an earlier version was made from"
 write d
 deploy_gives d
+expect_error 'shop_key is an old version; update shop_key.2 instead' shoal 1 secret update shop_key <<<e
 rotate e .2
 deploy_gives e
 write b

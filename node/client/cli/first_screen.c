@@ -2,41 +2,41 @@
 #include "node/client/cli/first_screen.h"
 
 const struct first_screen_row first_screen_rows[] = {
-    { NULL, "Set up a cluster" },
+    { NULL, "Join and leave" },
     { "init", "create a cluster, here or on a machine over SSH" },
     { "node add", "install Shoal on more machines, and join them" },
+    { "join", "join this machine to a cluster" },
+    { "leave", "take this machine out of its cluster" },
+    { "node ls", "list the machines" },
+
+    { NULL, "Run replicated services" },
+    { "service create", "run a container image with a number of replicas" },
+    { "service scale", "change the number of replicas" },
+    { "service update", "change a service, and replace its tasks step by step" },
+    { "stack deploy", "create or update the services of a Compose file" },
+    { "stack rollback", "undo the last deploy" },
+
+    { NULL, "Connect containers across machines" },
+    { "network create", "create an encrypted network" },
     { "https enable", "serve host names with certificates" },
     { "address create", "add an address that moves to a healthy machine" },
 
-    { NULL, "Run an application" },
-    { "stack deploy", "create or update a stack from compose files" },
-    { "stack import", "move a running Compose project in, with its data" },
-    { "stack diff", "show what a deploy would change" },
-    { "stack rollback", "undo the last deploy" },
-    { "stack rm", "remove a stack, but not its volumes" },
+    { NULL, "Run chaos tests" },
+    { "chaos lab", "inject faults into real nodes on this machine" },
+    { "chaos run", "inject faults into your own cluster, and revert them" },
 
     { NULL, "See what happens" },
-    { "stack ps", "list the tasks of a stack" },
+    { "service ps", "list the tasks of a service" },
     { "logs", "show the logs of a service" },
+    { "exec", "run a command in a running task" },
     { "doctor", "list problems, with remedies" },
     { "ui", "show the cluster in a browser" },
 
-    { NULL, "Work in a service" },
-    { "exec", "run a command in a running task" },
-    { "service run", "run a command once, in a new container" },
-    { "service forward", "reach a port of a service from this machine" },
-
     { NULL, "Keep the data safe" },
     { "survival", "show what the loss of each machine would cost" },
-    { "stack rewind", "take the data back to a minute of the past" },
+    { "stack rewind", "take the data back to an earlier minute" },
     { "stack backup", "back up a stack with its volumes, secrets and images" },
     { "stack restore", "bring a stack back from a backup, also on a new machine" },
-    { "notify add", "get a message when a problem begins or ends" },
-
-    { NULL, "Look after the machines" },
-    { "node ls", "list the machines" },
-    { "node reboot", "reboot machines, one by one" },
-    { "upgrade", "install a newer version on all machines" },
     { NULL, NULL },
 };
 

@@ -38,6 +38,7 @@ struct command {
     const struct option_def *options; /* NULL: none but --help */
     size_t min_args, max_args;        /* ARGS_ANY: no limit */
     bool stop_at_first;               /* what follows the first argument is a command's own */
+    bool is_for_emergencies;          /* the help of its group lists it apart */
     int (*run)(struct invocation *in);
 };
 

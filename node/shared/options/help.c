@@ -32,20 +32,32 @@ static bool begins_with(const struct command *c, const char *word)
     return strncmp(c->name, word, len) == 0 && c->name[len] == ' ';
 }
 
-bool help_group(const struct command_groups *groups, const char *word, FILE *out)
+/* Prints the title before the first command. Returns whether there was one. */
+static bool print_part(const struct command_groups *groups, const char *word, bool emergencies,
+                       FILE *out)
 {
     bool found = false;
 
     for (size_t g = 0; g < groups->count; g++)
         for (const struct command *c = groups->items[g]; c->name != NULL; c++) {
-            if (!begins_with(c, word))
+            if (!begins_with(c, word) || c->is_for_emergencies != emergencies)
                 continue;
-            if (!found)
+            if (!found && emergencies)
+                (void)fputs("\nFor emergencies:\n", out);
+            else if (!found)
                 (void)fprintf(out, "usage: shoal %s COMMAND\n\n", word);
             found = true;
             print_line(c, out);
         }
     return found;
+}
+
+bool help_group(const struct command_groups *groups, const char *word, FILE *out)
+{
+    if (!print_part(groups, word, /*emergencies=*/false, out))
+        return false;
+    (void)print_part(groups, word, /*emergencies=*/true, out);
+    return true;
 }
 
 static void print_option(const struct option *o, FILE *out)

@@ -294,6 +294,7 @@ const struct command point_commands[] = {
       .max_args = 2,
       .run = stack_clone_run },
     { .name = "volume rewind",
+      .is_for_emergencies = true,
       .usage = "VOLUME",
       .help = "return one mirrored volume to an earlier time",
       .options = rewind_options,

@@ -156,6 +156,7 @@ const struct command volume_commands[] = {
       .max_args = ARGS_ANY,
       .run = volume_remove_run },
     { .name = "volume unbind",
+      .is_for_emergencies = true,
       .usage = "VOLUME..",
       .help = "give up the data of these volumes, so that their tasks can start on any node",
       .min_args = 1,

@@ -297,6 +297,7 @@ const struct command volume_backup_commands[] = {
       .max_args = 1,
       .run = run_backups },
     { .name = "volume restore",
+      .is_for_emergencies = true,
       .usage = "VOLUME [BACKUP]",
       .help = "restore the data of a volume from its newest backup, or from a chosen backup",
       .options = restore_options,

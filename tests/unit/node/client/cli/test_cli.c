@@ -18,6 +18,8 @@ static int run(const char *first, const char *second, const char *third)
     static const struct command none[] = { COMMANDS_END };
     static const struct command extra[] = {
         { .name = "chaos try", .usage = "WORD", .help = "try", .max_args = 1, .run = run_extra },
+        { .name = "chaos lab", .help = "of node/tools", .run = run_extra },
+        { .name = "chaos run", .help = "of node/tools", .run = run_extra },
         COMMANDS_END,
     };
     static const struct cli_program program = { .commit = "",
@@ -36,7 +38,7 @@ static void test_the_commands_that_main_adds_are_found(UNUSED void **state)
 }
 
 /* Returns owned. */
-static char *output_of(const char *word)
+static char *output_of(const char *word, const char *group)
 {
     FILE *before = stdout;
     char *text;
@@ -44,7 +46,7 @@ static char *output_of(const char *word)
     int status;
 
     stdout = open_memstream(&text, &len);
-    status = run(word, NULL, NULL);
+    status = run(word, group, NULL);
     (void)fclose(stdout);
     stdout = before;
     assert_int_equal(status, EXIT_OK);
@@ -53,7 +55,7 @@ static char *output_of(const char *word)
 
 TEST(test_the_first_screen_is_small_and_names_only_commands)
 {
-    char *all = output_of("help"), *first = output_of("--help");
+    char *all = output_of("help", NULL), *first = output_of("--help", NULL);
     size_t count = 0;
 
     for (const struct first_screen_row *r = first_screen_rows; r->text != NULL; r++) {
@@ -70,6 +72,11 @@ TEST(test_the_first_screen_is_small_and_names_only_commands)
     for (const char *line = first; *line != '\0'; line += strcspn(line, "\n") + 1)
         assert_in_range(strcspn(line, "\n"), 0, 80);
     assert_non_null(strstr(first, "`shoal help` lists all commands"));
+    assert_true(strstr(first, "  join ") < strstr(first, "service create") &&
+                strstr(first, "service create") < strstr(first, "network create") &&
+                strstr(first, "network create") < strstr(first, "chaos lab") &&
+                strstr(first, "chaos lab") < strstr(first, "doctor"));
+    assert_non_null(strstr(first, "  join "));
     assert_non_null(strstr(first, "stack backup"));
     assert_non_null(strstr(first, "stack restore"));
     assert_null(strstr(first, "volume unbind"));
@@ -77,10 +84,25 @@ TEST(test_the_first_screen_is_small_and_names_only_commands)
     free(first);
 }
 
+TEST(test_a_group_lists_the_commands_for_emergencies_last)
+{
+    char *volume = output_of("help", "volume"), *network = output_of("help", "network");
+    const char *title = strstr(volume, "\nFor emergencies:\n");
+
+    assert_non_null(title);
+    assert_non_null(strstr(title, "volume unbind"));
+    assert_non_null(strstr(volume, "volume status"));
+    assert_null(strstr(title, "volume status"));
+    assert_null(strstr(network, "emergencies"));
+    free(volume);
+    free(network);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_commands_that_main_adds_are_found),
+        cmocka_unit_test(test_a_group_lists_the_commands_for_emergencies_last),
         cmocka_unit_test(test_the_first_screen_is_small_and_names_only_commands),
     };
 

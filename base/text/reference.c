@@ -139,6 +139,11 @@ int reference_parse(const char *text, struct reference *out, struct errmsg *f)
             "image reference \"..%.200s\": must not contain a user or a password; log in to "
             "the registry instead",
             strrchr(text, '@'));
+    if (strchr(text, '=') != NULL) /* a variable, whose value may be a password */
+        return errmsg_set(
+            f, ERR_INVALID,
+            "image reference \"%.*s=...\": must not contain =; a variable needs --env",
+            (int)MIN(strcspn(text, "="), (size_t)200), text);
     return errmsg_set(f, ERR_INVALID,
                       "image reference \"%.200s\": must be [registry/]name[:tag][@sha256:digest], "
                       "the name in lower case",

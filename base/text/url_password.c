@@ -10,10 +10,23 @@ static bool ends_with(const char *text, const char *end, const char *word)
     return (size_t)(end - text) >= len && memcmp(end - len, word, len) == 0;
 }
 
+/* A password may contain a slash, as base64 does. So a slash ends the user and the host only if there is
+ * no colon before it, or if a port follows that colon. */
+static size_t authority_len(const char *user)
+{
+    const size_t len = strcspn(user, "/ \n");
+    const char *colon = memchr(user, ':', len);
+
+    if (colon == NULL || user[0] == '[' || memchr(user, '@', len) != NULL ||
+        (colon + 1 < user + len && colon + 1 + strspn(colon + 1, "0123456789") == user + len))
+        return len;
+    return strcspn(user, " \n");
+}
+
 void url_password_hide(char *text)
 {
     for (char *mark = strstr(text, "://"); mark != NULL; mark = strstr(mark + 1, "://")) {
-        char *user = mark + strlen("://"), *at = user + strcspn(user, "/ \n"), *secret;
+        char *user = mark + strlen("://"), *at = user + authority_len(user), *secret;
 
         while (at > user && *at != '@') /* the last one, because a password may contain others */
             at--;

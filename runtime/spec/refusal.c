@@ -35,14 +35,22 @@ int refusal_exit_code(const char *words)
 
 int refusal_explain(struct errmsg *f, const char *program)
 {
-    int code = refusal_exit_code(f->text);
+    /* A whole command, or a variable, that is mistaken for the program may contain a password. */
+    const int code = refusal_exit_code(f->text),
+              len = (int)MIN(strcspn(program, " \t\n="), (size_t)300);
+    const char *cut = program[len] == '\0' ? "" : "...",
+               *advice = program[len] == '\0'
+                             ? ""
+                             : "; give the program and its arguments as separate words";
 
     if (code == REFUSAL_NOT_EXECUTABLE)
-        return errmsg_set(f, code, "permission denied: cannot execute \"%.300s\"", program);
+        return errmsg_set(f, code, "permission denied: cannot execute \"%.*s%s\"", len, program,
+                          cut);
     if (code == REFUSAL_NOT_FOUND)
-        return errmsg_set(f, code, "%s: \"%.300s\"",
-                          strchr(program, '/') == NULL ? "executable file not found in $PATH"
-                                                       : "no such file or directory",
-                          program);
+        return errmsg_set(f, code, "%s: \"%.*s%s\"%s",
+                          memchr(program, '/', (size_t)len) == NULL
+                              ? "executable file not found in $PATH"
+                              : "no such file or directory",
+                          len, program, cut, advice);
     return code;
 }

@@ -152,6 +152,7 @@ TEST(test_an_error_hides_the_password_of_a_url)
     static const char *const rows[][2] = {
         { "get https://me:wo@rd@host/a: no", "get https://me:*@host/a: no" },
         { "tcp://a:b@c and http://token@d", "tcp://a:*@c and http://*@d" },
+        { "https://me:wo/rd@host/a", "https://me:*@host/a" },
         { "ssh://root@host:22", "ssh://root@host:22" },
         { "https://host:5000/web@sha256:0", "https://host:5000/web@sha256:0" },
         { "https://host: mail me@host", "https://host: mail me@host" },

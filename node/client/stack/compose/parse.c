@@ -159,7 +159,9 @@ static int read_alias(struct parser *p, struct compose_value *v)
     struct compose_value *copy = compose_get(&p->anchors, name);
 
     if (copy == NULL)
-        return compose_refuse(p->c, v, "*%s needs the anchor &%s earlier in this file", name, name);
+        return compose_refuse(p->c, v,
+                              "the alias needs the anchor &NAME earlier in this file; put text "
+                              "that starts with * in quotes");
     copy = compose_copy(p->c, copy);
     if (copy == NULL)
         return ERR_TOO_LARGE;
@@ -183,8 +185,9 @@ static int read_properties(struct parser *p, struct compose_value *v, const char
     if (tag == NULL || (tag[0] != '!' && strstr(tag, ":binary") == NULL))
         return 0;
     if (strcmp(tag, "!reset") != 0 && strcmp(tag, "!override") != 0)
-        return compose_refuse(
-            p->c, v, "the tag %s is not supported; put text that starts with ! in quotes", tag);
+        return compose_refuse(p->c, v,
+                              "the only supported tags are !reset and !override; put text that "
+                              "starts with ! in quotes");
     v->tag = strcmp(tag, "!reset") == 0 ? COMPOSE_RESET : COMPOSE_OVERRIDE;
     return 0;
 }
@@ -240,7 +243,9 @@ static const char *with_strays_replaced(struct compose *c, const char *text)
         return text;
     buf_init(&out, rest.len * strlen(STRAY));
     while (rest.len > 0) {
-        const size_t len = utf8_sequence_len(rest), taken = MAX(len, (size_t)1);
+        /* Other encodings may form a control character by chance, which libyaml refuses too. */
+        const bool is_control = rest.len > 1 && rest.ptr[0] == 0xc2 && rest.ptr[1] < 0xa0;
+        const size_t len = is_control ? 0 : utf8_sequence_len(rest), taken = MAX(len, (size_t)1);
 
         buf_put(&out, len == 0 ? (const uint8_t *)STRAY : rest.ptr, len == 0 ? strlen(STRAY) : len);
         rest = slice_of(rest.ptr + taken, rest.len - taken);

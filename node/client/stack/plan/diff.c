@@ -134,6 +134,15 @@ static void spell_out_files(json_t *container)
     }
 }
 
+/* The role `read` sees a user's labels, but tools such as Traefik take passwords from them. */
+static void hide_own_labels(enum access_role role, json_t *labels)
+{
+    EACH_FIELD (label, role == ACCESS_ADMIN ? NULL : labels) {
+        if (label_find(label.key, LABEL_ANYWHERE) == NULL)
+            (void)json_object_del(labels, label.key);
+    }
+}
+
 /* Returns owned: the spec as `role` sees it, in the form in which it is compared. */
 static json_t *normal_form(const json_t *original, enum access_role role)
 {
@@ -142,8 +151,11 @@ static json_t *normal_form(const json_t *original, enum access_role role)
 
     role_hide(role, &service_spec_type, spec);
     role_hide(role, &sidecar_type, sidecars);
+    hide_own_labels(role, spec_at(spec, "Labels"));
+    hide_own_labels(role, labels);
     spell_out_files(spec_at(spec, STACK_CONTAINER));
     EACH_ITEM (sidecar, sidecars) {
+        hide_own_labels(role, spec_at(sidecar.value, "ContainerSpec.Labels"));
         spell_out_files(spec_at(sidecar.value, "ContainerSpec"));
         (void)json_array_append(spec_array(spec, "SidecarOrder"), spec_at(sidecar.value, "Name"));
         (void)json_object_set(spec_object(spec, "Sidecars"), text_at(sidecar.value, "Name"),

@@ -46,6 +46,9 @@ TEST(test_refusals_have_dockers_exit_codes)
             assert_string_equal(f.text, "executable file not found in $PATH: \"web\"");
         else
             assert_string_equal(f.text, "permission denied: cannot execute \"web\"");
+        IGNORE(errmsg_set(&f, 0, "%s", cases[i].words));
+        assert_int_equal(refusal_explain(&f, "web --password secret"), cases[i].exit_code);
+        assert_null(strstr(f.text, "secret"));
     }
 }
 

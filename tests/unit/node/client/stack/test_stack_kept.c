@@ -398,7 +398,7 @@ TEST(test_a_diff_spells_out_labels_and_omits_what_the_cluster_fills_in)
           "{'Labels':{'" STACK_IMAGE_LABEL "':'i'},'TaskTemplate':{'Placement':{'Platforms':[1]}}}",
           "[]" },
         { "{'Labels':{'a':1}}", TASK("'Labels':{'a':1}"),
-          "['- Labels.a: 1','+ ContainerLabels.a: 1']" },
+          "['- Labels.a (removed)','+ ContainerLabels.a (added)']" },
         { "{}", "{'UpdateConfig':{'Order':'start-first'}}",
           "['+ UpdateConfig.Order: `start-first`']" },
         { SCALED(AUTOSCALED, 1), SCALED(AUTOSCALED, 2), "[]" },

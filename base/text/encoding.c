@@ -49,6 +49,24 @@ static int append_utf16(struct slice wide, struct buf *out)
     return rc == 0 && (fault != NULL || wide.len % 2 != 0) ? ERR_MALFORMED : rc;
 }
 
+/* Any line may begin with a byte-order mark, because files are joined with `cat`. */
+static int append_utf8(struct slice text, struct buf *out)
+{
+    int rc = 0;
+
+    while (text.len > 0 && rc == 0) {
+        const uint8_t *end;
+        size_t len;
+
+        (void)slice_strip(&text, "\xef\xbb\xbf");
+        end = memchr(text.ptr, '\n', text.len);
+        len = end == NULL ? text.len : (size_t)(end + 1 - text.ptr);
+        rc = buf_append(out, text.ptr, len);
+        text = slice_of(text.ptr + len, text.len - len);
+    }
+    return rc;
+}
+
 static int refuse(const char *name, const char *text, const char *at, const char *cause,
                   struct errmsg *why)
 {
@@ -61,12 +79,10 @@ static int refuse(const char *name, const char *text, const char *at, const char
 
 int text_decode(const char *name, struct slice bytes, struct buf *out, struct errmsg *why)
 {
-    const bool is_wide = text_is_utf16(bytes);
     const char *text;
     int rc, ended;
 
-    (void)slice_strip(&bytes, "\xef\xbb\xbf");
-    rc = is_wide ? append_utf16(bytes, out) : buf_append_slice(out, bytes);
+    rc = text_is_utf16(bytes) ? append_utf16(bytes, out) : append_utf8(bytes, out);
     ended = rc < 0 && rc != ERR_MALFORMED ? rc : buf_append_byte(out, '\0');
     if (ended < 0)
         return errmsg_system(why, ended, "%.400s", name);

@@ -33,6 +33,7 @@ TEST(test_utf8_and_marked_utf16_become_utf8)
     assert_decoded(text_decode, BYTES(""), "");
     assert_decoded(text_decode, BYTES("k=\xc3\xbc"), "k=\xc3\xbc");
     assert_decoded(text_decode, BYTES("\xef\xbb\xbfk=1"), "k=1");
+    assert_decoded(text_decode, BYTES("k=1\n\xef\xbb\xbfl=2\n"), "k=1\nl=2\n");
     assert_decoded(text_decode, BYTES("\xff\xfe"), "");
     assert_decoded(text_decode, BYTES("\xff\xfek\0=\0\xfc\0\xac\x20"), "k=\xc3\xbc\xe2\x82\xac");
     assert_decoded(text_decode, BYTES("\xfe\xff\0k\0="), "k=");

@@ -194,7 +194,6 @@ struct overlay_peer {
     size_t addr_count;
     uint16_t link_port; /* at the first address; 0 = unknown */
     bool is_down;       /* known to be: that it does not answer is no fault of the network */
-    bool has_paths;     /* its version answers pings and knows relays */
 };
 
 /* Sets a node and its key. Sessions are set up with peers that share a network with this node.

@@ -34,12 +34,10 @@ struct peer {
     struct fabric_peer fabric;
     struct heap_node timer;
     struct pmtu pmtu;
-    struct peer_path *path;     /* while it is up, if it has paths; else NULL */
+    struct peer_path *path;     /* while it is up; else NULL */
     struct path_route route;    /* in use, or last used; PATH_NONE: none yet */
     struct path_route measured; /* that `pmtu` is about */
     uint16_t link_port;
-    bool has_paths;  /* as stated */
-    bool has_pinged; /* so it has paths, whatever is stated */
     bool is_cut;
     bool is_down;          /* as stated .. */
     mono_ns up_at;         /* .. until then */
@@ -176,11 +174,6 @@ void overlay_path_status(const struct overlay *o, const struct peer *p,
 static inline bool overlay_is_large(const struct overlay *o)
 {
     return o->peers.count > OVERLAY_MESH_PEERS_MAX;
-}
-
-static inline bool peer_has_paths(const struct peer *p)
-{
-    return p->has_paths || p->has_pinged;
 }
 
 static inline bool peer_is_working(const struct peer *p)

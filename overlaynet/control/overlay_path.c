@@ -1,7 +1,5 @@
 /* Driver of the paths: feeds the machines for route and MTU of each peer, and shows the data-path threads
- * what they have found.
- *
- * A peer of an earlier version has no paths. Its route is where its session last heard it from. */
+ * what they have found. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,8 +53,8 @@ static uint64_t relay_score(const struct overlay *o, const struct peer *relay)
     uint64_t chance = table_hash(relay->key_number ^ o->fabric.number ^ o->relay_draw) >> 2;
     bool is_direct = peer_is_working(relay) && relay->route.kind == PATH_DIRECT;
 
-    if (!relay->fabric.is_stated || !peer_has_paths(relay) || relay->is_down ||
-        relay->failing_since != 0 || (!is_direct && relay->fabric.session.is_up))
+    if (!relay->fabric.is_stated || relay->is_down || relay->failing_since != 0 ||
+        (!is_direct && relay->fabric.session.is_up))
         return 0;
     return chance + 1 + (is_direct && is_configured(relay) ? UINT64_C(1) << 61 : 0);
 }
@@ -150,10 +148,6 @@ void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice pac
 /* A HELLO proves only one direction; the path of a peer that is up has pings for that. */
 void overlay_path_on_handshake(struct peer *p, const struct fabric_note *note)
 {
-    if (note->from.kind != PATH_DIRECT || note->from.address.is_link_port)
-        p->has_pinged = true; /* only peers that have paths use these routes */
-    else if (p->path != NULL && !p->path->is_working)
-        p->has_pinged = false; /* it answers no pings: an earlier version may run there again */
     if (p->path == NULL)
         p->route = note->from;
     else if (note->len == SESSION_WELCOME_LEN)
@@ -188,13 +182,9 @@ static void measure(struct overlay *o, struct peer *p, mono_ns now)
         pmtu_start(&p->pmtu, now);
 }
 
-/* An earlier version follows the source of every packet, so the data-path threads' ports cannot be tried.
- * They are taken to work unless a NAT has changed its address. */
 static uint8_t own_threads(const struct peer *p)
 {
-    if (p->path != NULL)
-        return p->path->own_threads;
-    return is_configured(p) ? (uint8_t)~1U : 0;
+    return p->path == NULL ? 0 : p->path->own_threads;
 }
 
 static bool is_same_path(const struct fabric_path *a, const struct fabric_path *b)
@@ -258,7 +248,7 @@ static void judge(struct overlay *o, struct peer *p, mono_ns now)
 /* Without memory for the machine, the route of the handshake stays. */
 static void keep_machine(struct overlay *o, struct peer *p, mono_ns now)
 {
-    if (!p->fabric.session.is_up || !peer_has_paths(p)) {
+    if (!p->fabric.session.is_up) {
         free(p->path);
         p->path = NULL;
     } else if (p->path == NULL && p->route.kind != PATH_NONE) {
@@ -272,7 +262,7 @@ static void keep_machine(struct overlay *o, struct peer *p, mono_ns now)
 
 void overlay_path_follow(struct overlay *o, struct peer *p)
 {
-    struct ip_endpoint heard = session_addr(&p->fabric.session);
+    struct ip_endpoint stated = session_addr(&p->fabric.session);
     mono_ns now = uv_hrtime();
     bool is_new;
 
@@ -281,8 +271,8 @@ void overlay_path_follow(struct overlay *o, struct peer *p)
         p->fabric.session.round_trip = path_round_trip(p->path);
     if (p->path != NULL)
         p->route = *path_route(p->path);
-    else if ((!peer_has_paths(p) || p->route.kind == PATH_NONE) && !ip_is_none(&heard.addr))
-        p->route = (struct path_route){ .kind = PATH_DIRECT, .address.at = heard };
+    else if (p->route.kind == PATH_NONE && !ip_is_none(&stated.addr))
+        p->route = (struct path_route){ .kind = PATH_DIRECT, .address.at = stated };
     judge(o, p, now);
     if (!p->fabric.session.is_up || p->route.kind == PATH_NONE) {
         p->measured.kind = PATH_NONE;

@@ -170,7 +170,6 @@ static void peer_up(struct overlay *o, struct peer *p)
 
 static void peer_down(struct overlay *o, struct peer *p)
 {
-    p->has_pinged = false;
     o->peers_up--;
     overlay_emit(o, OVERLAY_PEER_DOWN, &p->fabric.node_id, 0, 0, "");
 }
@@ -292,16 +291,6 @@ static void take_own_frames(const struct overlay *o, struct peer *p, mono_ns now
         session_retry(&p->fabric.session, now);
 }
 
-static void send_hello(struct overlay *o, struct peer *p, const struct session_output *out)
-{
-    struct path_route to = { .kind = PATH_DIRECT, .address.at = out->packet_to };
-
-    if (peer_has_paths(p))
-        overlay_path_send_hello(o, p, slice_of(out->packet, out->packet_len));
-    else
-        overlay_send_packet(o, p, &to, slice_of(out->packet, out->packet_len));
-}
-
 void overlay_run_timers(struct overlay *o)
 {
     mono_ns now = uv_hrtime();
@@ -325,7 +314,7 @@ void overlay_run_timers(struct overlay *o)
         }
         run_commands(o, p, &out);
         if (out.packet_len > 0)
-            send_hello(o, p, &out);
+            overlay_path_send_hello(o, p, slice_of(out.packet, out.packet_len));
         overlay_peer_retime(o, p);
     }
     overlay_silence_check(o, now);
@@ -402,25 +391,16 @@ static struct peer *peer_at(const struct overlay *o, const struct ip_endpoint *a
     return found;
 }
 
-/* The session of a peer without paths follows the source of its packets. None: it does not. */
-static struct ip_endpoint roaming_source(const struct peer *p, const struct fabric_note *note)
-{
-    bool roams = !peer_has_paths(p) && !note->from.address.is_link_port;
-
-    return roams ? note->from.address.at : (struct ip_endpoint){ 0 };
-}
-
 static void on_handshake(struct overlay *o, struct datapath_thread *l, struct peer *p,
                          const struct fabric_note *note)
 {
-    struct ip_endpoint from = roaming_source(p, note);
     struct session_chance chance;
     struct session_output out;
     int rc;
 
     draw_chance(o, &chance);
     rc = session_on_handshake(&p->fabric.session, &o->local, slice_of(note->bytes, note->len),
-                              &from, uv_hrtime(), &chance, &out);
+                              uv_hrtime(), &chance, &out);
     if (rc == ERR_STALE)
         fabric_count(&l->common->drop_handshake_replay, 1);
     else if (rc < 0 && rc != ERR_IN_USE)
@@ -439,15 +419,11 @@ static void on_handshake(struct overlay *o, struct datapath_thread *l, struct pe
 
 static void on_heard(struct overlay *o, struct peer *p, const struct fabric_note *note)
 {
-    struct ip_endpoint from;
     struct session_output out;
 
-    p->has_pinged =
-        p->has_pinged || (note->kind == FABRIC_CONTROL && note->control.kind == PACKET_PATH);
-    from = roaming_source(p, note);
     if (p->path == NULL && note->kind == FABRIC_CONTROL && note->control.kind == PACKET_KEEPALIVE)
         p->route = note->from; /* it is back, perhaps on another route */
-    session_on_heard(&p->fabric.session, note->block, &from, uv_hrtime(), &out);
+    session_on_heard(&p->fabric.session, note->block, uv_hrtime(), &out);
     run_commands(o, p, &out);
     if (note->kind == FABRIC_CONTROL)
         overlay_path_on_control(o, p, note);

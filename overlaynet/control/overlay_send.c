@@ -57,7 +57,7 @@ static void send_relayed(struct overlay *o, const struct peer *p, uint64_t numbe
     struct peer *relay = overlay_peer_of_number(o, number);
     uint8_t wrapped[PACKET_RELAY_LEN + PACKET_LEN_MAX];
 
-    if (relay == NULL || relay == p || !peer_has_paths(relay))
+    if (relay == NULL || relay == p || !relay->fabric.is_stated)
         return;
     relay->used_until = mono_after(uv_hrtime(), OVERLAY_IDLE_NS);
     overlay_peer_want(o, relay);

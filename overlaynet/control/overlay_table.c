@@ -144,7 +144,6 @@ int overlay_peer_set(struct overlay *o, const struct overlay_peer *peer)
     }
     session_set_addrs(&p->fabric.session, addrs, peer->addr_count);
     p->link_port = peer->link_port;
-    p->has_paths = peer->has_paths;
     if (p->is_down && !peer->is_down) {
         p->up_at = uv_hrtime();
         session_retry(&p->fabric.session, p->up_at);

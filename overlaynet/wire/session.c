@@ -166,30 +166,13 @@ void session_set_addrs(struct session *s, const struct ip_endpoint *addrs, size_
     CHECK(count <= SESSION_ADDRS_MAX);
     memcpy(s->addrs, addrs, count * sizeof(*addrs));
     s->addr_count = count;
-    s->addr_next = 0;
 }
 
 struct ip_endpoint session_addr(const struct session *s)
 {
-    if (!ip_is_none(&s->addr.addr))
-        return s->addr;
     if (s->addr_count == 0)
         return (struct ip_endpoint){ 0 };
-    return s->addrs[s->addr_next % s->addr_count];
-}
-
-/* A handshake tries the address that worked, then each hint. */
-static struct ip_endpoint hello_addr(const struct session *s)
-{
-    bool has_addr = !ip_is_none(&s->addr.addr);
-    size_t count = s->addr_count + (has_addr ? 1 : 0);
-    size_t turn = count == 0 ? 0 : s->attempts % count;
-
-    if (count == 0)
-        return (struct ip_endpoint){ 0 };
-    if (has_addr)
-        return turn == 0 ? s->addr : s->addrs[turn - 1];
-    return s->addrs[turn];
+    return s->addrs[0];
 }
 
 /* --- Reasons for a handshake ----------------------------------------------------------------- */
@@ -279,7 +262,6 @@ static void send_hello(struct session *s, struct session_local *l, mono_ns now,
         out->block_used = true;
         s->attempts = 0;
     }
-    out->packet_to = hello_addr(s);
     s->is_pending = true;
     s->attempts++;
     s->handshake_at = mono_after(now, retry_delay(s, chance->jitter));
@@ -296,7 +278,7 @@ static void send_hello(struct session *s, struct session_local *l, mono_ns now,
         return; /* a key of low order cannot be here: session_init() refused it */
     compute_mac(s->mac_send, at, SESSION_HELLO_LEN - SESSION_MAC_LEN,
                 at + SESSION_HELLO_LEN - SESSION_MAC_LEN);
-    if (!ip_is_none(&out->packet_to.addr))
+    if (s->addr_count > 0)
         out->packet_len = SESSION_HELLO_LEN;
 }
 
@@ -342,8 +324,8 @@ static bool is_thread_count(uint8_t threads)
 }
 
 static int on_hello(struct session *s, struct session_local *l, const struct packet_header *h,
-                    struct slice packet, const struct ip_endpoint *from, mono_ns now,
-                    const struct session_chance *chance, struct session_output *out)
+                    struct slice packet, mono_ns now, const struct session_chance *chance,
+                    struct session_output *out)
 {
     struct slice message = slice_of(packet.ptr + PACKET_HEADER_LEN + SESSION_KEY_ID_LEN,
                                     NOISE_KK_OVERHEAD + SESSION_HELLO_PAYLOAD_LEN);
@@ -386,7 +368,6 @@ static int on_hello(struct session *s, struct session_local *l, const struct pac
     s->unproven = (struct session_generation){
         .is_set = true, .block = k->local_block, .suite = k->suite, .since = now
     };
-    out->packet_to = *from;
     out->block_used = true;
     command(out, SESSION_INSTALL, k->local_block);
 out:
@@ -395,8 +376,7 @@ out:
 }
 
 static int on_welcome(struct session *s, const struct packet_header *h, struct slice packet,
-                      const struct ip_endpoint *from, mono_ns now, const struct session_local *l,
-                      struct session_output *out)
+                      mono_ns now, const struct session_local *l, struct session_output *out)
 {
     struct slice message =
         slice_of(packet.ptr + PACKET_HEADER_LEN, NOISE_KK_OVERHEAD + SESSION_WELCOME_PAYLOAD_LEN);
@@ -433,7 +413,6 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
              now, out);
     end_pending(s);
     s->handshake_at = mono_after(now, SESSION_REKEY_NS);
-    s->addr = *from;
     mark_heard(s, now, out);
     command(out, SESSION_KEEPALIVE, k->local_block); /* proves it to the responder */
     s->keepalive_at = mono_after(now, SESSION_KEEPALIVE_NS);
@@ -441,8 +420,8 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
 }
 
 int session_on_handshake(struct session *s, struct session_local *l, struct slice packet,
-                         const struct ip_endpoint *from, mono_ns now,
-                         const struct session_chance *chance, struct session_output *out)
+                         mono_ns now, const struct session_chance *chance,
+                         struct session_output *out)
 {
     struct packet_header h;
     int rc = packet_header_read(packet.ptr, packet.len, &h);
@@ -451,14 +430,13 @@ int session_on_handshake(struct session *s, struct session_local *l, struct slic
     if (rc < 0)
         return rc;
     if (h.type == PACKET_HELLO && packet.len == SESSION_HELLO_LEN)
-        return on_hello(s, l, &h, packet, from, now, chance, out);
+        return on_hello(s, l, &h, packet, now, chance, out);
     if (h.type == PACKET_WELCOME && packet.len == SESSION_WELCOME_LEN)
-        return on_welcome(s, &h, packet, from, now, l, out);
+        return on_welcome(s, &h, packet, now, l, out);
     return ERR_MALFORMED;
 }
 
-void session_on_heard(struct session *s, uint16_t block, const struct ip_endpoint *from,
-                      mono_ns now, struct session_output *out)
+void session_on_heard(struct session *s, uint16_t block, mono_ns now, struct session_output *out)
 {
     clear_output(out);
     if (s->unproven.is_set && s->unproven.block == block) {
@@ -477,8 +455,6 @@ void session_on_heard(struct session *s, uint16_t block, const struct ip_endpoin
                !(s->previous.is_set && s->previous.block == block)) {
         return; /* retired meanwhile */
     }
-    if (!ip_is_none(&from->addr))
-        s->addr = *from;
     mark_heard(s, now, out);
 }
 

@@ -125,8 +125,7 @@ struct session_output {
     struct session_keys keys; /* of SESSION_INSTALL; the host wipes it */
     uint8_t packet[SESSION_HELLO_LEN];
     size_t packet_len; /* 0 = none */
-    struct ip_endpoint packet_to;
-    bool block_used; /* chance.block belongs to this peer now, until SESSION_RETIRE */
+    bool block_used;   /* chance.block belongs to this peer now, until SESSION_RETIRE */
 };
 
 /* One generation of keys. */
@@ -144,9 +143,8 @@ struct session {
     bool is_wanted;
     bool is_up;
     struct ip_endpoint addrs[SESSION_ADDRS_MAX]; /* hints */
-    size_t addr_count, addr_next;
-    struct ip_endpoint addr; /* where authentic packets come from; none before the first */
-    uint64_t stamp_seen;     /* largest stamp of an accepted HELLO */
+    size_t addr_count;
+    uint64_t stamp_seen; /* largest stamp of an accepted HELLO */
     struct session_generation current, previous, unproven;
 
     mono_ns round_trip; /* the host sets it, if it knows it */
@@ -180,19 +178,17 @@ bool session_is_from(const struct session *s, struct slice packet);
 /* The sender's key id of a HELLO; NULL when it is too short. */
 const uint8_t *session_hello_key_id(struct slice packet);
 
-/* A handshake packet that session_is_from() accepted, received from `from`.
+/* A handshake packet that session_is_from() accepted.
  *   ERR_STALE            a HELLO that is not newer than one seen, a WELCOME to no HELLO of ours
  *   ERR_IN_USE           our own HELLO crosses it and is preferred
  *   ERR_MALFORMED, ERR_UNAUTHENTICATED, ERR_UNSUPPORTED (no common suite), ERR_FULL (no block)
  * On error nothing changed, except that a WELCOME that does not verify ends its HELLO. */
 NODISCARD int session_on_handshake(struct session *s, struct session_local *l, struct slice packet,
-                                   const struct ip_endpoint *from, mono_ns now,
-                                   const struct session_chance *chance, struct session_output *out);
+                                   mono_ns now, const struct session_chance *chance,
+                                   struct session_output *out);
 
-/* Something authentic arrived under session `block`. `from` is none when the packet did not come
- * from the peer's data port. */
-void session_on_heard(struct session *s, uint16_t block, const struct ip_endpoint *from,
-                      mono_ns now, struct session_output *out);
+/* Something authentic arrived under session `block`. */
+void session_on_heard(struct session *s, uint16_t block, mono_ns now, struct session_output *out);
 
 /* A packet from this peer's address names a session that we do not have: one of us restarted.
  */
@@ -212,7 +208,7 @@ void session_on_timer(struct session *s, struct session_local *l, mono_ns now,
 
 mono_ns session_deadline(const struct session *s);
 
-/* Where to send: the source of its last packet, else the hint in turn. None when there is none. */
+/* The peer's first stated address. None when there is none. */
 struct ip_endpoint session_addr(const struct session *s);
 
 #endif /* OVERLAYNET_WIRE_SESSION_H */

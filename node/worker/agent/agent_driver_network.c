@@ -248,9 +248,7 @@ static int set_service(struct agent_driver *d, const struct service_record *s)
 
 static int set_peer(struct agent_driver *d, const struct peer *p)
 {
-    struct overlay_peer out = { .node_id = p->id,
-                                .is_down = !p->reachable || p->stopped,
-                                .has_paths = p->has_paths };
+    struct overlay_peer out = { .node_id = p->id, .is_down = !p->reachable || p->stopped };
     struct ip_endpoint link;
 
     if (p->link_addrs.count > 0 && parse_host_port(p->link_addrs.items[0], &link) == 0)

@@ -95,7 +95,7 @@ static void do_net(char **w, int n)
 
 static void do_peer(char **w, int n)
 {
-    struct overlay_peer p = { .node_id = id_of(w[1]), .addr_count = 1, .has_paths = n < 5 };
+    struct overlay_peer p = { .node_id = id_of(w[1]), .addr_count = 1 };
     uint8_t secret[32];
 
     keys_of(w[1], secret, p.static_public);

@@ -1,22 +1,9 @@
 # For run.sh --paths: what relays and the choice of routes cost. All hosts are on one bridge.
 #   direct          a to b
-#   4490a00         e to f, with the node of that release, which is built once
 #   relayed         c to d, which are cut off from each other, through r
 #   nebula-relayed  the same hosts with Debian's nebula; from host to host, as in peers.sh
-# First, both direct pairs are idle for IDLE_SECS (120). That counts the overlay only, not a whole daemon.
+# First, the direct pair is idle for IDLE_SECS (120). That counts the overlay only, not a whole daemon.
 # shellcheck shell=bash
-RELEASE=4490a00e0274e6c726b9b037a189435c25753b58
-RELEASED_NODE=${RELEASED_NODE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal-released/$RELEASE/bench_overlaynet_node}
-
-build_released_node() {
-    [ ! -x "$RELEASED_NODE" ] || return 0
-    echo "building $RELEASED_NODE" >&2
-    mkdir -p "$OUT/source" "$(dirname "$RELEASED_NODE")"
-    git -C "$SHOAL_SOURCE" archive $RELEASE | tar -C "$OUT/source" -x
-    (cd "$OUT/source" && cmake --preset release && cmake --build build/release --target bench_overlaynet_node) \
-        >"$OUT/build.log" 2>&1 || fail "${RELEASE:0:7} does not build: $(tail "$OUT/build.log")"
-    mv "$OUT/source/build/release/bench_overlaynet_node" "$RELEASED_NODE"
-}
 
 # run.sh finds the ends of every system at hosts a and b.
 ends_are() { # SYSTEM NAMESPACE NAMESPACE
@@ -70,28 +57,25 @@ idle_row() { # SYSTEM COUNTS_BEFORE COUNTS_AFTER KILOBYTES
         '{ printf "| %s | %.1f | %.2f | %.0f | %d |\n", name, ($4 - $1) / 1000 / n, ($5 - $2) / n, ($6 - $3) / n, kb }'
 }
 measure_idle() {
-    local ours released
+    local ours
     IDLE_SECS=${IDLE_SECS:-120}
     sleep $((IDLE_SECS / 6)) # the searches for the MTU end, and the pairs count as idle
-    ours=$(idle_counts a b) released=$(idle_counts e f)
+    ours=$(idle_counts a b)
     sleep "$IDLE_SECS"
     echo "| idle node with one peer, $IDLE_SECS s | CPU us/s | packets/s | bytes/s | anonymous memory, kB |"
     echo "|---|---|---|---|---|"
     idle_row direct "$ours" "$(idle_counts a b)" "$(own_kb a)"
-    idle_row 4490a00 "$released" "$(idle_counts e f)" "$(own_kb e)"
     echo
 }
 
 paths_up() {
-    build_released_node
-    lab_up a b c d e f r
+    lab_up a b c d r
     for h in $HOSTS wire; do
         on_host "$h" sh -c 'for k in iptables ip6tables arptables; do
             f=/proc/sys/net/bridge/bridge-nf-call-$k; [ -w $f ] && echo 0 >$f; done; true'
     done
     for h in c d; do on_host wire bridge link set dev $h isolated on; done
     group_up direct a b
-    NODE_BIN=$RELEASED_NODE group_up 4490a00 e f
     measure_idle
     group_up relayed c d r
     relayed_nebula_up

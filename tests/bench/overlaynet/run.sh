@@ -125,7 +125,7 @@ address() { # SYSTEM
     case $1 in
     encrypted) echo 10.0.9.2 ;;
     vxlan) echo 10.0.42.2 ;;
-    direct | 4490a00 | relayed) echo 10.0.9.2 ;;
+    direct | relayed) echo 10.0.9.2 ;;
     nebula-relayed) peer_address nebula ;;
     *) peer_address "$1" ;;
     esac
@@ -187,7 +187,7 @@ round_trips() { # LABEL COMMAND
 }
 
 if [ $PATHS = 1 ]; then
-    SYSTEMS="direct 4490a00 relayed nebula-relayed" BASE=direct
+    SYSTEMS="direct relayed nebula-relayed" BASE=direct
     paths_up
 else
     direct_wire

@@ -42,7 +42,7 @@ static void add_silent_peer(size_t i)
 {
     void *old = NULL;
 
-    peers[i] = (struct peer){ .fabric.is_stated = true, .has_paths = true, .key_number = i + 1 };
+    peers[i] = (struct peer){ .fabric.is_stated = true, .key_number = i + 1 };
     assert_int_equal(map_set_u64(&overlay.peers, i, &peers[i]), 0);
     assert_int_equal(table_set(&overlay.fabric.key_ids, i + 1, &peers[i].fabric, &old), 0);
 }

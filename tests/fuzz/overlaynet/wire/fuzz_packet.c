@@ -30,7 +30,7 @@ static void start(void)
 /* The MAC is made right, so that fuzzing gets past it. */
 static void feed_handshake(const uint8_t *data, size_t size)
 {
-    const struct ip_endpoint from = { .addr = { .len = 4, .bytes = { 10, 0, 0, 2 } }, .port = 1 };
+
     struct session_chance chance = { .block = 7 };
     uint8_t packet[SESSION_HELLO_LEN];
     struct session_output out;
@@ -43,8 +43,7 @@ static void feed_handshake(const uint8_t *data, size_t size)
                        size - SESSION_MAC_LEN, session.mac_receive, 32);
     CHECK(session_is_from(&copy, slice_of(packet, size)));
     memset(chance.ephemeral, 5, sizeof(chance.ephemeral));
-    if (session_on_handshake(&copy, &local, slice_of(packet, size), &from, 1000, &chance, &out) ==
-        0)
+    if (session_on_handshake(&copy, &local, slice_of(packet, size), 1000, &chance, &out) == 0)
         CHECK(out.command_count <= SESSION_COMMANDS_OUT);
 }
 

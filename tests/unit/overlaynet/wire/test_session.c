@@ -29,7 +29,6 @@ struct node {
     uint32_t next_block;
     struct packet sent[QUEUE]; /* handshakes on the wire */
     size_t sent_count;
-    struct ip_endpoint addr;
 };
 
 static struct prng prng;
@@ -104,7 +103,6 @@ static void start_node(struct node *n, int seed, int peer_seed, uint8_t suites, 
     session_local_init(&n->local, secret, public_key, suites, 2, boot);
     assert_int_equal(session_init(&n->session, &n->local, peer_public), 0);
     n->active = -1;
-    n->addr = (struct ip_endpoint){ .addr = ip4_of_u32(0x0a000000 + (uint32_t)seed), .port = 7947 };
     session_set_addrs(
         &n->session,
         &(struct ip_endpoint){ .addr = ip4_of_u32(0x0a000000 + (uint32_t)peer_seed), .port = 7947 },
@@ -125,7 +123,7 @@ static void tick(struct node *n)
 }
 
 /* Hands a handshake packet to a node, behind the test of its MAC as the threads have it. */
-static int receive(struct node *n, const struct packet *p, const struct ip_endpoint *from)
+static int receive(struct node *n, const struct packet *p)
 {
     struct session_chance c;
     struct session_output out;
@@ -134,8 +132,7 @@ static int receive(struct node *n, const struct packet *p, const struct ip_endpo
     if (!session_is_from(&n->session, slice_of(p->bytes, p->len)))
         return ERR_FORBIDDEN;
     draw(n, &c);
-    rc = session_on_handshake(&n->session, &n->local, slice_of(p->bytes, p->len), from, now, &c,
-                              &out);
+    rc = session_on_handshake(&n->session, &n->local, slice_of(p->bytes, p->len), now, &c, &out);
     if (rc == 0)
         obey(n, &out);
     return rc;
@@ -155,7 +152,7 @@ static void exchange_keepalives(struct node *from, struct node *to)
             continue;
         if (memcmp(from->keys[from->active].send, to->keys[block].receive, 32) != 0)
             continue; /* it restarted and uses the block again: the packet does not open */
-        session_on_heard(&to->session, block, &from->addr, now, &out);
+        session_on_heard(&to->session, block, now, &out);
         obey(to, &out);
     }
 }
@@ -164,7 +161,7 @@ static void deliver_all(struct node *from, struct node *to)
 {
     for (size_t i = 0; i < from->sent_count; i++) {
         struct packet p = from->sent[i];
-        int rc = receive(to, &p, &from->addr);
+        int rc = receive(to, &p);
 
         assert_true(rc == 0 || rc == ERR_STALE || rc == ERR_IN_USE);
     }
@@ -253,7 +250,7 @@ TEST(test_suites_are_negotiated_and_fail_closed)
     start_node(&a, 1, 2, AEAD_AES256GCM, 1);
     start_node(&b, 2, 1, AEAD_CHACHA20POLY1305, 1);
     tick(&a);
-    assert_int_equal(receive(&b, &a.sent[0], &a.addr), ERR_UNSUPPORTED);
+    assert_int_equal(receive(&b, &a.sent[0]), ERR_UNSUPPORTED);
     assert_int_equal(b.active, -1);
 }
 
@@ -358,13 +355,13 @@ TEST(test_recorded_handshakes_are_refused)
     deliver_all(&b, &a);
     exchange_keepalives(&a, &b);
     assert_connected(&a, &b);
-    assert_int_equal(receive(&b, &hello, &a.addr), ERR_STALE);
-    assert_int_equal(receive(&a, &welcome, &b.addr), ERR_STALE);
+    assert_int_equal(receive(&b, &hello), ERR_STALE);
+    assert_int_equal(receive(&a, &welcome), ERR_STALE);
     assert_connected(&a, &b);
     /* After b's restart its memory of stamps is gone: the HELLO is answered, but b sends nothing
      * under what comes of it, and the true peer gets through. */
     start_node(&b, 2, 1, AEAD_AES256GCM, 2);
-    assert_int_equal(receive(&b, &hello, &a.addr), 0);
+    assert_int_equal(receive(&b, &hello), 0);
     assert_int_equal(b.active, -1);
     b.sent_count = 0; /* the attacker cannot read it */
     settle(&a, &b);
@@ -399,7 +396,7 @@ TEST(test_a_node_with_a_stamp_from_the_past_is_refused)
     start_both();
     b.session.stamp_seen = UINT64_C(5) << 32;
     tick(&a);
-    assert_int_equal(receive(&b, &a.sent[0], &a.addr), ERR_STALE);
+    assert_int_equal(receive(&b, &a.sent[0]), ERR_STALE);
 }
 
 TEST(test_pokes_cannot_cause_a_flood)
@@ -431,13 +428,13 @@ TEST(test_strangers_and_damaged_packets_leave_no_state)
     start_node(&c, 3, 2, AEAD_AES256GCM, 1); /* knows b's key; b expects a */
     tick(&c);
     before = b.session;
-    assert_int_equal(receive(&b, &c.sent[0], &c.addr), ERR_FORBIDDEN);
+    assert_int_equal(receive(&b, &c.sent[0]), ERR_FORBIDDEN);
     tick(&a);
     for (size_t bit = 0; bit < 8 * SESSION_HELLO_LEN; bit++) {
         struct packet p = a.sent[0];
 
         p.bytes[bit / 8] ^= (uint8_t)(1 << bit % 8);
-        assert_int_equal(receive(&b, &p, &a.addr), ERR_FORBIDDEN);
+        assert_int_equal(receive(&b, &p), ERR_FORBIDDEN);
     }
     assert_memory_equal(&before, &b.session, sizeof(before));
     /* One that has the MAC key but not the ephemeral's secret does not get further. */
@@ -450,26 +447,11 @@ TEST(test_strangers_and_damaged_packets_leave_no_state)
         p.bytes[at] ^= 1;
         draw(&b, &chance);
         assert_int_not_equal(session_on_handshake(&b.session, &b.local, slice_of(p.bytes, p.len),
-                                                  &a.addr, now, &chance, &out),
+                                                  now, &chance, &out),
                              0);
     }
     assert_int_equal(b.next_block, 0);
-    assert_int_equal(receive(&b, &a.sent[0], &a.addr), 0);
-}
-
-TEST(test_the_address_follows_authentic_packets_only)
-{
-    struct ip_endpoint elsewhere = { .addr = ip4_of_u32(0x0a090909), .port = 4000 };
-    struct session_output out;
-
-    start_both();
-    settle(&a, &b);
-    assert_int_equal(session_addr(&b.session).addr.bytes[3], 1);
-    session_on_heard(&b.session, (uint16_t)b.active, &elsewhere, now, &out);
-    assert_int_equal(session_addr(&b.session).port, 4000);
-    session_on_heard(&b.session, 60, &(struct ip_endpoint){ .addr = ip4_of_u32(1), .port = 1 }, now,
-                     &out); /* of a session that is gone */
-    assert_int_equal(session_addr(&b.session).port, 4000);
+    assert_int_equal(receive(&b, &a.sent[0]), 0);
 }
 
 TEST(test_thread_keys_differ_in_direction_thread_and_suite)
@@ -500,8 +482,7 @@ TEST(test_nothing_is_answered_without_a_free_block)
     draw(&b, &c);
     c.block = PACKET_BLOCKS;
     assert_int_equal(session_on_handshake(&b.session, &b.local,
-                                          slice_of(a.sent[0].bytes, a.sent[0].len), &a.addr, now,
-                                          &c, &out),
+                                          slice_of(a.sent[0].bytes, a.sent[0].len), now, &c, &out),
                      ERR_FULL);
 }
 
@@ -529,7 +510,7 @@ TEST(test_random_networks_end_connected)
             if (count > 0 && prng_chance(&prng, 0.6)) { /* any of them, perhaps again later */
                 int i = (int)prng_below(&prng, (uint64_t)count);
 
-                (void)receive(to[i] ? &b : &a, &wire[i], to[i] ? &a.addr : &b.addr);
+                (void)receive(to[i] ? &b : &a, &wire[i]);
                 if (prng_chance(&prng, 0.7)) {
                     wire[i] = wire[count - 1];
                     to[i] = to[--count];
@@ -577,7 +558,6 @@ int main(void)
         cmocka_unit_test_setup(test_a_node_with_a_stamp_from_the_past_is_refused, setup),
         cmocka_unit_test_setup(test_pokes_cannot_cause_a_flood, setup),
         cmocka_unit_test_setup(test_strangers_and_damaged_packets_leave_no_state, setup),
-        cmocka_unit_test_setup(test_the_address_follows_authentic_packets_only, setup),
         cmocka_unit_test_setup(test_thread_keys_differ_in_direction_thread_and_suite, setup),
         cmocka_unit_test_setup(test_nothing_is_answered_without_a_free_block, setup),
         cmocka_unit_test_setup(test_random_networks_end_connected, setup),

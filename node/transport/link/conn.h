@@ -111,7 +111,6 @@ struct conn {
     mono_ns answered_ping;
     mono_ns heard_at; /* as last_received, but a stall of this process does not advance it */
     struct round_trip round_trip;
-    bool takes_more_credit; /* by its hello */
     mono_ns rekeyed;
     uint64_t sent_since_rekey;
     uint64_t bytes_in, bytes_out;
@@ -119,9 +118,8 @@ struct conn {
     /* The owner's. */
     struct list link;
     void *owner;
-    struct cert cert;    /* what the peer showed, once admitted */
-    enum node_role role; /* what it was granted */
-    bool knows_relays;
+    struct cert cert;       /* what the peer showed, once admitted */
+    enum node_role role;    /* what it was granted */
     release_number release; /* by its hello */
 };
 

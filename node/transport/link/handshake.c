@@ -87,9 +87,7 @@ int handshake_read_hello(struct conn *c, struct slice message, struct link_hello
     if (rc < 0)
         return rc;
     memcpy(c->static_key, noise_remote_static(&c->noise), sizeof(c->static_key));
-    rc = hello_decode(slice_of(payload, len), out);
-    c->takes_more_credit = rc == 0 && out->takes_more_credit;
-    return rc;
+    return hello_decode(slice_of(payload, len), out);
 }
 
 int handshake_split(struct conn *c)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/previous/announce.h"
 #include "base/release.h"
 
 int offer_encode(struct buf *out)
@@ -31,8 +32,8 @@ int hello_encode(const struct identity *identity, enum link_purpose purpose, str
     struct cert cert = identity->cert;
     struct link_hello h = { .version = LINK_VERSION,
                             .purpose = purpose,
-                            .knows_relays = true,
-                            .takes_more_credit = true,
+                            .knows_relays = PREVIOUS_EXPECTS,
+                            .takes_more_credit = PREVIOUS_EXPECTS,
                             .release = release_current() };
     struct errmsg err;
     int rc;

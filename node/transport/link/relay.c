@@ -10,14 +10,14 @@
 #include "node/transport/link/relay_head.h"
 #include "node/transport/link/tunnel.h"
 
-static bool knows_relays(const struct peer *p)
+static bool is_linked(const struct peer *p)
 {
-    return p != NULL && p->conn != NULL && p->conn->knows_relays;
+    return p != NULL && p->conn != NULL;
 }
 
 static bool is_direct(const struct peer *p)
 {
-    return knows_relays(p) && p->conn->tunnel == NULL;
+    return is_linked(p) && p->conn->tunnel == NULL;
 }
 
 static bool is_relay_for(const struct peer *relay, const struct peer *p)
@@ -63,9 +63,9 @@ static bool send_datagram(struct peer *next, enum relay_hop hop, const struct id
 void link_send_datagram(struct links *l, const struct id *to, struct slice datagram)
 {
     struct peer *p = peer_find(l, to), *hub = peer_find(l, &l->hub);
-    struct peer *next = is_direct(p) || !knows_relays(hub) ? p : hub;
+    struct peer *next = is_direct(p) || !is_linked(hub) ? p : hub;
 
-    if (l->is_closing || !knows_relays(next) || !send_datagram(next, RELAY_TO, to, datagram))
+    if (l->is_closing || !is_linked(next) || !send_datagram(next, RELAY_TO, to, datagram))
         l->counters.datagrams_dropped++;
 }
 
@@ -89,7 +89,7 @@ static void forward_datagram(const struct peer *from, const struct id *to, struc
     struct links *l = from->links;
     struct peer *next = peer_find(l, to);
 
-    if (is_manager(l) && knows_relays(next) &&
+    if (is_manager(l) && is_linked(next) &&
         (l->events.may_forward == NULL || l->events.may_forward(l->events.ctx, datagram)) &&
         send_datagram(next, RELAY_FROM, &from->about.node, datagram))
         l->counters.forwarded_bytes += datagram.len;

@@ -162,7 +162,6 @@ static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
         return rc;
     if ((c->is_dialler || c->tunnel != NULL) && hello->purpose != LINK_PURPOSE_MEMBER)
         return ERR_MALFORMED;
-    c->knows_relays = hello->knows_relays;
     c->release = hello->release;
     if (hello->cert != NULL && (rc = peer_admit(l, c, hello->cert)) < 0) {
         note_refusal(l, c, &hello->cert->node, hello->cert, rc);
@@ -256,8 +255,7 @@ static int on_frame(void *ctx, struct conn *c, const struct frame *f)
     if (rc < 0)
         return rc;
     p->last_used = uv_hrtime();
-    if (c->takes_more_credit)
-        link_mux_set_time(&p->mux, p->last_used, round_trip_get(&c->round_trip));
+    link_mux_set_time(&p->mux, p->last_used, round_trip_get(&c->round_trip));
     return link_mux_receive(&p->mux, f);
 }
 

@@ -182,7 +182,7 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 
 static bool owes_confirmation(const struct feed *f)
 {
-    return f->confirms && f->confirmed < f->asked;
+    return f->confirmed < f->asked;
 }
 
 static uint64_t feed_routed(const struct dispatcher *d, const struct feed *f)

@@ -22,7 +22,6 @@
 #include "base/invariant.h"
 #include "node/manager/dispatcher/rows.h"
 #include "node/shared/object/allow.h"
-#include "node/shared/object/capability.h"
 
 /* An own row that the node has. */
 struct sent_row {
@@ -91,10 +90,9 @@ void feed_hello(struct feed *f, const struct hello *h)
 {
     if (h->holding != NULL)
         take_holding(f, h->holding);
-    else if (f->session != 0 || h->version == 0 || h->version != f->version || f->is_repeated)
+    else
         feed_forget(f);
     f->session = h->holding == NULL ? 0 : h->holding->session;
-    f->confirms = hello_has(h, CAPABILITY_CONFIRMATION);
     f->connected = true;
     feed_changed(f);
 }
@@ -338,13 +336,12 @@ static int end_version(struct scan *p)
     if (!frames_are_begun(&p->frames) && head->part == 0 && !f->needs_sum)
         return p->frames.err; /* nothing differs */
     head->sum = f->needs_sum ? &sum : NULL;
-    head->confirm = f->changes_routing && f->confirms;
+    head->confirm = f->changes_routing;
     rc = frames_end(&p->frames);
     head->sum = NULL;
     if (head->confirm)
         f->asked = head->version;
-    f->is_repeated = f->last_version == head->version;
-    f->version = f->last_version = head->version;
+    f->version = head->version;
     f->parts = 0;
     f->needs_sum = f->changes_routing = false;
     return rc;
@@ -379,7 +376,7 @@ int feed_serve(struct feed *f, struct feed_pass *pass, size_t room)
                                             .version = store_applied(pass->store),
                                             .session = f->session,
                                             .part = f->parts },
-                                  .room = f->session == 0 ? SIZE_MAX : room } };
+                                  .room = room } };
 
     if (rc < 0)
         return rc;

@@ -18,7 +18,7 @@ struct feed {
 
     struct id node;
     bool connected;
-    uint64_t session; /* 0: an agent before 0.4.0, which gets each version in one pass */
+    uint64_t session; /* of its last HELLO */
 
     struct omap sent;      /* key of an own row -> struct sent_row *, owned */
     struct omap networks;  /* ids of those that it is on */
@@ -27,9 +27,6 @@ struct feed {
     uint64_t serial;       /* of the shared rows, then */
     uint64_t derived;      /* the last entry that changed nothing else for it */
     uint64_t scan;
-
-    uint64_t last_version; /* that it was ever sent, ... */
-    bool is_repeated;      /* ... and more than once: the number does not tell what it has */
 
     struct omap changed_tasks; /* ids of its own, since then */
     struct needs needs;        /* of its tasks, ... */
@@ -43,8 +40,8 @@ struct feed {
     bool needs_sum;   /* its positions were guessed */
     bool changes_routing;
 
-    bool confirms;             /* it reports the version that its routing is at, ... */
-    uint64_t asked, confirmed; /* ... of the last frame that asked for it, and as it reported */
+    /* Versions of its routing: of the last frame that asked for it, and as the node has reported it */
+    uint64_t asked, confirmed;
 };
 
 struct feed_pass {

@@ -66,7 +66,7 @@ static void close_frame(struct frames *f, bool more)
     struct dispatcher_output *out = f->out;
     struct assign head;
 
-    f->head.part += f->head.session != 0;
+    f->head.part++;
     head = f->head;
     head.more = more;
     if (f->err == 0 && append_head(f, &head) == 0 &&

@@ -195,12 +195,6 @@ static int assign_difference(struct rows *r, const struct assign *a, rows_on_cha
     return rc;
 }
 
-/* Without a session, the frames of one version have only its number in common. */
-static bool is_first_frame(const struct rows *r, const struct assign *a)
-{
-    return a->session != 0 ? a->part == 1 : a->base == 0 && a->version != r->last_version;
-}
-
 static uint64_t sum_of_rows(const struct rows *r)
 {
     uint64_t sum = 0;
@@ -238,17 +232,16 @@ int rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change
 
     if (a->session != 0 && a->session != r->session)
         return -ECANCELED;
-    if (is_first_frame(r, a)) {
+    if (a->part <= 1) {
         clear_rows(&r->staged);
         r->staging = false;
-    } else if (a->session != 0 && a->part != r->last_part + 1) {
+    } else if (a->part != r->last_part + 1) {
         return ERR_STALE;
     }
     rc = a->base == 0 ? assign_all(r, a, on_change, ctx) : assign_difference(r, a, on_change, ctx);
     if (rc == ERR_STALE)
         return rc;
     r->last_part = a->more ? a->part : 0;
-    r->last_version = a->more && a->session == 0 ? a->version : 0;
     if (rc == 0 && a->sum != NULL && *a->sum != sum_of_rows(r))
         rc = ERR_STALE;
     if (rc < 0)

@@ -17,8 +17,8 @@ struct rows {
     struct omap staged; /* of a complete assignment in progress */
     uint64_t version;
     bool staging;
-    uint64_t session;                 /* of the last HELLO */
-    uint64_t last_part, last_version; /* of the last frame, if more were to follow; else 0 */
+    uint64_t session;   /* of the last HELLO */
+    uint64_t last_part; /* of the last frame, if more were to follow; else 0 */
 };
 
 /* `row` has its new content (NULL: gone) and `before` what it replaces (NULL: new). Both are
@@ -29,8 +29,8 @@ typedef int (*rows_on_change)(void *ctx, const struct assigned *before, const st
 void rows_init(struct rows *r);
 void rows_deinit(struct rows *r);
 
-/* What `node` says in a HELLO. From now on only the frames of that session count, and those of a leader
- * that knows no sessions. Without memory for the rows it holds nothing. The caller owns *out. */
+/* What `node` says in a HELLO. From now on only the frames of that session count, and those without a
+ * session, which this node makes itself. Without memory for the rows it holds nothing. The caller owns *out. */
 void rows_hold(struct rows *r, const struct id *node, uint64_t session, struct holding *out);
 
 /* One frame. Copies.

@@ -53,7 +53,7 @@ FIELDS_STRUCT(port_target, PORT_TARGET_FIELDS);
     X(S, 15, LIST, OF(port_target, OBJECT_LIST_MAX), targets, NULL, OPTIONAL)                   \
     X(S, 16, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */                 \
     X(S, 17, BOOL, ANY, replica, NULL, OPTIONAL) /* it has one that does not */                 \
-    /* instead of `ready`, so that an older node leads no connection to a replica */            \
+    /* instead of `ready`, which would lead connections to the replica */                       \
     X(S, 18, BOOL, ANY, replica_ready, NULL, OPTIONAL)                                          \
     /* The task is still starting, but gets connections if its service has no ready task. */    \
     X(S, 19, BOOL, ANY, fallback, NULL, OPTIONAL)
@@ -69,7 +69,7 @@ FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
     X(S, 6, STR, LEN(64), vip, NULL, OPTIONAL) /* address text without prefix; NULL = none */ \
     X(S, 7, LIST, OF(port, OBJECT_LIST_MAX), ports, NULL,                                     \
       OPTIONAL) /* published, on the ingress network only */                                  \
-    /* those with an address, which an older node must not open on all */                     \
+    /* those with an address, which are not opened on all */                                  \
     X(S, 8, LIST, OF(port, OBJECT_LIST_MAX), bound_ports, NULL, OPTIONAL)                     \
     X(S, 9, BOOL, ANY, takes_ports, NULL, OPTIONAL) /* port_conflict.h */                     \
     X(S, 10, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
@@ -87,7 +87,7 @@ FIELDS_STRUCT(service_record, SERVICE_RECORD_FIELDS);
     X(S, 8, ENUM, node_role, role, NULL, OPTIONAL)                             \
     X(S, 9, BOOL, ANY, reachable, NULL, OPTIONAL)                              \
     X(S, 10, BOOL, ANY, stopped, NULL, OPTIONAL)   /* as in its description */ \
-    X(S, 20, BOOL, ANY, has_paths, NULL, OPTIONAL) /* CAPABILITY_PATHS */
+    X(S, 20, BOOL, ANY, has_paths, NULL, OPTIONAL) /* PREVIOUS_EXPECTS */
 FIELDS_STRUCT(peer, PEER_FIELDS);
 
 /* What every node knows of the cluster: gossip keys, root CA keys, its own role. */
@@ -147,9 +147,8 @@ bool assigned_is_own(const struct assigned *row, const struct id *node);
     X(S, 4, BOOL, ANY, more, NULL, OPTIONAL)    /* continued in the next ASSIGN */               \
     X(S, 5, BOOL, ANY, confirm, NULL, OPTIONAL) /* report `routed` once its rows are in force */ \
     X(S, 6, U64, ANY, session, NULL, OPTIONAL)  /* of the HELLO that it answers */               \
-    X(S, 7, U64, ANY, part, NULL,                                                                \
-      OPTIONAL) /* with a session: counts the frames of a version from 1 */                      \
-    X(S, 8, OPT_U64, ANY, sum, NULL, OPTIONAL) /* of assigned_hash() of all rows after it */
+    X(S, 7, U64, ANY, part, NULL, OPTIONAL)     /* counts the frames of a version from 1 */      \
+    X(S, 8, OPT_U64, ANY, sum, NULL, OPTIONAL)  /* of assigned_hash() of all rows after it */
 FIELDS_STRUCT(assign, ASSIGN_FIELDS);
 
 /* --- Messages of an agent */
@@ -181,12 +180,12 @@ FIELDS_STRUCT(held_row, HELD_ROW_FIELDS);
     X(S, 3, LIST, OF(held_row, HELD_ROWS_MAX), rows, NULL, OPTIONAL) /* assigned_is_own() */
 FIELDS_STRUCT(holding, HOLDING_FIELDS);
 
-#define HELLO_FIELDS(X, S)                                                                \
-    X(S, 1, U64, ANY, version, NULL, OPTIONAL) /* of the assignment it holds; 0 = none */ \
-    X(S, 2, STRUCT, node_description, description, NULL, REQUIRED)                        \
-    X(S, 3, U64, ANY, boot, NULL, OPTIONAL)        /* random per start of the agent */    \
-    X(S, 4, BOOL, ANY, confirms, NULL, OPTIONAL)   /* only for capability.c */            \
-    X(S, 5, OPT, holding, holding, NULL, OPTIONAL) /* since 0.4.0; replaces `version` */  \
+/* Tag 1 is reserved. */
+#define HELLO_FIELDS(X, S)                                                             \
+    X(S, 2, STRUCT, node_description, description, NULL, REQUIRED)                     \
+    X(S, 3, U64, ANY, boot, NULL, OPTIONAL)        /* random per start of the agent */ \
+    X(S, 4, BOOL, ANY, confirms, NULL, OPTIONAL)   /* PREVIOUS_EXPECTS */              \
+    X(S, 5, OPT, holding, holding, NULL, OPTIONAL) /* absent: it holds nothing */      \
     X(S, 6, TIME, ANY, time, NULL, OPTIONAL)       /* by its clock */
 FIELDS_STRUCT(hello, HELLO_FIELDS);
 

@@ -443,9 +443,6 @@ void agent_connected(struct agent *a, UNUSED mono_ns now)
 
         tr->dirty = tr->dirty || !tr->acknowledged; /* the manager that received it may be gone */
         report_again_if_lost(tr); /* a row that is the same there is not sent again */
-        /* This leader may have run 0.3.0 when the answer was stored, and so have dropped it. */
-        if (tr->prepull.has_command)
-            status_changed(tr);
     }
 }
 

@@ -212,8 +212,6 @@ int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
         return 0;
     }
     load_note(d, frame->assign);
-    if (is_complete || frame->assign->sum != NULL)
-        d->lacks_secrets = false;
     if (is_complete || (frame->assign->base != 0 && frame->assign->rows.count > 0))
         d->row_changed = true;
     wake(d);
@@ -222,12 +220,8 @@ int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame)
 
 static void send_hello(struct agent_driver *d)
 {
-    bool needs_all = d->lacks_secrets || agent_awaits_answer(d->agent); /* from an older leader */
     struct holding holding;
-    struct hello hello = { .version = needs_all ? 0 : agent_version(d->agent),
-                           .boot = d->boot,
-                           .holding = &holding,
-                           .time = clock_wall() };
+    struct hello hello = { .boot = d->boot, .holding = &holding, .time = clock_wall() };
     struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
 
     hello.description = *d->cfg.description; /* borrowed for the call */
@@ -325,22 +319,11 @@ void agent_driver_prepull_images(const struct agent_driver *d,
 
 /* --- Life */
 
-static bool uses_secrets(const struct assigned *row)
-{
-    for (size_t i = 0; row->cluster != NULL && i < row->cluster->copy_commands.count; i++)
-        if (row->cluster->copy_commands.items[i].backup != NULL)
-            return true;
-    return row->has_image_login || (row->task != NULL && row->task->spec.container != NULL &&
-                                    row->task->spec.container->secrets.count > 0);
-}
-
-/* Earlier versions saved secrets too: their file is replaced. */
+/* A stored file that has secrets is replaced. */
 static void note_secrets(struct agent_driver *d, const struct assign *rows)
 {
-    for (size_t i = 0; i < rows->rows.count; i++) {
-        d->lacks_secrets = d->lacks_secrets || uses_secrets(&rows->rows.items[i]);
+    for (size_t i = 0; i < rows->rows.count; i++)
         d->row_changed = d->row_changed || rows->rows.items[i].secret != NULL;
-    }
 }
 
 static void load(struct agent_driver *d)

@@ -46,8 +46,6 @@ struct agent_driver {
     bool are_ports_stale; /* rows have changed since they were read for it */
     mono_ns reopen_at;    /* next attempt to open released ports */
 
-    bool
-        lacks_secrets; /* since the start: they are not on disk, and older leaders must send all rows */
     bool row_changed; /* since the assignment was last written */
     bool writing;
     uv_work_t write;

@@ -218,7 +218,6 @@ static void write_hello(size_t i)
 {
     struct holding holding = { .session = 1, .version = ends[i].version };
     struct hello hello = { .description = store_node(w.store, &w.nodes[i])->description,
-                           .confirms = true,
                            .holding = &holding };
     struct omap networks, unreachable;
     struct needs needs;

@@ -43,12 +43,9 @@ void holder_hello(struct holder *h, struct dispatcher *d)
 {
     static uint64_t sessions;
     struct holding holding = { 0 };
-    struct hello hello = { .version = h->rows.version, .confirms = true };
+    struct hello hello = { .holding = &holding };
 
-    if (!h->is_old) {
-        rows_hold(&h->rows, &h->node, ++sessions, &holding);
-        hello.holding = &holding;
-    }
+    rows_hold(&h->rows, &h->node, ++sessions, &holding);
     assert_int_equal(dispatcher_hello(d, &h->node, &hello), 0);
     fields_deinit(&holding_type, &holding);
 }
@@ -65,7 +62,6 @@ void holder_take(struct holder *h, struct dispatcher *d, const struct dispatcher
     int rc = rows_assign(&h->rows, &a, accept_row, NULL);
 
     assert_true(rc == 0 || rc == ERR_STALE || rc == -ECANCELED);
-    assert_true(!h->is_old || (a.session == 0 && a.part == 0 && a.sum == NULL));
     h->received += a.rows.count;
     h->completes += rc == 0 && a.base == 0 && !a.more;
     if (rc == ERR_STALE)

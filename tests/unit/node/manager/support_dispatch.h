@@ -11,7 +11,6 @@ struct assign decoded(const struct dispatcher_message *m);
 struct holder {
     struct id node;
     struct rows rows;
-    bool is_old;                /* before 0.4.0: it says only its version */
     size_t received, completes; /* rows; complete assignments */
 };
 

@@ -331,9 +331,6 @@ TEST(test_a_lost_frame_is_noticed_although_the_version_is_the_same)
 {
     struct dispatcher_output out;
 
-    holders[1].is_old = true;
-    holder_hello(&holders[1], w.dispatcher);
-    serve();
     dispatcher_reachable(w.dispatcher, &w.nodes[2], CONTROL_UNREACHABLE);
     unreachable[2] = true;
     assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
@@ -369,9 +366,6 @@ TEST(test_a_node_that_missed_forgotten_removals_gets_everything)
     struct id many = create_on("many", SHARED_GONE_MIN + 100, back);
 
     (void)create_on("few", NODES, back);
-    serve();
-    holders[0].is_old = true;
-    holder_hello(&holders[0], w.dispatcher);
     serve();
     forget_counts();
     cut(0);
@@ -532,8 +526,6 @@ static void damage_any(void)
                                          "peer/",   "network/", "service/" };
     size_t i = any_node();
 
-    if (holders[i].is_old)
-        return;
     cut(i);
     drop_row(&holders[i], kinds[prng_range(&rng, 0, ARRAY_LEN(kinds) - 1)]);
 }
@@ -585,8 +577,6 @@ TEST(test_after_anything_nodes_hold_what_a_complete_assignment_has)
     for (uint64_t seed = 1; seed <= 40; seed++) {
         prng_init(&rng, seed);
         (void)open_cluster(NULL);
-        holders[NODES - 1].is_old = true;
-        cut(NODES - 1);
         for (int round = 0; round < 20; round++) {
             const char *key;
 

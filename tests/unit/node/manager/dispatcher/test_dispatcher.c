@@ -41,11 +41,9 @@ static void turn(struct bench *b)
     decode_pass(b);
 }
 
-static void hello(struct bench *b, size_t node, uint64_t version)
+static void hello(struct bench *b, size_t node)
 {
-    assert_int_equal(
-        dispatcher_hello(b->dispatcher, &b->w.nodes[node], &(struct hello){ .version = version }),
-        0);
+    assert_int_equal(dispatcher_hello(b->dispatcher, &b->w.nodes[node], &(struct hello){ 0 }), 0);
 }
 
 static void open_bench(struct bench *b)
@@ -64,8 +62,8 @@ static void open_bench(struct bench *b)
 static void open_told(struct bench *b)
 {
     open_bench(b);
-    hello(b, 0, 0);
-    hello(b, 1, 0);
+    hello(b, 0);
+    hello(b, 1);
     turn(b);
 }
 
@@ -154,26 +152,6 @@ TEST(test_what_differs_is_told_alone)
     close_bench(&b);
 }
 
-TEST(test_who_comes_back_at_its_version_is_told_the_difference)
-{
-    struct bench b;
-    uint64_t version;
-
-    open_told(&b);
-    version = told(&b, 1)->version;
-    dispatcher_gone(b.dispatcher, &b.w.nodes[1]);
-    turn(&b);
-    assert_null(told(&b, 1));
-    hello(&b, 1, version);
-    turn(&b);
-    assert_null(told(&b, 1));
-    hello(&b, 1, version - 1);
-    turn(&b);
-    assert_int_equal(told(&b, 1)->base, 0);
-    assert_non_null(row_of(&b, 1, "task", &task_on(&b, 1)->id, NULL));
-    close_bench(&b);
-}
-
 /* Gossip is quick to doubt and may be wrong. Others avoid the node meanwhile; that it has heard
  * this shows that it is there, and what runs on it is the nearest for its own clients. */
 TEST(test_a_node_in_doubt_goes_on_serving_its_own_clients)
@@ -202,7 +180,7 @@ TEST(test_an_older_node_takes_a_replica_for_a_starting_task)
     open_bench(&b);
     assert_int_equal(
         str_map_set(&task_on(&b, 1)->spec.container->labels, "shoal.primary.cmd", "true"), 0);
-    hello(&b, 0, 0);
+    hello(&b, 0);
     turn(&b);
     e = endpoint_of(&b, 0, task_on(&b, 1));
     assert_true(e->replica && e->replica_ready);
@@ -332,7 +310,7 @@ TEST(test_after_memory_ran_out_everything_is_told_again)
         int rc;
 
         open_bench(&b);
-        hello(&b, 0, 0);
+        hello(&b, 0);
         oom_fail_at(n);
         rc = dispatcher_pass(b.dispatcher, b.w.store, &b.out);
         failed = oom_has_failed();
@@ -368,7 +346,7 @@ static bool is_asked(struct world *w, struct dispatcher *d, size_t i, uint64_t *
 
 TEST(test_the_slowest_node_says_how_far_routing_is)
 {
-    struct hello hello = { .confirms = true };
+    struct hello hello = { 0 };
     struct dispatcher *d;
     struct world w;
     uint64_t first, second;
@@ -405,7 +383,7 @@ TEST(test_the_slowest_node_says_how_far_routing_is)
 
 TEST(test_an_entry_that_changes_nothing_leaves_no_work)
 {
-    struct hello hello = { .confirms = true };
+    struct hello hello = { 0 };
     struct dispatcher *d;
     struct world w;
     uint64_t version;
@@ -421,23 +399,6 @@ TEST(test_an_entry_that_changes_nothing_leaves_no_work)
     assert_true(dispatcher_is_settled(d, w.store));
     dispatcher_reset(d);
     assert_false(dispatcher_is_settled(d, w.store));
-    dispatcher_free(d);
-    world_deinit(&w);
-}
-
-/* Nodes of the first release do not know the question. */
-TEST(test_nodes_that_never_confirm_are_not_waited_for)
-{
-    struct hello hello = { 0 };
-    struct dispatcher *d;
-    struct world w;
-    uint64_t version;
-
-    world_init(&w, 1);
-    assert_int_equal(dispatcher_new(&d), 0);
-    assert_int_equal(dispatcher_hello(d, &w.nodes[0], &hello), 0);
-    assert_false(is_asked(&w, d, 0, &version));
-    assert_int_equal(dispatcher_routed(d, w.store), store_applied(w.store));
     dispatcher_free(d);
     world_deinit(&w);
 }
@@ -497,7 +458,7 @@ static void open_mixed(struct bench *b)
                        (struct task_spec){ .networks = { .items = &target, .count = 1 } }, NULL);
     (void)create_with_secret(b, &id);
     for (size_t i = 0; i < b->w.node_count; i++)
-        hello(b, i, 0);
+        hello(b, i);
 }
 
 TEST(test_deriving_all_rows_finds_nothing_that_the_changes_missed)
@@ -556,7 +517,7 @@ TEST(test_a_port_on_one_address_is_hidden_from_older_nodes)
     fields_deinit(&node_description_type, &d);
     assert_int_equal(world_apply(&b.w, admit_service_create(world_admit(&b.w), &spec, &id)), 0);
     (void)world_settle(&b.w);
-    hello(&b, 0, 0);
+    hello(&b, 0);
     turn(&b);
     r = row_of(&b, 0, "service", &id, &b.ingress)->service;
     assert_int_equal(r->ports.count, 1);
@@ -580,7 +541,7 @@ TEST(test_a_port_in_host_mode_is_not_opened_by_ingress)
     open_bench(&b);
     id = world_create(&b.w, "mixed", 1, (struct task_spec){ 0 },
                       &(struct endpoint_spec){ .ports = { ports, 2 } });
-    hello(&b, 0, 0);
+    hello(&b, 0);
     turn(&b);
     r = row_of(&b, 0, "service", &id, &b.ingress)->service;
     assert_int_equal(r->ports.count, 1);
@@ -613,7 +574,6 @@ int main(void)
         cmocka_unit_test(test_nodes_that_have_left_take_no_room_from_new_ones),
         cmocka_unit_test(test_a_node_is_told_of_its_tasks_and_of_all_on_their_networks),
         cmocka_unit_test(test_what_differs_is_told_alone),
-        cmocka_unit_test(test_who_comes_back_at_its_version_is_told_the_difference),
         cmocka_unit_test(test_a_node_in_doubt_goes_on_serving_its_own_clients),
         cmocka_unit_test(test_an_older_node_takes_a_replica_for_a_starting_task),
         cmocka_unit_test(test_the_address_of_a_replaced_task_on_a_lost_node_is_withdrawn),
@@ -623,7 +583,6 @@ int main(void)
         cmocka_unit_test(test_after_memory_ran_out_everything_is_told_again),
         cmocka_unit_test(test_the_slowest_node_says_how_far_routing_is),
         cmocka_unit_test(test_an_entry_that_changes_nothing_leaves_no_work),
-        cmocka_unit_test(test_nodes_that_never_confirm_are_not_waited_for),
         cmocka_unit_test(test_deriving_all_rows_finds_nothing_that_the_changes_missed),
         cmocka_unit_test(test_a_port_on_one_address_is_hidden_from_older_nodes),
         cmocka_unit_test(test_a_port_in_host_mode_is_not_opened_by_ingress),

@@ -74,7 +74,7 @@ TEST(test_a_frame_decodes_to_its_head_and_rows)
 
             all.rows = some_rows(counts[i]);
             write_frames(&all, &out);
-            all.part = all.session != 0;
+            all.part = 1;
             assert_int_equal(out.count, 1);
             assert_frame_is(&out.items[0], all);
             dispatcher_output_deinit(&out);

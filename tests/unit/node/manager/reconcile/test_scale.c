@@ -231,6 +231,8 @@ TEST(test_nodes_that_connect_at_once_are_served_in_several_passes)
     for (int turn = 0; turn < 10 && dispatcher_is_due(w.dispatcher); turn++)
         served += dispatch();
     assert_int_equal(served, w.node_count);
+    for (size_t i = 0; i < w.node_count; i++)
+        dispatcher_confirmed(w.dispatcher, &w.nodes[i], w.index);
     assert_int_equal(dispatcher_routed(w.dispatcher, w.store), w.index);
     dispatcher_free(w.dispatcher);
     world_deinit(&w);

@@ -349,7 +349,6 @@ static void on_send(void *ctx, const struct dispatch *frame)
     assert_int_equal(uv_async_send(&sending), 0);
     if (frame->kind == DISPATCH_HELLO) {
         w->hellos++;
-        w->hello_version = frame->hello->version;
         w->session = frame->hello->holding->session;
         w->held_version = frame->hello->holding->version;
     }

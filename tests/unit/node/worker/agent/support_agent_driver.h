@@ -25,7 +25,7 @@ struct driver_world {
 
     struct report report; /* the last one sent */
     size_t reports, hellos;
-    uint64_t hello_version, held_version, session; /* of the last one */
+    uint64_t held_version, session; /* of the last one */
 };
 
 void driver_world_open(struct driver_world *w); /* the host is open, not started */

@@ -839,7 +839,9 @@ TEST(test_a_long_report_is_continued)
     for (unsigned n = 1; n <= ASSIGNED_MAX; n++)
         frame_task(&f, n, TASK_SHUTDOWN)->status.state = TASK_ASSIGNED;
     f.more = true;
+    f.part = 1;
     assert_int_equal(bench_assign_all(&b, &f), 0);
+    f.part = 2;
     for (unsigned n = ASSIGNED_MAX + 1; n <= ASSIGNED_MAX + 10; n++)
         frame_task(&f, n, TASK_SHUTDOWN)->status.state = TASK_ASSIGNED;
     assert_int_equal(bench_assign_all(&b, &f), 0);

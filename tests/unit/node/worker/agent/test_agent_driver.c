@@ -221,7 +221,7 @@ TEST(test_a_secret_may_arrive_later)
     driver_world_deinit(&w);
 }
 
-/* The file has everything else, and an older leader is asked for all again. */
+/* The file has everything else. */
 TEST(test_secrets_are_not_saved)
 {
     struct assign f = { .version = 41 };
@@ -241,13 +241,7 @@ TEST(test_secrets_are_not_saved)
          row = agent_next_row(w.driver->agent, row->key))
         assert_null(row->secret);
     start(&w);
-    assert_int_equal(w.hello_version, 0);
-    f = (struct assign){ .version = 42 };
-    add_task_with_secret(&f);
-    add_secret(&f);
-    driver_world_assign(&w, &f);
-    agent_driver_connected(w.driver);
-    assert_int_equal(w.hello_version, 42); /* complete again */
+    assert_int_equal(w.held_version, 41);
     driver_world_deinit(&w);
 }
 
@@ -459,12 +453,11 @@ TEST(test_more_rows_than_a_message_holds_are_saved)
     driver_world_close(&w);
     driver_world_reopen(&w);
     start(&w);
-    assert_int_equal(w.hello_version, 41);
+    assert_int_equal(w.held_version, 41);
     driver_world_deinit(&w);
 }
 
-/* A manager does not answer a node that has its version. */
-TEST(test_a_container_without_a_saved_row_makes_it_request_all_rows)
+TEST(test_a_container_without_a_saved_row_waits_for_a_manager)
 {
     const struct container_spec spec = { .id = (char[]){ "0123456789abcdefghijklmno" } };
     struct assign f = { .version = 41 };
@@ -479,7 +472,6 @@ TEST(test_a_container_without_a_saved_row_makes_it_request_all_rows)
     agent_driver_container_found(
         w.driver, &(struct container_info){ .spec = &spec, .state = CONTAINER_RUNNING });
     start(&w);
-    assert_int_equal(w.hello_version, 0);
     for (int round = 0; round < 20; round++)
         (void)uv_run(&w.loop, UV_RUN_NOWAIT);
     assert_false(w.driver->settled); /* or the overlay would remove its sandbox */
@@ -652,7 +644,7 @@ int main(void)
         cmocka_unit_test(test_it_continues_only_with_the_rows_that_the_leader_expects),
         cmocka_unit_test(test_who_shuts_down_says_goodbye_and_no_hello),
         cmocka_unit_test(test_more_rows_than_a_message_holds_are_saved),
-        cmocka_unit_test(test_a_container_without_a_saved_row_makes_it_request_all_rows),
+        cmocka_unit_test(test_a_container_without_a_saved_row_waits_for_a_manager),
         cmocka_unit_test(test_no_container_is_created_if_the_sidecars_cannot_be_read),
     };
 

@@ -23,7 +23,6 @@ TEST(test_a_difference_needs_its_base)
     bench_close(&b);
 }
 
-/* As a leader before 0.4.0 sends them. */
 TEST(test_rows_of_a_cut_assignment_are_not_part_of_the_next)
 {
     struct assign cut = { .more = true }, next = { 0 };

@@ -170,20 +170,6 @@ TEST(test_a_fetch_that_hangs_does_not_keep_the_task)
     bench_close(&b);
 }
 
-TEST(test_a_new_leader_gets_the_answer_again)
-{
-    struct bench b;
-
-    open_with_task(&b);
-    succeed(&b, command(&b, 7, 1));
-    assert_true(next_answer(&b)->has_ended);
-    agent_acknowledged(b.agent, b.report->sequence);
-    agent_disconnected(b.agent, b.now);
-    agent_connected(b.agent, b.now);
-    assert_true(next_answer(&b)->has_ended);
-    bench_close(&b);
-}
-
 TEST(test_after_a_restart_the_fetch_waits_for_a_manager_and_its_credentials)
 {
     const struct agent_observed found = { .task_id = id_of(1), .running = true, .started = true };
@@ -212,7 +198,6 @@ int main(void)
         cmocka_unit_test(test_the_result_of_an_earlier_command_does_not_answer_a_later_one),
         cmocka_unit_test(test_a_withdrawn_command_is_not_tried_again),
         cmocka_unit_test(test_a_fetch_that_hangs_does_not_keep_the_task),
-        cmocka_unit_test(test_a_new_leader_gets_the_answer_again),
         cmocka_unit_test(test_after_a_restart_the_fetch_waits_for_a_manager_and_its_credentials),
     };
 

@@ -81,6 +81,7 @@ int job_open_repository(struct catalog_job *j, const char *name, struct restic *
                                bytes_slice(&r->password), bytes_slice(&r->credentials));
 
     out->node = j->node;
+    out->out_cause = &j->cause;
     out->since = 0; /* it completes a backup, so it goes before the uploads of other stacks */
     return rc;
 }

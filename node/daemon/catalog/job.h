@@ -26,7 +26,8 @@ struct catalog_job {
     /* `memory_dir` is for files with secrets, `disk_dir` for large files. */
     struct path memory_dir, disk_dir;
     struct catalog_request request;
-    struct restic restic; /* opened on the catalog's repository */
+    struct restic restic;    /* opened on the catalog's repository */
+    enum restic_cause cause; /* of restic's last failure */
     struct stack_manifest manifest;
     struct catalog_answer answer;
 

@@ -22,7 +22,7 @@ static int read_rows(struct catalog_job *j, const char *stack, struct backup_his
                    "); check the address. To restore the backup of a single volume, use `shoal "
                    "volume restore`",
                    j->request.repository);
-    else if (rc < 0 && strstr(j->bg.errmsg.text, "wrong password") != NULL)
+    else if (rc == ERR_FORBIDDEN && j->cause == RESTIC_WRONG_PASSWORD)
         errmsg_set(&j->bg.errmsg, rc,
                    "wrong password for repository %.400s; use the value of the secret that "
                    "`password-secret` names in the stack's Compose file",

@@ -71,8 +71,7 @@ int catalog_test_keys(struct catalog_job *j)
     if (rc == ERR_NOT_FOUND && !has_backups && (rc = restic_init(&j->restic)) == 0)
         /* Read the new repository, because the credentials may allow writing but not listing. */
         return restic_try_writing(&j->restic);
-    if (rc == ERR_FORBIDDEN && j->record.settings == NULL &&
-        strstr(j->bg.errmsg.text, "wrong password") != NULL)
+    if (rc == ERR_FORBIDDEN && j->record.settings == NULL && j->cause == RESTIC_WRONG_PASSWORD)
         return errmsg_prefix(&j->bg.errmsg, rc,
                              "all stacks in one repository need the same password");
     return rc == 0 && has_backups ? test_volumes(j) : rc;

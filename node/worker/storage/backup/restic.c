@@ -442,6 +442,8 @@ static int explain(struct run *run, int status)
     struct errmsg *f = &run->restic->job->errmsg;
 
     run->cause = restic_output_end(&run->errors, code, &words);
+    if (run->restic->out_cause != NULL)
+        *run->restic->out_cause = run->cause;
     if (code == EXIT_NOT_FOUND)
         return errmsg_set(f, -ENOENT, "restic is not installed; install the package restic");
     /* From restic 0.19 on, `forget` fails with this code too. */

@@ -28,6 +28,7 @@ struct restic {
     /* A stored repository may have been made with the bytes of a password in UTF-16, from which
      * restic reads another password. This file has them, and is tried second. -1 for other passwords. */
     int undecoded_password_fd;
+    enum restic_cause *out_cause; /* gets the cause of each run that fails; may be NULL */
     /* For background_job_call(), with the text of why restic tries again, or "" when that is over. May be NULL. */
     void (*on_complaint)(struct background_job *bg, void *words);
 };

@@ -10,7 +10,6 @@
 #include "node/daemon/member/member_report.h"
 #include "node/manager/allocator/claims.h"
 #include "node/manager/role/manager.h"
-#include "node/shared/object/fixed_texts.h"
 #include "node/worker/agent/agent_driver.h"
 #include "node/worker/local/local.h"
 #include "node/worker/peer/task_exec.h"
@@ -88,7 +87,7 @@ static enum reachability reachability(void *ctx, const struct id *node)
 
 static void refuse_proposal(api_proposed done, void *owner)
 {
-    const struct errmsg why = { "This node is " FIXED_TEXT_NOT_A_MANAGER "." };
+    const struct errmsg why = { "This node is not a swarm manager." };
 
     done(owner, ERR_UNAVAILABLE, &why);
 }
@@ -134,8 +133,6 @@ static void leave(void *ctx, enum api_leave how, api_done done, void *owner)
 {
     if (how == API_LEAVE_FORCED)
         member_leave(ctx, LEAVE_FORCED, done, owner);
-    else if (how == API_LEAVE_TO_TAKE_OVER)
-        member_leave(ctx, LEAVE_TO_TAKE_OVER, done, owner);
     else
         member_leave_unless_needed(ctx, done, owner);
 }

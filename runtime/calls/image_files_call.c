@@ -51,7 +51,7 @@ static int read_content(struct files_job *j)
     return rc;
 }
 
-/* JSON cannot hold a path that is not UTF-8. Older clients would misread its hexadecimal form, so that
+/* JSON cannot hold a path that is not UTF-8. Its hexadecimal form could be taken for a path, so that
  * has a list of its own. Takes `entry`. */
 static void add_entry(struct files_job *j, const char *path, json_t *entry)
 {

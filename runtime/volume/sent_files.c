@@ -8,13 +8,13 @@
  *   - DIGEST_ATTRIBUTE, on each updatable file, is the digest of the file that the deploy sent. A
  *     file that still matches this digest is "pristine": the application has not changed it.
  *   - Each folder has the names that deploys have put there: sent_names.h. Where that record is
- *     incomplete, as in a volume of 0.15.0, the files of the volume's version stand in for it.
+ *     incomplete, the files of the volume's version stand in for it.
  *
  * Invariants:
  *   - An entry that was sent and is missing stays missing: the application has deleted it.
  *   - After the first fill, only pristine files are replaced.
- *   - When a file disappears from the project, it is deleted if it is pristine. A client before 0.16.0
- *     sends no rules, and its checkout may just lack the file. Then all files must be pristine.
+ *   - When a file disappears from the project, it is deleted if it is pristine. A stored version
+ *     may have no rules, and its checkout may just have lacked the file. Then all files must be pristine.
  *   - Symlinks in the volume are never followed, because other containers may change the volume at
  *     the same time. */
 #include "runtime/volume/sent_files.h"
@@ -353,7 +353,7 @@ static int list_folder(struct level l)
     return rc < 0 || l.before < 0 || names.record.is_complete ? rc : each_entry(l, l.before);
 }
 
-/* A version without rules is a first one, to which a rollback returns, or that of an older client. */
+/* A version without rules is a first one, to which a rollback returns, or one that was stored without them. */
 static int compare(struct walk *w)
 {
     const json_t *rules = w->rules != NULL || w->s->updates ? w->rules : w->rules_before;
@@ -786,7 +786,7 @@ static int copy_top(struct walk *w, int from_dir, int volume, int before)
     return rc;
 }
 
-/* A client before 0.16.0 drops the name of that image from the spec, but keeps the version. */
+/* A stored spec may have the version, but not the name of that image. */
 static bool needs_whole(const struct walk *w)
 {
     return w->s->open_whole != NULL || json_is_true(json_object_get(w->rules, "NeedsWhole"));
@@ -920,7 +920,7 @@ int sent_files_apply(const struct sent_files *s, int volume_fd, struct errmsg *f
     if (is_unfilled && s->open_whole == NULL)
         return errmsg_set(f, ERR_INVALID,
                           "it is empty, and the service no longer names the project's files for "
-                          "it, as after a deploy by a client older than 0.16.0. Run `shoal stack "
+                          "it. Run `shoal stack "
                           "rm`, remove this volume, and deploy from a copy of the project that has "
                           "the files");
     if (is_unfilled)

@@ -81,7 +81,7 @@ struct api_status {
     char error[512]; /* API_ERROR: why, else "" */
 };
 
-enum api_leave { API_LEAVE, API_LEAVE_FORCED, API_LEAVE_TO_TAKE_OVER };
+enum api_leave { API_LEAVE, API_LEAVE_FORCED };
 
 /* Arguments are borrowed for the call. Functions marked `manager` are called only while status says
  * that this node is an active manager, or when store() gave something since control came from the

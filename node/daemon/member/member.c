@@ -12,7 +12,6 @@
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/daemon/member/migrate/migrate.h"
-#include "node/shared/object/fixed_texts.h"
 #include "node/worker/host/memory.h"
 #include "node/worker/images/images.h"
 #include "node/worker/peer/one_off_process.h"
@@ -220,7 +219,7 @@ int member_begin(struct member *m, member_done done, void *owner)
         "This node cannot read its cluster identity. Unless the node has the last copy of the "
         "cluster's state, use \"docker swarm leave --force\" to delete the identity and the state.";
     static const char locked[] =
-        "Swarm is encrypted and " FIXED_TEXT_LOCKED " before it can be used. Please use \"docker "
+        "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker "
         "swarm unlock\" to unlock it.";
     static const char active[] = "This node is already part of a swarm. Use \"docker swarm leave\" "
                                  "to leave this swarm and join another one.";

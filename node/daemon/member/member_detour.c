@@ -105,7 +105,7 @@ bool detour_send(void *member, const struct gossip_addr *to, struct slice packet
          n != NULL && omap_has_prefix(n, prefix) && m->gossip != NULL; n = omap_next(n)) {
         const struct detour *d = omap_value(n);
 
-        if (member_list_has_paths(&m->members, &d->node)) {
+        if (member_list_has(&m->members, &d->node)) {
             send_packet(m, d, packet);
             has_sent = true;
         }

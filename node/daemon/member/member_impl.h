@@ -54,13 +54,13 @@
 FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
 
 /* Contents of the file "<state_dir>/takeover": member_takeover.c. */
-#define TAKEOVER_FILE_FIELDS(X, S)                                                            \
-    X(S, 1, ID, ANY, cluster, NULL, REQUIRED) /* in which the user has chosen */              \
-    X(S, 2, STRUCT, takeover, choice, NULL, OPTIONAL)                                         \
-    X(S, 3, BOOL, ANY, awaits_init, NULL, OPTIONAL) /* a client sends the steps; no choice */ \
-    /* a worker's struct node_keys, and its addresses */                                      \
-    X(S, 4, FIXED, SIZE(4 * CLUSTER_KEY_LEN), keys, NULL, SECRET(OPTIONAL))                   \
-    X(S, 5, STRUCT, member_file, former, NULL, OPTIONAL)                                      \
+#define TAKEOVER_FILE_FIELDS(X, S)                                                          \
+    X(S, 1, ID, ANY, cluster, NULL, REQUIRED) /* in which the user has chosen */            \
+    X(S, 2, STRUCT, takeover, choice, NULL, OPTIONAL)                                       \
+    X(S, 3, BOOL, ANY, awaits_init, NULL, OPTIONAL) /* only read; the file has no choice */ \
+    /* a worker's struct node_keys, and its addresses */                                    \
+    X(S, 4, FIXED, SIZE(4 * CLUSTER_KEY_LEN), keys, NULL, SECRET(OPTIONAL))                 \
+    X(S, 5, STRUCT, member_file, former, NULL, OPTIONAL)                                    \
     X(S, 6, BOOL, ANY, lost_was_manager, NULL, OPTIONAL) /* at the choice of a manager */
 FIELDS_STRUCT(takeover_file, TAKEOVER_FILE_FIELDS);
 static_assert(sizeof(struct node_keys) == 4 * CLUSTER_KEY_LEN, "the file has the keys as they are");
@@ -333,7 +333,6 @@ void leave_on_removed(struct member *m); /* raft has removed this manager */
 void takeover_read(struct member *m);   /* at the start of the program */
 void takeover_resume(struct member *m); /* continues a stored takeover, if there is one */
 /* Before a worker leaves: stores its keys and addresses for the next init. */
-NODISCARD int takeover_keep_identity(struct member *m, struct errmsg *why);
 bool takeover_keeps_identity(const struct member *m);
 void takeover_forget(struct member *m); /* the node leaves for another reason */
 void takeover_close(struct member *m);
@@ -363,7 +362,7 @@ bool own_images_take_tags(struct member *m);
 void own_images_on_registry_answer(void *member, const char *image);
 void own_images_close(struct member *m);
 
-/* member_hand_over.c: the handler of PEER_HAND_OVER and PEER_LAST_COPIES, and the worker's side */
+/* member_hand_over.c: the handler of PEER_HAND_OVER, and the worker's side */
 NODISCARD int member_serve_last_copies(const struct peer_call *call);
 void hand_over_tick(struct member *m);
 void hand_over_close(struct member *m);

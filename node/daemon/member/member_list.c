@@ -9,7 +9,6 @@
 
 struct row {
     enum node_role role;
-    bool has_paths;
     uint8_t identity_key[CLUSTER_KEY_LEN], static_key[CLUSTER_KEY_LEN];
     char name[];
 };
@@ -37,7 +36,6 @@ int member_list_set(struct member_list *l, const struct peer *peer)
     if (row == NULL)
         return -ENOMEM;
     row->role = peer->role;
-    row->has_paths = peer->has_paths;
     memcpy(row->identity_key, peer->identity_key, CLUSTER_KEY_LEN);
     memcpy(row->static_key, peer->static_key, CLUSTER_KEY_LEN);
     memcpy(row->name, name, size);
@@ -87,13 +85,6 @@ const char *member_list_name(const struct member_list *l, const struct id *node)
     const struct row *row = omap_get(&l->rows, id_slice(node));
 
     return row == NULL ? node->text : row->name;
-}
-
-bool member_list_has_paths(const struct member_list *l, const struct id *node)
-{
-    const struct row *row = omap_get(&l->rows, id_slice(node));
-
-    return row != NULL && row->has_paths;
 }
 
 bool member_list_has(const struct member_list *l, const struct id *node)

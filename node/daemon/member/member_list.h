@@ -49,8 +49,6 @@ void member_list_set_leader(struct member_list *l, const struct id *node);
 
 /* Its host name; its id if that is unknown. */
 const char *member_list_name(const struct member_list *l, const struct id *node);
-bool member_list_has_paths(const struct member_list *l,
-                           const struct id *node); /* CAPABILITY_PATHS */
 bool member_list_has(const struct member_list *l, const struct id *node);
 
 /* Whether the node is listed with other keys. A former manager has the CA's key, and with it can give

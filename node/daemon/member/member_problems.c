@@ -83,7 +83,7 @@ static int list_missing_modules(struct member *m, struct str_list *out)
     return rc;
 }
 
-/* Also sets `lacks_rsync`, which older managers read. */
+/* Also sets `lacks_rsync`, which the scheduler reads. */
 static int list_missing_programs(struct member *m, struct node_problems *out)
 {
     const struct str_list *known = &m->description.problems.missing_programs;

@@ -71,7 +71,7 @@ static bool is_gossip_silent(const struct member *m)
 }
 
 static int describe_route(const struct member *m, const struct overlay_peer_status *peer,
-                          const struct id *id, struct node_path *out)
+                          struct node_path *out)
 {
     char host[IP_TEXT_MAX], address[HOST_ADDRESS_LEN], reason[256];
     const char *others = "and no other address, relay or TCP link reaches the node";
@@ -92,8 +92,6 @@ static int describe_route(const struct member *m, const struct overlay_peer_stat
         others = "nor does another address or a relay";
         break;
     case OVERLAY_ROUTE_NONE:
-        if (!member_list_has_paths(&m->members, id))
-            others = "and relays need a later version on that node and on the leader";
         break;
     }
     (void)snprintf(reason, sizeof(reason), "%s/udp does not answer, %s", address, others);
@@ -117,7 +115,7 @@ static int add_path(const struct member *m, const struct id *id,
     path->rtt_us = (peer->rtt_ns + NS_PER_US - 1) / NS_PER_US;
     if (peer->route == OVERLAY_ROUTE_DIRECT || peer->route == OVERLAY_ROUTE_RELAY)
         path->mtu = peer->path_mtu;
-    return describe_route(m, peer, id, path);
+    return describe_route(m, peer, path);
 }
 
 /* Peers that need no path are left out. */

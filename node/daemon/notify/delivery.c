@@ -208,7 +208,8 @@ static void send_mail(struct delivery *d, struct buf *text)
     char greeting[NAME_MAX_LEN];
     struct receiver_url url;
 
-    if (!receiver_url_parse(d->to.url, &url)) { /* an older manager has admitted it */
+    if (!receiver_url_parse(d->to.url,
+                            &url)) { /* a stored URL may be one that is no longer admitted */
         d->report = answer_judge(&d->answer, &d->to, OUTSIDE_UNUSABLE,
                                  "the URL has no host, or a wrong port");
         return;

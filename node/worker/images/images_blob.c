@@ -209,7 +209,7 @@ static int request_bytes(struct blob_flow *f)
     return rc;
 }
 
-/* Nodes of older versions refuse the question, and send the blob themselves. */
+/* A source that names no relay sends the blob itself. */
 static void on_relay(void *owner, UNUSED const struct id *node, int err, void *answer)
 {
     struct blob_flow *f = owner;

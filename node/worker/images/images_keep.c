@@ -115,9 +115,7 @@ static void close_question(struct sharing *s)
 static void on_answer(void *owner, const struct id *node, int err, void *answer)
 {
     struct sharing *s = owner;
-    const char *why = err == ERR_UNSUPPORTED ? "its version is too old"
-                      : err < 0              ? err_text(err)
-                                             : ((const struct peer_text *)answer)->text;
+    const char *why = err < 0 ? err_text(err) : ((const struct peer_text *)answer)->text;
 
     if (!str_is_empty(why)) {
         note_failure(s, node, why);

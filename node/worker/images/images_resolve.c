@@ -180,7 +180,7 @@ static bool is_better(const struct resolution *r, const struct id *node,
 }
 
 /* Moves the image's VOLUME paths from one answer to another, unless `to` already has them.
- * Answers from older nodes lack these paths. Both answers must describe the same image. */
+ * A node may not know these paths. Both answers must describe the same image. */
 static void move_volumes(struct image_answer *from, struct image_answer *to)
 {
     if (to->knows_volumes)
@@ -274,8 +274,7 @@ static void on_registry(void *owner, int err, const char *message,
 static void take_answer(struct resolution *r, bool is_of_present, const struct id *node, int reason,
                         struct image_answer *a)
 {
-    /* Nodes of older versions refuse the question. */
-    bool has_answered = reason == 0 || reason == ERR_NOT_FOUND || reason == ERR_UNSUPPORTED;
+    bool has_answered = reason == 0 || reason == ERR_NOT_FOUND;
 
     r->calls--;
     if (r->images == NULL || is_of_present != r->is_asking_present) { /* too late */

@@ -125,7 +125,7 @@ int cluster_take_answer(const struct standalone *c, struct local_endpoint *e, st
         return errmsg_set(
             why, ERR_TIMEOUT,
             "Could not attach to network %s: no answer from the managers; they need a "
-            "quorum, and a leader that runs no early build of 0.1.0",
+            "quorum",
             e->network);
     e->network_id = n->id;
     if (str_set(&e->network, n->spec.name) < 0 || str_set(&e->leased.ip4, answer->addr) < 0)

@@ -15,8 +15,7 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
 {
     const struct question *q = owner;
 
-    /* No grant is made while a manager is too old to know of them. */
-    q->done(q->owner, err == ERR_UNSUPPORTED ? ERR_NOT_FOUND : err, answer);
+    q->done(q->owner, err, answer);
 }
 
 void grants_ask(uv_loop_t *loop, struct links *links, const struct id *manager,

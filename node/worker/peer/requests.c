@@ -131,8 +131,6 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                               service_images_serve },
     [PEER_VOLUME_NEEDS] = { "volume-needs", LINK_BLOBS, false, NULL, &volume_needs_type,
                             serve_needs },
-    [PEER_LAST_COPIES] = { "last-copies", LINK_BLOBS, false, NULL, &hand_over_answer_type,
-                           serve_last_copies },
     [PEER_HAND_OVER] = { "hand-over", LINK_BLOBS, false, &hand_over_request_type,
                          &hand_over_answer_type, serve_last_copies },
     [PEER_HISTORY] = { "history", LINK_LOGS, true, &history_type, &history_type, serve_history },

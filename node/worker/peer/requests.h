@@ -42,7 +42,6 @@ enum peer_request {
     PEER_TASK_TOKENS,
     PEER_TIMELINE,
     PEER_DOCKER_VOLUMES,
-    PEER_LAST_COPIES,
     PEER_MIRROR,
     PEER_HAND_OVER,
     PEER_VIEW,
@@ -162,7 +161,7 @@ struct peer_server {
     struct copier *copier;                         /* node/worker/storage/copier.h */
     int (*serve_history)(const struct peer_call *call);
     int (*serve_tokens)(const struct peer_call *call);
-    int (*serve_last_copies)(const struct peer_call *call); /* also PEER_HAND_OVER */
+    int (*serve_last_copies)(const struct peer_call *call); /* PEER_HAND_OVER */
     int (*serve_copy)(const struct peer_call *call);
     int (*read_points)(struct copier *c, const struct id *copy, const struct files_call *call);
     struct task_api *task_api; /* node/worker/task_api/task_api.h; NULL: none */

@@ -84,7 +84,7 @@ static void on_closed(void *ctx, UNUSED struct link_stream *link, int reason)
     struct peer_stream *s = enter(ctx);
 
     if (reason == ERR_MALFORMED && s->is_asking && !s->has_received)
-        reason = ERR_UNSUPPORTED; /* older nodes refuse an unknown header with either */
+        reason = ERR_UNSUPPORTED; /* a node refuses an unknown header with either */
     close_link(s, reason);
     if (reason < 0 && !s->is_asking)
         pump_abort(&s->in, reason);

@@ -27,7 +27,8 @@ struct task_exec {
 
 static bool is_refusal(int reason)
 {
-    return reason == ERR_FULL || reason == ERR_FORBIDDEN || reason == ERR_MALFORMED;
+    return reason == ERR_FULL || reason == ERR_FORBIDDEN || reason == ERR_MALFORMED ||
+           reason == ERR_UNSUPPORTED;
 }
 
 static void explain_loss(struct task_exec *t, int reason)
@@ -45,9 +46,6 @@ static void explain_loss(struct task_exec *t, int reason)
             t->message, sizeof(t->message),
             "out of memory relaying input or output, here or on node %s; the command was killed",
             node.text);
-    else if (t->err == ERR_UNSUPPORTED)
-        (void)snprintf(t->message, sizeof(t->message),
-                       "node %s is too old for this command; upgrade it", node.text);
     else if (is_refusal(t->err))
         (void)snprintf(t->message, sizeof(t->message), "node %s refused the command: %s", node.text,
                        err_text(t->err));

@@ -107,8 +107,6 @@ static int write_tokens(const struct holder *h, const struct str_map *tokens, st
 
 static const char *describe_failure(int err)
 {
-    if (err == ERR_UNSUPPORTED)
-        return "the leading manager is too old for --identity; upgrade it";
     if (err == ERR_FULL)
         return "too many requests wait for the leading manager";
     return "no manager answers this node; `shoal doctor` there shows why";

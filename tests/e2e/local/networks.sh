@@ -79,7 +79,7 @@ fi
 say "-- a long name; a name that is another network's id"
 long=job-$(printf 'x%.0s' {1..100})
 expect_exit 0 api 1 POST /networks/create "{\"Name\": \"$long\", \"Driver\": \"bridge\"}"
-expect_json '.Warning | contains("before a downgrade")'
+expect_json '.Warning == ""'
 id=$(jq -r .Id <<<"$OUT")
 expect_exit 0 docker run --rm --network "$long" web:1 echo
 expect_exit 0 docker network create "$id"

@@ -8,14 +8,12 @@ cd "$(dirname "$0")"
 
 two_machines_up 1 1
 
-say "-- the first takeover is sent in steps, as by a client of 0.15.0"
+say "-- the first takeover leaves older data on host 1"
 host_unplug 1
-expect_success '^200$' api 2 POST '/swarm/leave?force=1&takeover=1'
-daemon_restart 2 KILL
-expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
+expect_within 60 finds 2 no_manager
+expect_exit 0 shoal 2 recover --take-over --yes
 host_boot 1
 expect_match_within 60 'h2 has taken over' shoal 1 doctor
-expect_exit 0 shoal 2 recover --take-over --yes
 mirrored_db 2
 expect_row 2 first
 expect_rejoin

@@ -25,7 +25,7 @@ expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 volume create data
 mirrored_db 1
 expect_mirror_on 2
-expect_success 'needs force' api 2 POST '/swarm/leave?takeover=1'
+expect_success 'this client is too old' api 2 POST '/swarm/leave?force=1&takeover=1'
 expect_exit 0 shoal 2 leave --force
 expect_exit 0 shoal 2 init --advertise-addr "$(address 2)"
 expect_match_within 60 '"RefusedLinks"' api 1 GET /health/cluster

@@ -68,10 +68,8 @@ status=$(api 1 GET /stacks/shop)
 api 1 GET "/stacks/shop/revisions/$(jq '.Revisions[-1].Revision' <<<"$status")" |
     jq --argjson status "$status" '{Services, Parts, Sequence: $status.Sequence}
         | .Services[].Spec.Labels |= del(.["shoal.survive"]) + {version: "5"}' >request.json
-expect_success 'the stack keeps `survive: true`' curl -s -m 30 --unix-socket "$WORK/1/run/shoal.sock" \
+expect_success 'this client is too old' curl -s -m 30 --unix-socket "$WORK/1/run/shoal.sock" \
     -H 'User-Agent:' -H 'Content-Type: application/json' --data-binary @request.json http://shoal/stacks/shop/deploy
-is_deployed() { api 1 GET /stacks/shop | holds '.Revisions[-1].State == "done"'; }
-expect_within 60 is_deployed
 expect_exit 0 label_is '"true"'
 write_file 6 "$key"
 expect_success 'the stack keeps `survive: true`' docker_on 1 stack deploy --resolve-image never -c compose.yaml shop

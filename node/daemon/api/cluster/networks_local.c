@@ -31,13 +31,6 @@ static bool warn_of_options(struct request *r, const struct str_map *options)
     return true;
 }
 
-static bool warn_of_name(struct request *r, const char *name)
-{
-    return strlen(name) <= OBJECT_NAME_LEN_MAX ||
-           request_warn(r, "versions up to 0.2.0 do not start while a network has a name of more "
-                           "than 63 characters; remove it before a downgrade");
-}
-
 static void on_created(void *owner, int err, const char *message)
 {
     struct request *r = owner;
@@ -59,9 +52,7 @@ void networks_local_create(struct request *r, const struct network_spec *spec)
                      "this daemon has no local networks; use --driver overlay");
         return;
     }
-    id = warn_of_name(r, spec->name) && warn_of_options(r, &spec->options)
-             ? request_state(r, sizeof(*id))
-             : NULL;
+    id = warn_of_options(r, &spec->options) ? request_state(r, sizeof(*id)) : NULL;
     if (id == NULL)
         return;
     IGNORE(warnings_of_labels(r, &spec->labels, LABEL_ON_NETWORK)); /* then there are fewer */

@@ -10,6 +10,7 @@
 #include "base/text/parse.h"
 #include "node/daemon/api/cluster/port_warnings.h"
 #include "node/daemon/api/cluster/zone_file.h"
+#include "node/daemon/api/http/old_client.h"
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
@@ -76,7 +77,7 @@ static int put_status(const struct store *store, const struct stack *st, struct 
     return rc < 0 ? rc : put_fields(b, &stack_standing_type, &standing);
 }
 
-/* A stack without a history is no error: 404 is how an older daemon answers. */
+/* A stack without a history is no error. */
 void handle_stack_inspect(struct request *r)
 {
     const struct store *store = request_store(r);
@@ -219,44 +220,23 @@ static bool reset_warnings(struct request *r)
     return true;
 }
 
-/* Prevents a deploy by an old Shoal client from dropping the services' `survive` and backup labels;
- * see stack_keep_key().
- *
- * Missing labels can mean two things. The client may be older than 0.14.0, and ignore `survive` in
- * the Compose file. Or the user of a 0.14.0 client may have removed `survive` on purpose. The
- * requests look the same, so the labels are kept in both cases. Newer clients set `knows_key`,
- * which lets them remove the labels.
- *
- * A rollback is never changed, because its specs come from a stored revision. Nor is a request from
- * a program other than the Shoal client, because such a program writes its own specs. */
-static int keep_key(struct request *r, struct stack_request *request)
-{
-    struct str_list texts = { 0 };
-    int rc = 0;
-
-    if (request->knows_key || request->rollback_to != NULL || !request_is_of_shoal(r))
-        return 0;
-    for (size_t i = 0; rc == 0 && i < request->services.count; i++)
-        if (request->services.items[i].spec != NULL)
-            rc = stack_keep_key(request_store(r), request->services.items[i].spec, &texts, &r->err);
-    return warnings_add_all(r, rc, &texts, NULL);
-}
-
 /* Fills the request's transaction. The scope comes before the specs, whose refusals may name other objects. */
 static int admit_request(struct request *r, struct stack_request *request, uint64_t *out_revision)
 {
     struct str_list texts = { 0 };
     struct admit a = { 0 };
-    int rc = keep_key(r, request);
+    int rc;
 
+    /* Such a client ignores `survive` in the Compose file, and its deploy would end the protection. */
+    if (!request->knows_key && request_is_of_shoal(r))
+        return old_client_refuse(&r->err);
     /* A deploy that rewinds volumes needs the same role as POST /volumes/rewind. Check the role
      * first, so that an unauthorized client cannot learn from other errors which volumes exist. */
     if (request->rewind.count > 0 && !role_includes(r->role, ACCESS_ADMIN))
         return errmsg_set(&r->err, ERR_FORBIDDEN,
                           "Rewind: a rollback that also rewinds volumes needs the role admin");
     request_admit(r, &a);
-    if (rc == 0)
-        rc = stack_keep_mounts(request_store(r), r->args[0], request, &r->err);
+    rc = stack_keep_mounts(request_store(r), r->args[0], request, &r->err);
     if (rc == 0 && role_has_scope(r->role))
         rc = warnings_add_all(r, backup_life_keep(request_store(r), &request->services, &texts),
                               &texts, NULL);

@@ -12,6 +12,7 @@
 #include "node/daemon/api/cluster/tls_info.h"
 #include "node/daemon/api/containers/sent.h"
 #include "node/daemon/api/http/messages.h"
+#include "node/daemon/api/http/old_client.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/shown.h"
 #include "node/daemon/api/json/unset.h"
@@ -184,6 +185,10 @@ void handle_swarm_leave(struct request *r)
     const char *no = NULL;
     struct api_status st;
 
+    if (request_flag(r, "takeover")) { /* a plain leave would lose the keys that a takeover needs */
+        reply_error(r, old_client_refuse(&r->err), r->err.text);
+        return;
+    }
     request_status(r, &st);
     if (st.membership == API_INACTIVE)
         no = "This node is not part of a swarm";
@@ -194,17 +199,12 @@ void handle_swarm_leave(struct request *r)
         no = "You are attempting to leave the swarm on a node that is participating as a manager. "
              "Removing the last manager erases all current state of the swarm. Use `--force` to "
              "ignore this message. ";
-    else if (request_flag(r, "takeover") && !forced)
-        no = "takeover=1 needs force=1, because the node leaves without asking its manager";
     if (no != NULL) {
         reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "%s", no);
         return;
     }
     request_hold(r);
-    if (request_flag(r, "takeover"))
-        b->leave(b->ctx, API_LEAVE_TO_TAKE_OVER, on_done, r);
-    else
-        b->leave(b->ctx, forced ? API_LEAVE_FORCED : API_LEAVE, on_done, r);
+    b->leave(b->ctx, forced ? API_LEAVE_FORCED : API_LEAVE, on_done, r);
 }
 
 void handle_swarm_unlock(struct request *r)

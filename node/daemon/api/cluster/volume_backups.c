@@ -35,7 +35,7 @@ void handle_volume_restore(struct request *r)
     handle(r, BACKUP_FETCHING);
 }
 
-/* A route of its own, because an older manager would skip `As`, and restore in place. */
+/* Restores under the name `As`, and never in place. */
 void handle_volume_restore_as(struct request *r)
 {
     handle(r, BACKUP_COPYING);

@@ -165,12 +165,7 @@ static void on_node_answered(void *owner, UNUSED const struct id *node, int err,
     const struct asked_node *asked = r->state;
     const struct volume_answer *a = answer;
 
-    if (err == ERR_UNSUPPORTED)
-        err = errmsg_set(&r->err, err,
-                         "node %s is too old to be asked for its volumes; upgrade it, or run the "
-                         "command on that node",
-                         asked->name);
-    else if (err != 0)
+    if (err != 0)
         err = errmsg_set(&r->err, ERR_UNAVAILABLE,
                          "volume %s: node %s does not answer (%s); see `shoal node ls`", r->args[1],
                          asked->name, err_text(err));

@@ -6,7 +6,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/url_password.h"
+#include "base/version.h"
 #include "node/daemon/api/http/server.h"
+#include "node/shared/remote/api_headers.h"
 
 static const char no_leader[] =
     "The swarm does not have a leader. It's possible that too few managers are online. Make sure "
@@ -29,7 +31,8 @@ static void answer(struct request *r, unsigned status, struct MHD_Response *resp
     reply_header(r, "Api-Version", API_VERSION);
     reply_header(r, "Docker-Experimental", "false");
     reply_header(r, "Ostype", "linux");
-    reply_header(r, "Server", "Shoal");
+    reply_header(r, "Server", API_SERVER_NAME);
+    reply_header(r, API_HEADER_VERSION, shoal_version);
     request_resume(r);
 }
 

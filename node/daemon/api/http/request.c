@@ -16,13 +16,14 @@
 #include "base/utf8.h"
 #include "node/daemon/api/http/audit.h"
 #include "node/daemon/api/http/identity.h"
+#include "node/daemon/api/http/old_client.h"
 #include "node/daemon/api/http/platform.h"
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "node/daemon/api/http/viewer.h"
 #include "node/shared/backup/backup.h"
-#include "node/shared/object/fixed_texts.h"
+#include "node/shared/remote/api_headers.h"
 
 static void answer_refusal(struct request *r, unsigned status, const char *message)
 {
@@ -98,6 +99,13 @@ static void find_route(struct request *r, const char *method)
         answer_refusal(r, MHD_HTTP_METHOD_NOT_ALLOWED, "method not allowed");
     else
         answer_refusal(r, MHD_HTTP_NOT_FOUND, "page not found");
+}
+
+/* `shoal version` works with a client of any release. */
+static void check_release(struct request *r)
+{
+    if (r->route != NULL && strcmp(r->route->pattern, "version") != 0 && old_client_is_named(r))
+        answer_refusal(r, reply_status_of(old_client_refuse(&r->err)), r->err.text);
 }
 
 static void refuse_role(struct request *r)
@@ -182,6 +190,7 @@ struct request *request_new(struct api *api, struct MHD_Connection *conn, const 
         answer_refusal(r, MHD_HTTP_BAD_REQUEST, "path and query must be UTF-8");
     else
         find_route(r, method);
+    check_release(r);
     check_client(r);
     check_room(r);
     return r;
@@ -236,16 +245,15 @@ void request_release(struct request *r)
 /* Docker's texts, which clients match on. */
 bool request_refuse_without_manager(struct request *r)
 {
-    static const char not_member[] = "This node is " FIXED_TEXT_NOT_A_MANAGER
-                                     ". Use \"docker swarm init\" or \"docker swarm join\" to "
-                                     "connect this node to swarm and try again.";
+    static const char not_member[] =
+        "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" to "
+        "connect this node to swarm and try again.";
     static const char worker[] =
-        "This node is " FIXED_TEXT_NOT_A_MANAGER
-        ". Worker nodes can't be used to view or modify cluster "
+        "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster "
         "state. Please run this command on a manager node or promote the current node to a "
         "manager.";
     static const char locked[] =
-        "Swarm is encrypted and " FIXED_TEXT_LOCKED " before it can be used. Please use \"docker "
+        "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker "
         "swarm unlock\" to unlock it.";
     struct api_status st;
     const char *text = NULL;
@@ -259,9 +267,11 @@ bool request_refuse_without_manager(struct request *r)
         text = not_member;
     else if (request_store(r) == NULL)
         text = worker;
-    if (text != NULL)
-        reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "%s", text);
-    return text != NULL;
+    if (text == NULL)
+        return false;
+    reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "%s", text);
+    reply_header(r, API_HEADER_ERROR, text == locked ? API_ERROR_LOCKED : API_ERROR_NOT_MANAGER);
+    return true;
 }
 
 static void handle(struct request *r)

@@ -3,7 +3,7 @@
  *
  * A placement is shown as it was sent, because tools compare the two. So platforms that the daemon adds
  * are marked, and left out of answers. They are stored in Placement.Platforms with the mark in place of
- * the OS, which no scheduler reads: a 0.1 leader would neither use nor keep a new field. */
+ * the OS, which no scheduler reads. */
 #ifndef NODE_DAEMON_API_IMAGES_PLATFORMS_H
 #define NODE_DAEMON_API_IMAGES_PLATFORMS_H
 

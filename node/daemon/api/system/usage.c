@@ -1,5 +1,5 @@
 /* node/daemon/api/system/usage.c - Answers GET /overview/usage/ID: recent CPU and memory of the tasks of a service or
- * of a node. Only the nodes that have such tasks are asked; one that is too old or does not answer
+ * of a node. Only the nodes that have such tasks are asked; one that does not answer
  * adds nothing. It needs no leader, like the overview. */
 #include "base/err.h"
 #include "node/daemon/api/handlers.h"

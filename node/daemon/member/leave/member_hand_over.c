@@ -107,9 +107,7 @@ int member_serve_last_copies(const struct peer_call *call)
 
     if (n == NULL)
         return ERR_UNAVAILABLE;
-    rc = call->kind == PEER_HAND_OVER
-             ? begin_moves(m, wish, call->request, &why)
-             : last_copies_check(manager_store(manager), n, &permitted, "leave", &why);
+    rc = begin_moves(m, wish, call->request, &why);
     if (rc < 0 && rc != ERR_IN_USE)
         return rc;
     note_leaving(&m->asked_leaves, call->from, rc >= 0);
@@ -144,25 +142,15 @@ static void on_silence(struct member *m)
             "volume or image; try again when they are back. To leave anyway, use --force");
 }
 
-struct question {
-    struct member *member;
-    enum peer_request kind;
-};
-
-static void ask(struct member *m, enum peer_request kind);
-
 static void on_answer(void *owner, UNUSED const struct id *node, int err, void *answer)
 {
-    const struct question *q = owner;
     const struct hand_over_answer *a = answer;
-    struct member *m = q->member;
+    struct member *m = *(struct member **)owner;
 
     m->hand_over.is_asking = false;
     if (m->hand_over.done == NULL)
         return;
-    if (err == ERR_UNSUPPORTED && q->kind == PEER_HAND_OVER)
-        ask(m, PEER_LAST_COPIES); /* a leader of version 0.15.0 only permits or refuses */
-    else if (err < 0)
+    if (err < 0)
         on_silence(m);
     else if (a->must_wait)
         m->hand_over.told_to_wait_at = uv_hrtime();
@@ -170,18 +158,18 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
         end(m, str_is_empty(a->refusal) ? LEAVE_CAREFULLY : ERR_IN_USE, a->refusal);
 }
 
-static void ask(struct member *m, enum peer_request kind)
+static void ask(struct member *m)
 {
     const struct id leader = finder_leader(&m->finder);
-    const struct question q = { m, kind };
     const struct hand_over_request request = {
         .waited_ms =
             (uint32_t)MIN((uv_hrtime() - m->hand_over.since) / NS_PER_MS, (uint64_t)UINT32_MAX),
     };
 
-    m->hand_over.is_asking = m->links != NULL && !id_is_none(&leader) &&
-                             peer_ask_within(m->cfg.loop, WAIT_MS, m->links, &leader, kind,
-                                             &request, on_answer, &q, sizeof(q)) == 0;
+    m->hand_over.is_asking =
+        m->links != NULL && !id_is_none(&leader) &&
+        peer_ask_within(m->cfg.loop, WAIT_MS, m->links, &leader, PEER_HAND_OVER, &request,
+                        on_answer, &m, sizeof(struct member *)) == 0;
     if (!m->hand_over.is_asking)
         on_silence(m);
 }
@@ -189,7 +177,7 @@ static void ask(struct member *m, enum peer_request kind)
 void hand_over_tick(struct member *m)
 {
     if (m->hand_over.done != NULL && !m->hand_over.is_asking)
-        ask(m, PEER_HAND_OVER);
+        ask(m);
 }
 
 void hand_over_close(struct member *m)
@@ -208,6 +196,6 @@ void member_leave_unless_needed(struct member *m, member_done done, void *owner)
              "operation ls` on a manager shows the progress.");
     } else {
         m->hand_over = (struct hand_over){ .done = done, .owner = owner, .since = uv_hrtime() };
-        ask(m, PEER_HAND_OVER);
+        ask(m);
     }
 }

@@ -215,7 +215,6 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     bool is_closed = m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED;
     bool is_manager = m->manager != NULL && !m->closing_manager;
     struct errmsg why = { "" };
-    int rc;
 
     if (m->state != MEMBER_ACTIVE && (!is_closed || how != LEAVE_FORCED)) {
         done(owner, ERR_NOT_FOUND, "This node is not part of a swarm");
@@ -230,15 +229,6 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     }
     if (m->departure.done != NULL || m->leave.is_checking) {
         done(owner, ERR_UNAVAILABLE, ALREADY_LEAVING);
-        return;
-    }
-    if (how == LEAVE_TO_TAKE_OVER &&
-        member_list_count_others(&m->members, &m->identity.cert.node) > 1) {
-        done(owner, ERR_INVALID, TAKEOVER_OF_TOO_MANY);
-        return;
-    }
-    if (how == LEAVE_TO_TAKE_OVER && (rc = takeover_keep_identity(m, &why)) < 0) {
-        done(owner, rc, why.text);
         return;
     }
     m->leave = (struct leave){ .done = done, .owner = owner, .how = how, .step = LEAVE_DEMOTING };

@@ -12,8 +12,8 @@
  *     finds the survivor, and learns of the takeover: node/manager/storage/claims/two_machines.h.
  *   - The file counts only in the cluster where it was written, and in the one that has its keys.
  *
- * Clients of 0.15.0 send the steps themselves. For them the file only carries keys and addresses from
- * the leave to the next init. */
+ * A stored file with `awaits_init` has no choice. It only carries keys and addresses from a leave to
+ * the next init. */
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -54,7 +54,7 @@ static bool is_in_former_cluster(const struct member *m)
     return m->identity.is_member && id_equal(&m->identity.cert.cluster, &m->takeover.file.cluster);
 }
 
-/* Takes the contents of `choice`. NULL: a client makes the steps. */
+/* Takes the contents of `choice`. */
 static int store_choice(struct member *m, struct takeover *choice, struct errmsg *why)
 {
     struct takeover_file *f = &m->takeover.file;
@@ -67,11 +67,8 @@ static int store_choice(struct member *m, struct takeover *choice, struct errmsg
     m->takeover.is_checked = true;
     m->takeover.listens_until = 0;
     f->cluster = m->identity.cert.cluster;
-    f->awaits_init = choice == NULL;
-    if (choice != NULL) {
-        f->choice = *choice;
-        *choice = (struct takeover){ 0 };
-    }
+    f->choice = *choice;
+    *choice = (struct takeover){ 0 };
     if (f->choice.keeps_cluster)
         lost = store_node(manager_store(m->manager), &f->choice.lost);
     f->lost_was_manager = lost != NULL && lost->spec.role == ROLE_MANAGER;
@@ -92,11 +89,6 @@ static int store_choice(struct member *m, struct takeover *choice, struct errmsg
     clear(m);
     return errmsg_set(why, rc, "cannot write %.200s/" FILE_NAME ": %s; nothing was changed", dir,
                       err_text(rc));
-}
-
-int takeover_keep_identity(struct member *m, struct errmsg *why)
-{
-    return is_stored(m) && is_in_former_cluster(m) ? 0 : store_choice(m, NULL, why);
 }
 
 static void remove_file(struct member *m)

@@ -1,6 +1,7 @@
 /* A member's files are on disk before it relies on them, also while its keys change. */
 #include <unistd.h>
 
+#include "base/sys/state_file.h"
 #include "node/daemon/member/member_rekey.h"
 #include "support_hosts.h"
 #include "tests/support/flushes.h"
@@ -100,25 +101,60 @@ TEST(test_a_join_can_be_repeated_after_a_power_cut)
     expect_saved("node", "keys-for");
 }
 
-TEST(test_a_takeover_is_on_disk_before_the_worker_leaves)
+static void on_taken_over(void *result, int err, UNUSED const char *why,
+                          UNUSED const struct takeover *t)
+{
+    *(int *)result = err;
+}
+
+/* Returns the worker of a cluster whose only manager has stopped. */
+static struct host_node *lose_manager(void)
 {
     struct host_node *n = &hosts.nodes[1];
-    struct node_keys keys;
 
     assert_int_equal(host_init(&hosts.nodes[0]), 0);
     assert_int_equal(host_join(n, &hosts.nodes[0], ROLE_WORKER), 0);
-    keys = n->member->identity.keys;
     host_node_stop(&hosts.nodes[0]);
-    flushes_watch();
-    assert_int_equal(host_leave(n, LEAVE_TO_TAKE_OVER), 0);
-    expect_flush("write */takeover*", "flush */takeover*", "remove */membership");
+    return n;
+}
 
+TEST(test_a_takeover_is_on_disk_before_the_worker_leaves)
+{
+    struct host_node *n = lose_manager();
+    const struct node_keys keys = n->member->identity.keys;
+    int result = 1;
+
+    HOSTS_UNTIL(&hosts, n->member->is_searching);
+    flushes_watch();
+    member_take_over(n->member, /*is_dry_run=*/false, on_taken_over, &result);
+    HOSTS_UNTIL(&hosts, result <= 0);
+    assert_int_equal(result, 0);
+    expect_flush("write */takeover*", "flush */takeover*", "remove */membership");
+    assert_memory_equal(&n->member->identity.keys, &keys, sizeof(keys));
+    expect_flush("remove */takeover", path_of("flush %s", n->state_dir).text, NULL);
+}
+
+TEST(test_a_stored_takeover_without_a_choice_gives_its_keys_to_the_next_init)
+{
+    struct host_node *n = lose_manager();
+    const struct node_keys keys = n->member->identity.keys;
+    struct takeover_file file = { .cluster = n->member->identity.cert.cluster,
+                                  .awaits_init = true,
+                                  .former = n->member->file };
+    struct buf bytes;
+
+    memcpy(file.keys, &keys, sizeof(keys));
+    buf_init(&bytes, MIB);
+    assert_int_equal(fields_encode(&takeover_file_type, &file, &bytes, NULL), 0);
+    assert_int_equal(host_leave(n, LEAVE_FORCED), 0);
     host_node_stop(n);
+    assert_int_equal(state_file_write(n->state_dir, "takeover", buf_slice(&bytes)), 0);
+    buf_deinit(&bytes);
+
     host_node_start(n);
     assert_int_equal(host_init(n), 0);
     assert_memory_equal(&n->member->identity.keys, &keys, sizeof(keys));
     HOSTS_UNTIL(&hosts, access(path_of("%s/takeover", n->state_dir).text, F_OK) < 0);
-    expect_flush("remove */takeover", path_of("flush %s", n->state_dir).text, NULL);
 }
 
 int main(void)
@@ -130,6 +166,9 @@ int main(void)
                                         close_hosts),
         cmocka_unit_test_setup_teardown(test_a_takeover_is_on_disk_before_the_worker_leaves,
                                         open_two, close_hosts),
+        cmocka_unit_test_setup_teardown(
+            test_a_stored_takeover_without_a_choice_gives_its_keys_to_the_next_init, open_two,
+            close_hosts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

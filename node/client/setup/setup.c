@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/fields/json_each.h"
+#include "base/previous/previous.h"
 #include "node/client/setup/checks.h"
 
 #define SSH_FAILED    255 /* ssh(1) */
@@ -68,11 +69,34 @@ bool setup_needs_file(const struct setup *s, const struct setup_machine *m)
            !checks_runs_version(&m->facts, s->version);
 }
 
+/* A member keeps its version, and so does a machine that has a newer one. */
+static void judge_version(const struct setup *s, struct setup_machine *m)
+{
+    const char *version = is_member(m)              ? m->facts.daemon.version
+                          : setup_keeps_newer(s, m) ? m->facts.release.version
+                                                    : s->version;
+
+    if (release_or_previous(release_of(version)) >= RELEASE_PREVIOUS)
+        return;
+    if (is_member(m))
+        FAIL(m,
+             "it is in a cluster and runs Shoal %s, but this client needs %s or later; upgrade it "
+             "first",
+             version, release_name(RELEASE_PREVIOUS).text);
+    else
+        FAIL(m,
+             "it would run Shoal %s, but a node needs %s or later; name newer release files with "
+             "--package",
+             version, release_name(RELEASE_PREVIOUS).text);
+}
+
 static void judge(const struct setup *s, struct setup_machine *m)
 {
     for (const struct setup_machine *o = s->machines; o < m && m->phase == PHASE_SEEN; o++)
         if (strcmp(o->facts.machine, m->facts.machine) == 0)
             FAIL(m, "it is the same machine as %s; name it once", o->name);
+    if (m->phase == PHASE_SEEN)
+        judge_version(s, m);
     if (m->phase == PHASE_SEEN && s->goal == SETUP_FIRST_MANAGER)
         judge_first(s, m);
     if (m->phase == PHASE_SEEN && !is_member(m) &&

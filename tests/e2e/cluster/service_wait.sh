@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
-# `shoal service update` waits for the outcome of its change, and exits by it; also with an older manager.
+# `shoal service update` waits for the outcome of its change, and exits by it.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need python3 jq
-python3 service_wait.py "$SHOAL" "$WORK"
+need jq
 
-say "-- but it does not wait for a node that the update skips"
+say "-- it does not wait for a node that the update skips"
 cluster_up 1
 cluster_join
 make_small_image

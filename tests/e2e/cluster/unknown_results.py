@@ -55,10 +55,6 @@ for status, reason in (503, "no leader"), (503, "the daemon is stopping"), (500,
         sys.exit("FAILED: the volume was removed after the answer: " + reason)
     expect(0, "data", "--socket", server.server_address, "volume", "rm", "data")
 
-print("-- a manager that is too old for that list removes its own volume", flush=True)
-del server.answers["GET /cluster/volumes"]
-expect(0, "data", "volume", "rm", "data")
-
 print("-- exec fails if its stream ends before the command", flush=True)
 for code, status, text in (None, 1, "whose result is unknown"), (0, 0, ""), (7, 7, ""):
     server.answers["GET /exec/e/json"] = 200, {"Running": code is None, "ExitCode": code}

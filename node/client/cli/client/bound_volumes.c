@@ -25,35 +25,6 @@ json_t *bound_volumes(const json_t *rows, const char *node_id)
     return names;
 }
 
-static int read_copy(const json_t *json, struct volume_copy *out)
-{
-    int phase = PHASE_COPYING; /* A phase that this client lacks is some kind of work. */
-
-    IGNORE(enum_parse(&copy_phase_names, text_at(json, "Phase"), &phase));
-    out->phase = (enum copy_phase)phase;
-    out->since = at(json, "Since") != NULL; /* Only its presence is looked at. */
-    return str_set(&out->error, text_at(json, "Error"));
-}
-
-/* The API leaves out the id that the table of a copy requires, so copies are read apart. It also hides the
- * required repository from the role read, so the settings of backups are not read. */
-int bound_volume_read(const json_t *json, struct volume *out, struct errmsg *why)
-{
-    json_auto_t *rest = json_deep_copy(json);
-    int rc;
-
-    (void)json_object_del(json_object_get(rest, "Move"), "Copy");
-    (void)json_object_del(json_object_get(rest, "Standby"), "Copy");
-    (void)json_object_del(json_object_get(rest, "Backup"), "Settings");
-    (void)json_object_del(rest, "Mirror"); /* a manager that has it also has /operations */
-    rc = fields_from_json(&volume_type, rest, 0, out, why);
-    if (rc == 0 && out->move != NULL)
-        rc = read_copy(at(json, "Move.Copy"), &out->move->copy);
-    return rc < 0 || out->standby == NULL
-               ? rc
-               : read_copy(at(json, "Standby.Copy"), &out->standby->copy);
-}
-
 /* --- Warnings */
 
 /* A refusal is not printed: it must not get in the way of the command. False: no daemon answers. */

@@ -4,14 +4,9 @@
 #define NODE_CLIENT_CLI_CLIENT_BOUND_VOLUMES_H
 
 #include "node/client/cli/client/calls.h"
-#include "node/shared/object/volume.h"
 
 /* The names of the node's claims among the rows of GET /cluster/volumes. The caller owns the array. */
 json_t *bound_volumes(const json_t *rows, const char *node_id);
-
-/* Decodes the answer to GET /cluster/volumes/NAME, as far as node/shared/object/operation.h reads it. The caller
- * owns *out, also after an error. Fails as fields_from_json(). */
-NODISCARD int bound_volume_read(const json_t *json, struct volume *out, struct errmsg *why);
 
 /* Both send the request, and warn about the data that stays behind. Return the exit status. */
 int leave_with_warning(struct invocation *in, const char *query);

@@ -226,7 +226,7 @@ bool cli_context_drop(struct cli_context *r, const char *url)
 
 /* --- Choosing */
 
-enum fitness { UNFIT, SLOW, WITHOUT_LEADER, FIT };
+enum fitness { TOO_OLD, UNFIT, SLOW, WITHOUT_LEADER, FIT };
 
 /* NULL: it is a manager of that cluster. */
 static const char *flaw_of(const json_t *info, const char *cluster)
@@ -261,10 +261,12 @@ static enum fitness try_manager(struct client *c, const struct cli_context *r, s
     long last_wait_s = is_quiet ? CLIENT_POLL_S : 0;
     enum fitness fitness = UNFIT;
     struct buf answer;
+    int status = ERR_INVALID;
 
     buf_init(&answer, MIB);
-    if (client_point_at(c, r->managers.items[i]) == 0 &&
-        client_get(c, "/info", has_others ? ANSWER_WAIT_S : last_wait_s, &answer) > 0) {
+    if (client_point_at(c, r->managers.items[i]) == 0)
+        status = client_get(c, "/info", has_others ? ANSWER_WAIT_S : last_wait_s, &answer);
+    if (status > 0) {
         json_auto_t *info = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
         const char *flaw = flaw_of(info, r->cluster);
 
@@ -272,6 +274,8 @@ static enum fitness try_manager(struct client *c, const struct cli_context *r, s
             fitness = !has_others || has_leader(c, info) ? FIT : WITHOUT_LEADER;
         else if (!is_quiet)
             (void)fprintf(stderr, "shoal: %s %s\n", r->managers.items[i], flaw);
+    } else if (status == ERR_UNSUPPORTED) {
+        fitness = TOO_OLD;
     } else if (has_others && clock_mono() - began > (ANSWER_WAIT_S - 1) * NS_PER_S) {
         fitness = SLOW;
     }
@@ -299,11 +303,13 @@ static bool choose_among(struct client *c, struct cli_context *r, bool is_quiet)
 {
     bool is_slow[CLI_CONTEXT_MANAGERS_MAX] = { false };
     const char *without_leader = NULL;
+    bool has_too_old = false;
 
     for (size_t i = 0; i < r->managers.count; i++) {
         enum fitness fitness = try_manager(c, r, i, r->managers.count > 1, is_quiet);
 
         is_slow[i] = fitness == SLOW;
+        has_too_old |= fitness == TOO_OLD;
         if (fitness == WITHOUT_LEADER && without_leader == NULL)
             without_leader = r->managers.items[i];
         if (fitness != FIT)
@@ -320,7 +326,7 @@ static bool choose_among(struct client *c, struct cli_context *r, bool is_quiet)
         return client_point_at(c, without_leader) == 0;
     if (await_slow(c, r, is_slow, is_quiet))
         return true;
-    if (!is_quiet)
+    if (!is_quiet && !has_too_old) /* else the client has said how to upgrade */
         (void)fprintf(
             stderr,
             "shoal: no manager of the saved context can be used: name one with --host, or "

@@ -10,13 +10,18 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/previous/api_errors.h"
+#include "base/previous/previous.h"
+#include "base/text/scan.h"
 #include "base/units.h"
+#include "base/version.h"
 #include "base/web/web_call.h"
 #include "node/client/cli/client/raw.h"
 #include "node/client/cli/client/remote.h"
 #include "node/client/cli/client/upload_watch.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/output/terminal.h"
+#include "node/shared/remote/api_headers.h"
 #include "node/shared/remote/api_url.h"
 #include "node/shared/remote/credential.h"
 #include "node/shared/remote/dial.h"
@@ -27,6 +32,22 @@
 #define HTTP_PORT        80
 #define PORTS            60000
 #define HTTP_UNAVAILABLE 503
+
+#define VERSION_CAP 64
+
+enum daemon_check {
+    DAEMON_UNSEEN,
+    DAEMON_UNNAMED, /* it is Shoal's, and its answer has no version: GET /version must tell */
+    DAEMON_ASKED,   /* during that request */
+    DAEMON_ACCEPTED,
+    DAEMON_TOO_OLD,
+};
+
+/* What the header lines of an answer have said. */
+struct answer_head {
+    bool is_of_shoal, lacks_manager;
+    char version[VERSION_CAP];
+};
 
 struct client {
     const char *cut_text; /* NULL: no cut of a stream is expected */
@@ -46,6 +67,17 @@ struct client {
     bool has_answered; /* this node, in the last transfer */
     curl_off_t moved;  /* bytes of this transfer, when they were last shown */
     bool lacks_node;   /* only with `choose` */
+
+    struct curl_slist *headers; /* of this request */
+    struct answer_head head;    /* of its answer */
+    const char *wanted_name;    /* during client_head() */
+    struct buf *wanted_value;
+    bool is_streaming; /* the answer is passed on as it arrives */
+    int failure;       /* of the ping before this request, which is then not sent; else 0 */
+
+    enum daemon_check check; /* of this node */
+    struct errmsg refusal;   /* with DAEMON_TOO_OLD */
+    bool accepts_any_version, has_printed_refusal;
 };
 
 int client_open(const char *socket, struct client **out)
@@ -73,6 +105,7 @@ void client_close(struct client *c)
     if (c == NULL)
         return;
     curl_easy_cleanup(c->curl);
+    curl_slist_free_all(c->headers);
     free(c);
 }
 
@@ -89,6 +122,7 @@ int client_point_at(struct client *c, const char *socket)
                    url.scheme == API_UNIX ? url.socket : socket);
     c->scheme = url.scheme;
     c->has_answered = false;
+    c->check = c->accepts_any_version ? DAEMON_ACCEPTED : DAEMON_UNSEEN;
     c->moves++;
     return 0;
 }
@@ -107,6 +141,17 @@ bool client_has_chooser(const struct client *c)
 void client_set_advice(struct client *c, const char *text)
 {
     c->advice = text;
+}
+
+void client_accept_any_version(struct client *c)
+{
+    c->accepts_any_version = true;
+    c->check = DAEMON_ACCEPTED;
+}
+
+bool client_lacks_manager(const struct client *c)
+{
+    return c->head.lacks_manager;
 }
 
 void client_before_change(struct client *c, void (*announce)(void))
@@ -153,7 +198,125 @@ char *client_escape(struct client *c, const char *text)
     return copy;
 }
 
+/* --- The daemon's version */
+
+static void judge_version(struct client *c, const char *version)
+{
+    c->check = release_or_previous(release_of(version)) < RELEASE_PREVIOUS ? DAEMON_TOO_OLD
+                                                                           : DAEMON_ACCEPTED;
+    if (c->check == DAEMON_TOO_OLD)
+        errmsg_set(&c->refusal, 0,
+                   "the daemon at %.150s runs Shoal %s, and this client (%s) needs %s or later. "
+                   "Upgrade the "
+                   "cluster to %s first, with the `shoal` command of that release",
+                   c->socket, version, shoal_version, release_name(RELEASE_PREVIOUS).text,
+                   release_name(RELEASE_PREVIOUS).text);
+}
+
+/* Appends the answer to a GET that the caller has not asked for, and so leaves its header out. */
+static int probe(struct client *c, const char *path, struct buf *out)
+{
+    const char *header = c->header;
+    const struct answer_head head = c->head;
+    int status;
+
+    c->header = NULL;
+    status = client_get(c, path, c->is_quiet ? CLIENT_POLL_S : 0, out);
+    c->header = header;
+    c->head = head;
+    return status;
+}
+
+/* Call after a transfer. A daemon that refuses to tell its version counts as one of the last release. */
+static int check_version(struct client *c)
+{
+    if (c->check == DAEMON_UNNAMED) {
+        [[gnu::cleanup(buf_deinit)]] struct buf answer;
+
+        buf_init(&answer, MIB);
+        c->check = DAEMON_ASKED;
+        const int status = probe(c, "/version", &answer);
+
+        c->check = DAEMON_UNSEEN;
+        if (status < 0)
+            return status;
+        json_auto_t *json = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
+
+        judge_version(c, json_string_value(json_object_get(json, "Version")));
+    }
+    if (c->check != DAEMON_TOO_OLD)
+        return 0;
+    if (!c->is_quiet && !c->has_printed_refusal)
+        printable_printf(stderr, "shoal: %s\n", c->refusal.text);
+    c->has_printed_refusal |= !c->is_quiet;
+    return ERR_UNSUPPORTED;
+}
+
+static int check_before_change(struct client *c)
+{
+    [[gnu::cleanup(buf_deinit)]] struct buf answer;
+
+    buf_init(&answer, MIB);
+    const int status = c->check == DAEMON_ACCEPTED ? 0 : probe(c, "/_ping", &answer);
+
+    return MIN(status, 0);
+}
+
 /* --- One transfer */
+
+/* If the line is the header `name`, sets *out to its value. */
+static bool read_header(struct slice line, const char *name, struct slice *out)
+{
+    const struct slice key = slice_cut(&line, ':');
+
+    if (key.len != strlen(name) || strncasecmp((const char *)key.ptr, name, key.len) != 0)
+        return false;
+    (void)slice_strip(&line, " "); /* it may have none */
+    *out = slice_cut(&line, '\r');
+    return true;
+}
+
+/* False: the body must not be passed on, or not yet. */
+static bool end_head(struct client *c)
+{
+    if (c->check == DAEMON_UNSEEN && c->head.is_of_shoal && c->head.version[0] == '\0')
+        c->check = DAEMON_UNNAMED;
+    else if (c->check == DAEMON_UNSEEN)
+        judge_version(c, c->head.version);
+    return !c->is_streaming || c->check == DAEMON_ACCEPTED;
+}
+
+/* curl_easy_header() would need libcurl 7.83. */
+static size_t on_header(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct client *c = ctx;
+    const struct slice line = slice_of(bytes, size * count);
+    struct slice value;
+
+    if (line.len <= strlen("\r\n"))
+        return end_head(c) ? line.len : 0;
+    if (read_header(line, "Server", &value))
+        c->head.is_of_shoal = slice_equal(value, slice_of_str(API_SERVER_NAME));
+    else if (read_header(line, API_HEADER_VERSION, &value))
+        (void)snprintf(c->head.version, VERSION_CAP, "%.*s", (int)value.len,
+                       (const char *)value.ptr);
+    else if (read_header(line, API_HEADER_ERROR, &value))
+        c->head.lacks_manager = slice_equal(value, slice_of_str(API_ERROR_NOT_MANAGER)) ||
+                                slice_equal(value, slice_of_str(API_ERROR_LOCKED));
+    else if (c->wanted_name != NULL && read_header(line, c->wanted_name, &value))
+        return buf_append_slice(c->wanted_value, value) < 0 ? 0 : line.len;
+    return line.len;
+}
+
+static void add_header(struct client *c, const char *line)
+{
+    struct curl_slist *longer = curl_slist_append(c->headers, line);
+
+    if (longer == NULL)
+        c->failure = -ENOMEM;
+    else
+        c->headers = longer;
+}
 
 static size_t on_answer(char *bytes, size_t size, size_t count, void *ctx)
 {
@@ -164,16 +327,27 @@ static size_t on_answer(char *bytes, size_t size, size_t count, void *ctx)
 
 static void prepare(struct client *c, const char *method, const char *path)
 {
-    char url[8192];
+    const bool may_change = strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0;
+    char url[8192], version[sizeof(API_HEADER_VERSION) + VERSION_CAP];
 
     choose_node(c);
-    if (!c->lacks_node && strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
+    if (may_change && !c->lacks_node)
         client_announce_change(c);
+    c->failure = may_change && !c->lacks_node ? check_before_change(c) : 0;
+    c->head = (struct answer_head){};
+    c->wanted_name = NULL;
+    c->is_streaming = false;
+    curl_slist_free_all(c->headers);
+    c->headers = NULL;
+    (void)snprintf(version, sizeof(version), API_HEADER_VERSION ": %s", shoal_version);
+    add_header(c, version);
+    if (c->header != NULL)
+        add_header(c, c->header);
     /* libcurl keeps connections by host and port, and one to an earlier node must not be used. */
     (void)snprintf(url, sizeof(url), HOST ":%u%s", HTTP_PORT + (c->moves - 1) % PORTS, path);
     curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */
     web_call_set_up(c->curl, &(struct web_call){ .url = url, .avoids_proxy = true });
-    /* Daemons of every version know this client by the lack of that header. */
+    /* Daemons know this client by the lack of that header. */
     (void)curl_easy_setopt(c->curl, CURLOPT_USERAGENT, NULL);
     if (c->scheme == API_UNIX)
         (void)curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH, c->socket);
@@ -209,6 +383,9 @@ static CURLcode transfer(struct client *c)
     (void)curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_tick);
     (void)curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
     (void)curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, (long)c->is_printing);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, c->headers);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, c);
     c->moved = 0;
     terminal_status_reset();
     c->code = c->lacks_node ? CURLE_COULDNT_CONNECT : curl_easy_perform(c->curl);
@@ -247,12 +424,12 @@ static int report(struct client *c, CURLcode code)
 
 static int perform(struct client *c, long *status)
 {
-    CURLcode code = transfer(c);
-
-    if (code != CURLE_OK)
-        return report(c, code);
+    if (c->failure < 0)
+        return c->failure;
+    if (transfer(c) != CURLE_OK)
+        return report(c, c->code);
     (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, status);
-    return 0;
+    return check_version(c);
 }
 
 static void take_why(const struct buf *answer, long status, char *why, size_t why_len)
@@ -273,19 +450,13 @@ void client_set_header(struct client *c, const char *line)
 
 static int exchange(struct client *c, const char *body, struct buf *answer, long *status)
 {
-    struct curl_slist *headers = c->header == NULL ? NULL : curl_slist_append(NULL, c->header);
-    int rc;
-
     if (body != NULL) {
-        headers = curl_slist_append(headers, "Content-Type: application/json");
+        add_header(c, "Content-Type: application/json");
         (void)curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, body);
     }
-    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, answer);
-    rc = perform(c, status);
-    curl_slist_free_all(headers);
-    return rc;
+    return perform(c, status);
 }
 
 /* Call after prepare(). 0: no limit. */
@@ -306,32 +477,15 @@ int client_get(struct client *c, const char *path, long timeout_s, struct buf *o
     return rc < 0 ? rc : (int)status;
 }
 
-struct wanted_header {
-    const char *name;
-    struct buf *value;
-};
-
-/* curl_easy_header() would need libcurl 7.83. */
-static size_t on_header(char *line, size_t size, size_t count, void *ctx)
-{
-    const struct wanted_header *h = ctx;
-    size_t len = size * count, colon = strlen(h->name);
-
-    if (len <= colon || line[colon] != ':' || strncasecmp(line, h->name, colon) != 0)
-        return len;
-    return buf_append(h->value, line + colon + 1, len - colon - 1) < 0 ? 0 : len;
-}
-
 int client_head(struct client *c, const char *path, const char *name, struct buf *out)
 {
-    struct wanted_header header = { name, out };
     long status = 0;
     int rc;
 
     prepare(c, "HEAD", path);
     (void)curl_easy_setopt(c->curl, CURLOPT_NOBODY, 1L);
-    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
-    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, &header);
+    c->wanted_name = name;
+    c->wanted_value = out;
     rc = perform(c, &status);
     return rc < 0 ? rc : (int)status;
 }
@@ -354,6 +508,8 @@ int client_try(struct client *c, const char *method, const char *path, const jso
     rc = exchange(c, text, &answer, &status);
     if (rc == 0 && status >= 400)
         take_why(&answer, status, why, why_len);
+    if (c->head.version[0] == '\0')
+        c->head.lacks_manager = previous_says_no_manager(why);
     if (rc == 0 && status < 400 && out != NULL)
         *out = answer.len == 0
                    ? NULL
@@ -463,23 +619,20 @@ static size_t on_progress(char *bytes, size_t size, size_t count, void *ctx)
 static int upload(struct client *c, const char *method, const char *path, int fd, const char *type,
                   FILE *output)
 {
-    struct curl_slist *headers = curl_slist_append(NULL, type);
     struct buf answer;
     struct progress progress = { .curl = c->curl, .answer = &answer, .output = output };
     long status = 0;
     char why[1024];
     int rc;
 
-    headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
-    headers = curl_slist_append(headers, "Expect:");
-    if (c->header != NULL)
-        headers = curl_slist_append(headers, c->header);
     buf_init(&answer, ANSWER_LEN_MAX);
     prepare(c, method, path);
+    add_header(c, type);
+    add_header(c, "Transfer-Encoding: chunked");
+    add_header(c, "Expect:");
     (void)curl_easy_setopt(c->curl, CURLOPT_POST, 1L);
     (void)curl_easy_setopt(c->curl, CURLOPT_READFUNCTION, on_read);
     (void)curl_easy_setopt(c->curl, CURLOPT_READDATA, &fd);
-    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_progress);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &progress);
     rc = perform(c, &status);
@@ -490,7 +643,6 @@ static int upload(struct client *c, const char *method, const char *path, int fd
         rc = ERR_INVALID;
     }
     buf_deinit(&answer);
-    curl_slist_free_all(headers);
     return rc < 0 ? rc : (int)status;
 }
 
@@ -547,7 +699,13 @@ int client_stream(struct client *c, const char *path,
     prepare(c, "GET", path);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_piece);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &s);
+    c->is_streaming = true;
     code = transfer(c);
+    if (c->check == DAEMON_UNNAMED || (c->check == DAEMON_TOO_OLD && code == CURLE_WRITE_ERROR)) {
+        const int rc = check_version(c); /* end_head() has held the body back */
+
+        return rc < 0 ? rc : client_stream(c, path, on_data, ctx);
+    }
     (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
     if (status >= 400) {
         take_why(&s.error, status, why, sizeof(why));
@@ -584,7 +742,9 @@ int client_poll(struct client *c, const char *path, json_t **out, char *why, siz
     status = client_try(c, "GET", path, NULL, out, why, why_len);
     dial_take_errors(&of_ssh);
     c->is_quiet = false;
-    if (status < 0)
+    if (status == ERR_UNSUPPORTED)
+        (void)snprintf(why, why_len, "%s", c->refusal.text);
+    else if (status < 0)
         (void)snprintf(
             why, why_len, "no answer from %s: %s", str_or(c->socket, "the saved context"),
             str_or(c->remote.error.text, str_or(of_ssh.text, curl_easy_strerror(c->code))));

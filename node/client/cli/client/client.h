@@ -1,4 +1,8 @@
-/* node/client/cli/client/client.h - Sends requests to a node's API over its unix socket, SSH or TLS. */
+/* node/client/cli/client/client.h - Sends requests to a node's API over its unix socket, SSH or TLS.
+ *
+ * A daemon of a release before the last one is refused: each request then returns ERR_UNSUPPORTED, and the
+ * error is printed once. The answer to a read tells the daemon's version. If the first request may change
+ * something, a ping precedes it. Servers that are not Shoal's, such as Docker, are never refused. */
 #ifndef NODE_CLIENT_CLI_CLIENT_CLIENT_H
 #define NODE_CLIENT_CLI_CLIENT_CLIENT_H
 
@@ -29,6 +33,12 @@ bool client_has_chooser(const struct client *c);
 /* A line that follows the error if no connection can be made. Borrows. */
 void client_set_advice(struct client *c, const char *text);
 
+/* Lets the following requests reach a daemon of any version. */
+void client_accept_any_version(struct client *c);
+
+/* Whether the last answer to client_try() has said that the node is not a manager, or is locked. */
+bool client_lacks_manager(const struct client *c);
+
 /* `announce` is called once, before the first request that may change something. */
 void client_before_change(struct client *c, void (*announce)(void));
 void client_announce_change(struct client *c); /* now, for a change that is no request */
@@ -57,7 +67,7 @@ NODISCARD int client_upload_quietly(struct client *c, const char *path, int fd, 
 /* As client_upload(), with PUT instead of POST. */
 NODISCARD int client_put(struct client *c, const char *path, int fd, const char *type);
 
-/* Appends the value of a header of the answer to HEAD, if it is there, with the white space around it.
+/* Appends the value of a header of the answer to HEAD, if it is there.
  * Prints only errors of the connection. */
 NODISCARD int client_head(struct client *c, const char *path, const char *name, struct buf *out);
 

@@ -16,7 +16,6 @@
 #include "node/shared/remote/credential.h"
 
 #define HTTP_NO_CONTENT 204
-#define HTTP_NOT_FOUND  404
 
 /* Until end of file, or until the reader has gone, which is noticed also while nothing is sent. */
 static void copy(int from, int to)
@@ -72,9 +71,7 @@ static int assume_grant(int fd, const char *fingerprint)
     if (rc == HTTP_NO_CONTENT)
         return 0;
     (void)fprintf(stderr, "shoal: the daemon cannot restrict this connection to a grant: %s\n",
-                  rc < 0                 ? err_text(rc)
-                  : rc == HTTP_NOT_FOUND ? "it is older than 0.4.0"
-                                         : "it refused the request; see the daemon's log");
+                  rc < 0 ? err_text(rc) : "it refused the request; see the daemon's log");
     return ERR_UNAVAILABLE;
 }
 

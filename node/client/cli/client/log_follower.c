@@ -1,5 +1,5 @@
 /* Prints a log, and keeps the position of each container by the marks of node/shared/remote/log_position.h. A node
- * that sends no marks is older, or serves the log of a container; such a log ends with its connection. */
+ * that sends no marks serves the log of a container; such a log ends with its connection. */
 #include "node/client/cli/client/log_follower.h"
 
 #include <poll.h>
@@ -119,13 +119,6 @@ static bool on_data(void *ctx, const uint8_t *bytes, size_t len)
     if (!f->has_begun && len > 0) {
         f->has_begun = true;
         f->is_plain = !begins_frame(bytes, len);
-        if (f->is_resumed && bytes[0] != LOG_MARK_STREAM) {
-            (void)fputs("shoal: this manager is too old to continue a log; repeat the command "
-                        "with --since\n",
-                        stderr);
-            f->has_failed = true;
-            return false;
-        }
     }
     if (f->is_plain) {
         (void)fwrite(bytes, 1, len, stdout);

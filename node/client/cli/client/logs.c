@@ -87,7 +87,7 @@ int logs_run(struct invocation *in, const char *prefix)
     status = log_follower_run(in, path);
     if (status == HTTP_NOT_FOUND)
         (void)fputs("shoal: `shoal logs` is for a service or a container, and `shoal stack logs` "
-                    "for a stack (since Shoal 0.11)\n",
+                    "for a stack\n",
                     stderr);
     return exit_of(status);
 }

@@ -4,9 +4,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "base/sys/file.h"
-#include "node/client/cli/client/bound_volumes.h"
-#include "node/client/cli/client/drain_progress.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
 
@@ -16,61 +13,11 @@ struct followed {
     enum outcome_state good_end;
     char id[OPERATION_ID_LEN_MAX + 1];
     json_t *details; /* an object whose keys are the lines that were printed */
-    wall_ns idle;    /* for drain_progress_read() */
 };
 
 static bool is_maintenance(const char *id)
 {
     return strncmp(id, "upgrade:", 8) == 0 || strncmp(id, "reboot:", 7) == 0;
-}
-
-bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why)
-{
-    struct volume v = { 0 };
-    int rc = bound_volume_read(json, &v, why);
-
-    if (rc == 0 && op->kind == OPERATION_STANDBY)
-        rc = operation_of_standby(op, &v);
-    else if (rc == 0 && (op->kind == OPERATION_MOVE || op->kind == OPERATION_FAILOVER))
-        rc = operation_of_move(op, &v);
-    else if (rc == 0)
-        rc = operation_of_backup(op, &v);
-    fields_deinit(&volume_type, &v);
-    return rc == 0;
-}
-
-static bool derive(struct waiter *w, struct followed *f, struct operation *op, struct errmsg *why)
-{
-    json_auto_t *json = NULL;
-    struct maintenance m = { 0 };
-    bool is_derived;
-
-    if (op->kind == OPERATION_DRAIN)
-        return drain_progress_read(w, f->in, &f->idle, op, why);
-    if (!is_maintenance(f->id)) {
-        json = wait_get(w, "/cluster/volumes/%s", in_url(f->in, op->target).text);
-        return json != NULL && operation_from_volume(op, json, why);
-    }
-    json = wait_get(w, "/maintenance");
-    is_derived = json != NULL && fields_from_json(&maintenance_type, json, 0, &m, why) == 0 &&
-                 operation_of_maintenance(op, &m) == 0;
-    fields_deinit(&maintenance_type, &m);
-    return is_derived;
-}
-
-/* Returns the record, owned, or NULL after an error. */
-static json_t *ask_older_manager(struct waiter *w, struct followed *f)
-{
-    struct operation op = { 0 };
-    struct errmsg why = { "" };
-    json_t *record = NULL;
-
-    if (operation_parse(&op, f->id, &why) == 0 && derive(w, f, &op, &why))
-        IGNORE(fields_to_json(&operation_type, &op, FIELDS_JSON_PLAIN, &record));
-    else if (why.text[0] != '\0')
-        printable_printf(stderr, "shoal: cannot follow %s: %s\n", f->id, why.text);
-    fields_deinit(&operation_type, &op);
-    return record;
 }
 
 const char *operation_progress(const json_t *record, char *out, size_t len)
@@ -128,13 +75,9 @@ static void show(struct waiter *w, const struct followed *f, const json_t *recor
 static int look(struct waiter *w)
 {
     struct followed *f = w->ctx;
-    json_auto_t *record = NULL;
+    json_auto_t *record = wait_get(w, "/operations/%.1024s", in_url(f->in, f->id).text);
     int state, status;
 
-    if (wait_try(w, path_of("/operations/%.1024s", in_url(f->in, f->id).text).text,
-                 f->shown == SHOWS_RECORD ? 0 : 404, &record) == 404 &&
-        f->shown != SHOWS_RECORD)
-        record = ask_older_manager(w, f);
     if (record == NULL)
         return EXIT_ERROR;
     /* An ID without its instance must not come to mean a later operation. */

@@ -1,7 +1,6 @@
 /* node/client/cli/client/operation_wait.h - Waits for an operation of any kind, and shows its record.
  *
- * The record (node/shared/object/operation.h) comes from GET /operations/ID. If a manager is too old for that
- * route, the client computes the record from the routes that exist, as a newer manager would. */
+ * The record (node/shared/object/operation.h) comes from GET /operations/ID. */
 #ifndef NODE_CLIENT_CLI_CLIENT_OPERATION_WAIT_H
 #define NODE_CLIENT_CLI_CLIENT_OPERATION_WAIT_H
 
@@ -26,10 +25,6 @@ int operation_wait(struct invocation *in, enum operation_shown shown, bool detac
  * OUTCOME_FAILED. Reaching `end` means that the cancellation has worked, so it gives EXIT_OK. */
 int operation_await_return(struct invocation *in, const char *id, enum outcome_state end,
                            bool detaches);
-
-/* Fills in the progress of `op` from `json`, the answer to GET /cluster/volumes/NAME. The operation
- * is a volume move, a failover, a backup, or an update of a standby copy. */
-bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why);
 
 /* Writes "2 of 3 tasks" for a record, or "" if it has no numbers, and returns `out`. */
 const char *operation_progress(const json_t *record, char *out, size_t len);

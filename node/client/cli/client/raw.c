@@ -11,6 +11,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/version.h"
+#include "node/shared/remote/api_headers.h"
 #include "node/shared/remote/credential.h"
 #include "node/shared/remote/dial.h"
 
@@ -83,6 +85,7 @@ int raw_post(int fd, enum raw_mode mode, const char *path, const char *json, siz
 
     buf_init(&request, REQUEST_LEN_MAX);
     buf_putf(&request, "POST %s HTTP/1.%d\r\nHost: shoal\r\n", path, mode != RAW_UNTIL_CLOSE);
+    buf_putf(&request, API_HEADER_VERSION ": %s\r\n", shoal_version);
     if (raw_token() != NULL)
         buf_putf(&request, "Authorization: Bearer %s\r\n", raw_token());
     if (mode == RAW_UPGRADE)

@@ -1,4 +1,4 @@
-/* Waits for services by what `shoal service why` says of them, which every manager can answer. */
+/* Waits for services by what `shoal service why` says of them. */
 #include "node/client/cli/client/ready_wait.h"
 
 #include <string.h>
@@ -89,7 +89,7 @@ static int look(struct waiter *w)
     enum readiness r;
 
     if (exit_of(status) != EXIT_OK)
-        return status == 404 ? EXIT_OK : EXIT_ERROR;
+        return status == 404 ? EXIT_OK : EXIT_ERROR; /* 404: the service was removed */
     r = readiness_of(why, a->aim, &cause);
     if (r == READY_NOW)
         return EXIT_OK;

@@ -4,15 +4,6 @@
 
 #include "node/client/cli/client/calls.h"
 
-/* Progress of the current spec, for managers without outcomes. Pure. */
-struct service_progress {
-    size_t done, wanted;
-    const char *reached; /* "running", of jobs "completed" */
-    bool is_over;        /* the service has converged, or the job has completed */
-    char next_run[40];   /* of a scheduled job, which is not waited for; else "" */
-};
-struct service_progress service_progress_of(const json_t *service, const json_t *tasks);
-
 /* From the answer to /services/ID/why, one line for all tasks with the same reason, as progress_display.h
  * takes them. Pure; returns owned. */
 json_t *service_progress_reasons(const json_t *why);

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/client/cli/output/printable.h"
 
@@ -17,7 +18,7 @@ const struct option_def detach_options[] = {
 
 mono_ns wait_pause_after(int status, mono_ns silence, bool may_reboot)
 {
-    if ((status >= 0 && status < 500) ||
+    if ((status >= 0 && status < 500) || status == ERR_UNSUPPORTED ||
         silence > (may_reboot ? WAIT_LONG_PATIENCE_NS : WAIT_PATIENCE_NS))
         return 0;
     return status < 0 ? NS_PER_S : WAIT_POLL_NS; /* A new connection may cost a login by SSH. */

@@ -113,22 +113,6 @@ static int follow_last(struct invocation *in, const char *action)
                : EXIT_ERROR;
 }
 
-/* A daemon before 0.4.0 does not know the path, and would say only that. */
-static bool can_begin(struct invocation *in)
-{
-    json_auto_t *version = get_json(in, "/version");
-
-    if (version != NULL && version_compare(text_at(version, "Version"), "0.4.0") < 0)
-        printable_printf(
-            stderr,
-            "shoal: this manager runs %s, and nodes before 0.4.0 cannot take part. Upgrade "
-            "each once by hand, the leader last: `apt install ./FILE.deb` there\n",
-            text_at(version, "Version"));
-    else if (version != NULL)
-        return true;
-    return false;
-}
-
 /* --- shoal upgrade */
 
 static const char *name_of(const char *path)
@@ -230,7 +214,7 @@ static bool describe_files(const struct args *a, json_t *files)
 
 static bool send_named(struct invocation *in, json_t *files)
 {
-    bool is_fine = describe_files(&in->args, files) && can_begin(in);
+    bool is_fine = describe_files(&in->args, files);
 
     for (size_t i = 0, sent = 0; i < in->args.count && is_fine; i++)
         is_fine = is_sums(in->args.positional[i]) ||
@@ -287,7 +271,7 @@ static int pack_own(struct packages *p, struct errmsg *why)
 /* Sends the files of the folder that is named, or else this computer's installation. */
 static bool send_found(struct invocation *in, json_t *files)
 {
-    json_auto_t *nodes = can_begin(in) ? get_json(in, "/nodes") : NULL;
+    json_auto_t *nodes = get_json(in, "/nodes");
     struct packages p = { 0 };
     struct errmsg why;
     bool is_fine;
@@ -350,8 +334,6 @@ static int run_reboot(struct invocation *in)
         (void)fputs("shoal: node reboot: name the nodes, or use --all\n", stderr);
         return EXIT_USAGE;
     }
-    if (!can_begin(in))
-        return EXIT_ERROR;
     request = json_pack("{s:s,s:o,s:b,s:b}", "Action", "reboot", "Nodes",
                         positional_json(&in->args, 0), "All", is_for_all, "Force", is_forced);
     return begin(in, request);

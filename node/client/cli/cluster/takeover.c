@@ -103,11 +103,7 @@ int takeover_run(struct invocation *in)
 
     if (status != 200) {
         if (status >= 400) /* else the client has said why */
-            printable_printf(stderr, "shoal: recover: %s\n",
-                             status == 404
-                                 ? "the daemon of this node is older than 0.16.0; run the "
-                                   "command there, with that node's own `shoal`"
-                                 : why);
+            printable_printf(stderr, "shoal: recover: %s\n", why);
         return EXIT_ERROR;
     }
     if (!confirm(in, choice))

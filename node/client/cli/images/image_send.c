@@ -116,18 +116,13 @@ static bool save(struct invocation *in, int fd)
 
 /* --- To the node */
 
-/* A node before 0.4.0 does not tell, and needs all layers. Returns owned, or NULL. */
+/* Returns owned, or NULL. */
 static json_t *known_layers(struct client *client)
 {
     json_t *known = NULL;
-    char why[1024];
-    int status = client_try(client, "GET", "/images/layers", NULL, &known, why, sizeof(why));
 
-    if (status == 404 || status == 405)
-        return json_object();
-    if (status >= 400)
-        printable_printf(stderr, "shoal: %s\n", why);
-    return known;
+    return exit_of(client_call(client, "GET", "/images/layers", NULL, &known)) == EXIT_OK ? known
+                                                                                          : NULL;
 }
 
 static int send_missing(struct client *client, int from_fd, const json_t *known, int fd)

@@ -79,18 +79,9 @@ static bool apply_options(struct stack_api *api, const struct args *a, json_t *s
 }
 
 /* `held` is the spec that the proxy has, or NULL. */
-static bool deploy(struct stack_api *api, json_t *held, json_t *spec)
+static bool deploy(struct stack_api *api, const json_t *held, const json_t *spec)
 {
-    const struct stack_settings settings = { .timeout = START_TIMEOUT_NS };
-    struct stack_plan plan = {
-        .wanted = json_pack("{s:{s:O}}", "services", HTTPS_PROXY, spec),
-        .current = json_pack("{s:{s:O*}}", "services", HTTPS_PROXY, held),
-        .changed = json_pack("{s:[]}", HTTPS_PROXY),
-    };
-    bool is_good = stack_apply(api, &plan, &settings);
-
-    stack_plan_deinit(&plan);
-    return is_good;
+    return stack_apply_service(api, spec, /*is_new=*/held == NULL, START_TIMEOUT_NS);
 }
 
 static bool create_proxy(struct stack_api *api, json_t *spec)

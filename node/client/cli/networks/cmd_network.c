@@ -115,8 +115,6 @@ static int run_create(struct invocation *in)
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", body, &answer, "/networks/create"));
     print_warnings(answer);
-    if (at(answer, "Warnings") == NULL && text_at(answer, "Warning")[0] != '\0') /* older daemons */
-        printable_printf(stderr, "shoal: warning: %s\n", text_at(answer, "Warning"));
     if (result == EXIT_OK)
         printable_printf(stdout, "%s\n", text_at(answer, "Id"));
     return result;

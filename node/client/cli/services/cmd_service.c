@@ -100,23 +100,6 @@ static int change(struct invocation *in, const json_t *service, const json_t *bo
     return service_progress_wait(in, text_at(service, "ID"), number_at(answer, "Revision"));
 }
 
-/* A manager without outcomes would keep the label, and update all tasks at once. */
-static bool would_ignore_canaries(struct invocation *in, const json_t *service)
-{
-    json_auto_t *outcome = NULL;
-    char path[160], why[512];
-
-    if (strcmp(args_text(&in->args, "canary", "0"), "0") == 0)
-        return false;
-    (void)snprintf(path, sizeof(path), "/services/%s/verdict", text_at(service, "ID"));
-    if (client_try(in->client, "GET", path, NULL, &outcome, why, sizeof(why)) != 404)
-        return false;
-    (void)fputs(
-        "shoal: --canary: the manager is too old for canaries; upgrade all managers first\n",
-        stderr);
-    return true;
-}
-
 static int put_service(struct invocation *in, const json_t *service, const char *query)
 {
     return change(in, service, at(service, "Spec"), "update", query);
@@ -191,7 +174,7 @@ static int run_update(struct invocation *in)
     if (result == EXIT_OK)
         result = use_login(in, spec, &login);
     if (result == EXIT_OK)
-        result = would_ignore_canaries(in, service) ? EXIT_ERROR : put_service(in, service, "");
+        result = put_service(in, service, "");
     json_decref(service);
     return result;
 }

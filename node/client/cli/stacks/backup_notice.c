@@ -19,13 +19,6 @@ static const json_t *find_spec(const json_t *wanted)
     return NULL;
 }
 
-bool backup_notice_check(const json_t *wanted, const struct stack_status *before)
-{
-    return find_spec(wanted) == NULL || before->support.backs_up ||
-           stack_report("a manager runs a version of Shoal that does not support `backup` in the "
-                        "top-level x-shoal; upgrade all managers first");
-}
-
 static bool differs(const json_t *spec, const char *label, const char *value)
 {
     return strcmp(stack_label(spec, label), str_or_empty(value)) != 0;

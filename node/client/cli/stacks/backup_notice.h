@@ -6,10 +6,6 @@
 
 #include "node/client/stack/plan/deploy.h"
 
-/* Prints an error and returns false if the Compose files configure stack backups but a manager is
- * too old to support them. */
-bool backup_notice_check(const json_t *wanted, const struct stack_status *before);
-
 /* Prints what the user must keep outside the cluster in order to restore a backup. Does so only if
  * this deploy sets or changes the backup repository, its password, credentials or host key. */
 void backup_notice_print(const json_t *wanted, const struct stack_status *before);

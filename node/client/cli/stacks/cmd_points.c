@@ -143,8 +143,6 @@ static int free_points(struct invocation *in)
     fields_deinit(&volume_type, &claim);
     if (!is_read)
         return EXIT_ERROR;
-    /* Send no request if there is nothing to delete. An older manager never reports leftover
-     * points, so it never gets the request. That matters, because it would misread "FreePoints". */
     if (!has_any) {
         printable_printf(stdout,
                          "nothing to delete: volume %s has no points left over from an earlier, "

@@ -17,8 +17,6 @@
 #include "node/client/cli/stacks/stack_import.h"
 #include "node/client/cli/stacks/stack_steps.h"
 #include "node/client/cli/stacks/way_out.h"
-#include "node/client/stack/file/clone.h"
-#include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/convert.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/file_notes.h"
@@ -224,10 +222,8 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
     const char *name = text_at(plan->wanted, "Name");
     const uint64_t last = stack_status_last(status);
 
-    if (!backup_notice_check(plan->wanted, status) || !show_plan(api, plan, status, a))
+    if (!show_plan(api, plan, status, a))
         return ATTEMPT_FAILED;
-    if (!status->support.is_managed)
-        return attempt_of(stack_plan_is_empty(plan) || stack_apply_deploy(api, plan, &s->settings));
     if (!stack_plan_is_empty(plan) || is_unfinished(status) || is_unprotected(status) ||
         status->standing.is_busy)
         return hand_over(api, plan, status, s);
@@ -309,8 +305,7 @@ static int run_diff(struct invocation *in)
                      show_plan(&api, &plan, &status, &in->args)
                  ? EXIT_OK
                  : EXIT_ERROR;
-    if (result == EXIT_OK && status.support.is_managed && !stack_plan_is_empty(&plan) &&
-        !stack_check(&api, &plan, &status))
+    if (result == EXIT_OK && !stack_plan_is_empty(&plan) && !stack_check(&api, &plan, &status))
         result = EXIT_ERROR;
     if (result == EXIT_OK && args_flag(&in->args, "exit-code") &&
         (builds.count > 0 || !stack_plan_is_empty(&plan)))
@@ -343,10 +338,6 @@ static json_t *read_target(struct stack_api *api, const char *name,
 
     if (current == NULL)
         return NULL;
-    if (*revision != 0 && !status->support.is_managed) {
-        (void)stack_report("--to: a manager is too old to keep revisions; upgrade all managers");
-        return NULL;
-    }
     if (*revision == 0 && (status->standing.is_partial || !stack_record_exists(current)))
         *revision = status->standing.rollback_to;
     return *revision == 0 ? stack_record_read(current) : stack_revision_read(api, name, *revision);
@@ -357,23 +348,19 @@ struct rollback {
     /* The rewind that the managers perform along with the rollback, or NULL. */
     const struct rewind_request *rewind;
     bool is_dry;
-    /* Set by the rollback: true if the stack differed from the target revision. */
-    bool has_differed;
 };
 
 static enum attempt try_rollback(struct stack_api *api, struct stack_plan *plan,
                                  const struct stack_status *status, struct stack_submission *s,
-                                 const struct args *a, struct rollback *r)
+                                 const struct args *a, const struct rollback *r)
 {
     plan->wanted = read_target(api, a->positional[0], status, &s->rollback_to);
     if (!show_plan(api, plan, status, a))
         return ATTEMPT_FAILED;
-    r->has_differed = !stack_plan_is_empty(plan);
     if (r->is_dry ||
         (stack_plan_is_empty(plan) && !status->standing.is_partial && r->rewind == NULL))
         return ATTEMPT_DONE;
-    return status->support.is_managed ? hand_over(api, plan, status, s)
-                                      : attempt_of(stack_apply_rollback(api, plan, &s->settings));
+    return hand_over(api, plan, status, s);
 }
 
 static bool read_revision(const struct args *a, uint64_t *out)
@@ -384,7 +371,7 @@ static bool read_revision(const struct args *a, uint64_t *out)
            stack_report("--to %s: must be a revision that `shoal stack history` lists", text);
 }
 
-static int roll_back_specs(struct invocation *in, struct rollback *r)
+static int roll_back_specs(struct invocation *in, const struct rollback *r)
 {
     struct stack_api api = { .client = in->client };
     struct stack_submission s = { .settings.prunes = true,
@@ -410,84 +397,6 @@ static int roll_back_specs(struct invocation *in, struct rollback *r)
     return exit_after(last, &api, &s);
 }
 
-/* Returns whether the stack's latest revision is a failed rollback, and is newer than revision
- * `earlier`. */
-static bool has_rollback_failed(struct stack_api *api, const char *name, uint64_t earlier)
-{
-    struct stack_status status;
-    const struct stack_revision *last =
-        stack_status_read(api, name, &status) ? stack_last(&status.stack) : NULL;
-    const bool has_failed = last != NULL && last->number > earlier &&
-                            last->cause == STACK_ROLLBACK && last->state == OUTCOME_FAILED;
-
-    stack_status_deinit(&status);
-    return has_failed;
-}
-
-/* Refuses `stack rollback --with-data` if the target revision's settings may shorten the time for
- * which rewind points are kept.
- *
- * This check is needed only if a manager is older than 0.15.0. The client then rolls back the
- * service specs first, and rewinds the volumes afterwards. Such a manager applies the shorter time
- * at once, and could thus delete the point that the rewind needs. */
-static bool check_points_stay(struct invocation *in, const struct stack_status *status,
-                              uint64_t revision)
-{
-    const char *name = in->args.positional[0], *lowered = NULL;
-    struct stack_api api = { .client = in->client };
-    json_auto_t *json = read_target(&api, name, status, &revision);
-    struct stack_content older = { 0 };
-    struct service_rows present = { 0 };
-    bool is_good =
-        json != NULL && stack_to_content(json, &older) && stack_services_read(&api, name, &present);
-
-    if (is_good && (lowered = rollback_find_lowered(&present.list, &older)) != NULL)
-        is_good = stack_report(
-            "cannot use --with-data while a manager runs a version of Shoal older than 0.15.0. The "
-            "rollback may shorten the time for which service %s keeps points, and an old manager "
-            "could then delete the data that you want back. Upgrade all managers and try again. To "
-            "roll back "
-            "by hand instead, first run `shoal stack rewind %s --to TIME`. Then deploy the older "
-            "Compose file, with the service's current labels so that its points are kept",
-            lowered, name);
-    fields_deinit(&stack_content_type, &older);
-    fields_deinit(&service_rows_type, &present);
-    return is_good;
-}
-
-/* Rolls back the service specs and then rewinds the volumes, in separate requests. Used when the
- * managers are too old to combine the two steps. Newer managers combine them in
- * node/manager/storage/deploys/data.c. */
-static int roll_back_by_client(struct invocation *in, const struct stack_status *status,
-                               struct rollback *specs, const struct rewind_plan *plan,
-                               const char *undo)
-{
-    const struct moment_text time = moment_as_argument(plan->name);
-    const char *name = in->args.positional[0];
-    bool is_complete;
-    int result;
-
-    printable_printf(
-        stdout,
-        "if this command is interrupted, `shoal stack rewind %s --to %s` completes the rollback\n",
-        name, time.text);
-    is_complete = roll_back_specs(in, specs) == EXIT_OK;
-    if (!is_complete && !has_rollback_failed(&(struct stack_api){ .client = in->client }, name,
-                                             stack_status_last(status)))
-        return EXIT_ERROR;
-    result = rewind_plan_run(in, plan, undo);
-    if (result != EXIT_OK || is_complete)
-        return result;
-    result = roll_back_specs(in, specs);
-    if (specs->has_differed)
-        (void)stack_report(
-            "warning: some services had not been rolled back yet when the data was rewound, so "
-            "their newer version may have changed the data again. To discard all writes since the "
-            "rewind, run `shoal stack rewind %s --to %s`",
-            name, time.text);
-    return result;
-}
-
 static int roll_back_with_data(struct invocation *in, const struct stack_status *status,
                                uint64_t asked, struct rewind_plan *plan)
 {
@@ -496,9 +405,7 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
     struct rollback specs = { .revision = aim.revision, .is_dry = true };
     int result;
 
-    if (!rewind_plan_add_stack(in, plan, in->args.positional[0]) ||
-        (!aim.has_specs && !status->support.pins_points &&
-         !check_points_stay(in, status, aim.revision)))
+    if (!rewind_plan_add_stack(in, plan, in->args.positional[0]))
         return EXIT_ERROR;
     if (aim.time == 0) {
         (void)stack_report(
@@ -519,8 +426,6 @@ static int roll_back_with_data(struct invocation *in, const struct stack_status 
     specs.is_dry = false;
     if (aim.has_specs)
         return rewind_plan_run(in, plan, undo.text);
-    if (!status->support.pins_points)
-        return roll_back_by_client(in, status, &specs, plan, undo.text);
     specs.rewind = &plan->request;
     result = roll_back_specs(in, &specs);
     if (result != EXIT_OK)
@@ -700,10 +605,6 @@ static int print_history(struct invocation *in, struct stack_api *api,
     json_auto_t *current = NULL;
     struct listing t;
 
-    if (!status->support.is_managed) {
-        (void)stack_report("a manager is too old to keep revisions; upgrade all managers");
-        return EXIT_ERROR;
-    }
     if (stack_status_last(status) == 0) {
         current = fetch_existing(api, in->args.positional[0]);
         if (current == NULL)

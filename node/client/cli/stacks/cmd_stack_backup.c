@@ -200,9 +200,6 @@ static int ask(struct invocation *in, const char *path, const struct catalog_req
     (void)fflush(stdout);
     why.text[0] = '\0';
     status = client_try(in->client, "POST", path, body, &answer, why.text, sizeof(why.text));
-    /* A manager that does not know the option advises to remove the stack. */
-    if (r->replaces && strstr(why.text, "exists; remove it and its volumes") != NULL)
-        errmsg_set(&why, 0, "--replace needs Shoal 0.16.0 or later; upgrade all managers first");
     if (exit_of(status) != EXIT_OK && why.text[0] != '\0')
         (void)stack_report("%s", moment_localize(why.text).text);
     return exit_of(status) == EXIT_OK && answer_read(&catalog_answer_type, answer, out)

@@ -340,8 +340,8 @@ static bool aim_at_undo(struct rewind_plan *plan, const struct pasts *all)
     for (size_t i = 0; i < all->count && all->count > 1; i++)
         if (undo_is_forgotten(&all->items[i].points))
             return stack_report("cannot undo for the whole stack, because the last rewind has "
-                                "failed or is still running, and Shoal "
-                                "before 0.16.0 then forgets which volumes were rewound before. "
+                                "failed or is still running, and there is no record "
+                                "of which volumes were rewound before. "
                                 "`shoal stack points` lists "
                                 "the time before that rewind; use it with --to");
     for (size_t i = all->count; i-- > 0;) {
@@ -385,7 +385,7 @@ bool rewind_plan_aim_at_present(struct invocation *in, struct rewind_plan *plan)
                                      "rewind of %s. A "
                                      "rewind is forgotten when it is undone or when the data saved "
                                      "before it expires. "
-                                     "Versions before 0.15.0 did not keep this record. Choose a "
+                                     "Choose a "
                                      "time with --to instead",
                                      in->args.positional[0]);
     }

@@ -144,10 +144,8 @@ static bool provide_paths(struct stack_api *api, json_t *wanted, const json_t *s
                                           stack_path_follow };
 
     if (at(wanted, "Dir") == NULL)
-        return !converts ||
-               stack_report(
-                   "--as-compose needs `x-shoal: {survive: true}` "
-                   "at the top of the Compose file, and Shoal 0.15.0 or later on all managers");
+        return !converts || stack_report("--as-compose needs `x-shoal: {survive: true}` "
+                                         "at the top of the Compose file");
     if (!stack_api_add_others(api, wanted) ||
         !stack_api_add_node_paths(api, wanted, stack_paths_to_ask(&planner)))
         return false;

@@ -66,22 +66,6 @@ static json_t *read_files(struct import *m)
     return stack;
 }
 
-/* Older managers would open the ports too early. */
-static bool check_managers(struct import *m)
-{
-    json_auto_t *nodes = stack_api_get(&m->api, "nodes", NULL, "");
-
-    EACH_ITEM (n, nodes) {
-        if (text_is(n.value, "Spec.Role", "manager") &&
-            !text_is(n.value, "Description.Engine.EngineVersion",
-                     text_at(m->info, "ServerVersion")))
-            return stack_report(
-                "the manager %s has another version than this one; finish `shoal upgrade` first",
-                text_at(n.value, "Description.Hostname"));
-    }
-    return nodes != NULL;
-}
-
 static bool is_copied_into(const struct import *m, const char *volume)
 {
     EACH_ITEM (c, at(m->plan, "Copies")) {
@@ -319,14 +303,12 @@ bool import_has_room_to_mirror(const struct import *m)
 
 static bool measure(struct import *m)
 {
-    json_auto_t *stack = import_with_paths(m->stack, at(m->plan, "Roots")), *support = NULL;
+    json_auto_t *stack = import_with_paths(m->stack, at(m->plan, "Roots"));
     json_t *copies = spec_at(m->plan, "Copies");
 
     if (!import_files_measure(copies, text_at(m->info, "DockerRootDir")))
         return false;
-    if (exit_of(stack_api_try(&m->api, "GET", "stacks", m->name, "", NULL, &support)) == EXIT_OK &&
-        json_is_true(at(support, "FillsOnce")) &&
-        import_files_fit_thin(copies, text_at(m->info, "DockerRootDir")))
+    if (import_files_fit_thin(copies, text_at(m->info, "DockerRootDir")))
         import_mirrored_choose(copies, stack);
     return import_has_room_to_mirror(m);
 }
@@ -335,7 +317,7 @@ static bool check_plan(struct import *m)
 {
     drop_shared_copies(m);
     /* The managers' warnings have to wait for the copies: so far they would be of empty volumes and missing images. */
-    return check_managers(m) && check_names(m) &&
+    return check_names(m) &&
            import_files_check_owners(at(m->plan, "Uncopied"), at(m->project, "Owners")) &&
            import_is_acceptable(m, stack_check_quietly) && measure(m);
 }

@@ -1,23 +1,12 @@
 /* Implements `shoal operation`, which lists, waits for and cancels long-running operations such as
  * deploys. */
-#include <string.h>
-
 #include "base/sys/clock.h"
-#include "base/sys/file.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
-#include "node/shared/object/fixed_texts.h"
 
-/* Returns whether the error may end by itself, as when the managers elect a leader. A worker and a
- * locked node answer with the same status, but waiting for them would be in vain. */
-static bool is_temporary(int status, const char *why)
-{
-    return status >= 500 && strstr(why, FIXED_TEXT_NOT_A_MANAGER) == NULL &&
-           strstr(why, FIXED_TEXT_LOCKED) == NULL;
-}
-
-/* A 404 for the list, unlike one for a record, can only mean that the route is missing. */
+/* An error may end by itself, as when the managers elect a leader. A worker and a locked node answer
+ * with the same status, but waiting for them would be in vain. */
 static json_t *get_operations(struct invocation *in, bool waits)
 {
     const mono_ns began = clock_mono();
@@ -27,15 +16,10 @@ static json_t *get_operations(struct invocation *in, bool waits)
 
     do
         status = client_try(in->client, "GET", "/operations", NULL, &all, why, sizeof(why));
-    while (waits && is_temporary(status, why) &&
+    while (waits && status >= 500 && !client_lacks_manager(in->client) &&
            wait_to_repeat(status, began, /*may_reboot=*/false));
     if (status >= 400)
-        printable_printf(
-            stderr, "shoal: %s\n",
-            status != 404
-                ? why
-                : "this manager is too old to show operations; upgrade the "
-                  "managers, or use `shoal service history`, `stack history` or `volume status`");
+        printable_printf(stderr, "shoal: %s\n", why);
     return all;
 }
 
@@ -61,7 +45,7 @@ static int run_list(struct invocation *in)
     return print_listing(in, &t);
 }
 
-/* The list comes first, so that a daemon that is absent or too old is not waited for. */
+/* The list comes first, so that a daemon that is absent is not waited for. */
 static int run_wait(struct invocation *in)
 {
     const char *id = in->args.positional[0];
@@ -76,18 +60,10 @@ static int run_cancel(struct invocation *in)
 {
     const char *id = str_or(in->args.positional[0], "-");
     json_auto_t *answer = NULL;
-    char why[1024];
     int end;
-    int status = client_try(in->client, "POST",
-                            path_of("/operations/%.1024s/cancel", in_url(in, id).text).text, NULL,
-                            &answer, why, sizeof(why));
 
-    if (status == 404 && strstr(why, "operation ls") == NULL)
-        (void)fputs("shoal: this manager is too old to cancel operations; upgrade the managers\n",
-                    stderr);
-    else if (status >= 400)
-        printable_printf(stderr, "shoal: %s\n", why);
-    if (status < 0 || status >= 400)
+    if (exit_of(call(in, "POST", NULL, &answer, "/operations/%.1024s/cancel",
+                     in_url(in, id).text)) != EXIT_OK)
         return EXIT_ERROR;
     if (enum_parse(&outcome_state_names, text_at(answer, "EndsAs"), &end) < 0)
         end = OUTCOME_FAILED;

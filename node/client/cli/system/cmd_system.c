@@ -81,6 +81,8 @@ static int run_info(struct invocation *in)
 /* Scripts read the daemon's version in the first line, and wait for a daemon by the exit status. */
 static int run_version(struct invocation *in)
 {
+    client_accept_any_version(in->client);
+
     json_auto_t *daemon = get_json(in, "/version");
     const char *commit = text_at(daemon, "GitCommit");
     int result = daemon == NULL ? EXIT_ERROR : EXIT_OK;

@@ -64,14 +64,14 @@ static void add_losses(struct listing *t, const json_t *stack, const json_t *nod
     }
 }
 
-/* Adds the row for the loss of all machines. There is no such row if the manager is too old to
- * report it, or if `stack` describes a standalone service. */
+/* Adds the row for the loss of all machines. There is no such row if `stack`
+ * describes a standalone service. */
 static void add_total_loss(struct listing *t, const json_t *stack)
 {
     const json_t *all = at(stack, "AllMachines");
     char backup[64], trial[64], text[256];
 
-    if (all == NULL || json_is_true(at(stack, "IsService")))
+    if (json_is_true(at(stack, "IsService")))
         return;
     if (at(all, "BackedUpAt") == NULL) {
         add_loss(t, stack, "all machines", "the stack",

@@ -71,25 +71,6 @@ static const struct option_def adopt_options[] = {
     OPTIONS_END,
 };
 
-/* Flags from a mirrored volume's status. A leader with an older version of Shoal silently ignores
- * the fields of a request that it does not know. So the client reads these flags afterwards, to see
- * whether its request has taken effect. */
-struct mirror_flags {
-    bool syncs_writes, is_verifying, has_checksums, knows_fsck;
-};
-
-static bool get_flags(struct invocation *in, struct mirror_flags *out)
-{
-    struct volume v;
-    const bool is_read = get_claim(in, in->args.positional[0], &v);
-    const struct volume_mirror *m = v.mirror != NULL ? v.mirror : &(struct volume_mirror){ 0 };
-
-    *out = (struct mirror_flags){ m->syncs_writes, m->is_verifying, m->of_holder.has_checksums,
-                                  m->fsck_due != 0 || m->fsck.outcome != FSCK_NONE };
-    fields_deinit(&volume_type, &v);
-    return is_read;
-}
-
 /* Takes `body`. */
 static int post(struct invocation *in, const char *action, json_t *body, json_t **out)
 {
@@ -170,18 +151,6 @@ static int run_adopt(struct invocation *in)
                           begun_id(begun).text);
 }
 
-/* An older leader skips the field that it does not know. */
-static bool has_stored_sync_writes(struct invocation *in)
-{
-    struct mirror_flags now;
-
-    if (get_flags(in, &now) && !now.syncs_writes)
-        (void)fputs("shoal: --writes sync is not supported by the managers' version; upgrade the "
-                    "managers\n",
-                    stderr);
-    return now.syncs_writes;
-}
-
 static int run_mirror(struct invocation *in)
 {
     const char *size = args_text(&in->args, "size", NULL),
@@ -209,8 +178,6 @@ static int run_mirror(struct invocation *in)
                        "MinCopies", (int)count, "Off", is_off, "Writes", writes),
              NULL) != EXIT_OK)
         return EXIT_ERROR;
-    if (writes != NULL && strcmp(writes, "sync") == 0 && !has_stored_sync_writes(in))
-        return EXIT_ERROR;
     if (copies != NULL && writes == NULL && size == NULL && in->args.count == 1)
         return EXIT_OK; /* it is needed most while the mirror is away */
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s%s",
@@ -219,37 +186,18 @@ static int run_mirror(struct invocation *in)
 
 static int run_verify(struct invocation *in)
 {
-    struct mirror_flags before, after;
-
-    if (!get_flags(in, &before) ||
-        post(in, "mirror", json_pack("{s:b}", "Verify", true), NULL) != EXIT_OK ||
-        !get_flags(in, &after))
+    if (post(in, "mirror", json_pack("{s:b}", "Verify", true), NULL) != EXIT_OK)
         return EXIT_ERROR;
-    /* An older leader skips the field that it does not know. */
-    if (!after.is_verifying && !before.has_checksums) {
-        (void)fputs("shoal: the leader's version cannot verify volumes; upgrade the managers\n",
-                    stderr);
-        return EXIT_ERROR;
-    }
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s:verify",
                           in->args.positional[0]);
 }
 
 static int run_fsck(struct invocation *in)
 {
-    struct mirror_flags after;
-
     if (post(in, "mirror",
              json_pack("{s:b,s:b}", "Fsck", true, "Force", args_flag(&in->args, "force")),
-             NULL) != EXIT_OK ||
-        !get_flags(in, &after))
+             NULL) != EXIT_OK)
         return EXIT_ERROR;
-    /* An older leader skips the fields that it does not know. */
-    if (!after.knows_fsck) {
-        (void)fputs("shoal: the leader's version cannot check file systems; upgrade the managers\n",
-                    stderr);
-        return EXIT_ERROR;
-    }
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s:fsck",
                           in->args.positional[0]);
 }
@@ -386,7 +334,7 @@ static void print_writes(const struct volume_mirror *m)
                      (double)m->of_holder.lag_s);
     if (m->of_holder.lag_s > 0 && m->of_holder.lag_s < m->write_delay_s)
         (void)printf("the volume's configured write delay of %.0f s is not in effect yet. If this "
-                     "persists, upgrade the volume's nodes to Shoal 0.15.0 or later, and then move "
+                     "persists, move "
                      "the volume to another node to apply the delay\n",
                      (double)m->write_delay_s);
     if (!str_is_empty(m->missing))
@@ -484,8 +432,7 @@ static void print_mirror(struct invocation *in, const struct volume_mirror *m)
         (void)puts(MIRROR_IN_DOUBT);
 }
 
-/* Prints the errors that block operations on the volume. Prints nothing if the manager is too old
- * to report them. */
+/* Prints the errors that block operations on the volume. */
 static void print_node_errors(struct invocation *in, const char *volume)
 {
     json_auto_t *all = NULL;

@@ -338,15 +338,9 @@ static bool send_uncompared(const struct sending *s, const char *why)
     }
     (void)stack_report(
         "warning: no change of %s is sent, because this manager cannot list the files "
-        "that were sent before: %s. Use another or a newer manager, or `shoal cp`",
+        "that were sent before: %s. Use another manager, or `shoal cp`",
         s->path, why);
     return true;
-}
-
-/* An older node ignores the rules of an image: it updates no data, and takes an image for complete. */
-static bool needs_rules(const struct sending *s, const json_t *changes)
-{
-    return text_is(s->root, "Use", "data") || at(changes, "Rules.Kept") != NULL;
 }
 
 static bool send_compared(const struct sending *s, const json_t *sent)
@@ -376,10 +370,6 @@ static bool send_compared(const struct sending *s, const json_t *sent)
     warn_of_unsent(s, changes);
     if (at(changes, "Differs") == NULL)
         return true;
-    if (at(sent, "OldNode") != NULL && needs_rules(s, changes))
-        return !stack_report("warning: the changes of %s are not sent, because node %s is too old "
-                             "to compare files. Upgrade it, or use `shoal cp`",
-                             s->path, text_at(sent, "OldNode"));
     print_changes(s, changes);
     return send_changes(s, &v, changes);
 }
@@ -405,13 +395,8 @@ static bool is_as_first_sent(const struct sending *s)
 
 static bool can_fill_once(const struct sending *s)
 {
-    struct stack_api once = { .client = s->api->client };
-    json_auto_t *answer = NULL;
-
     return text_is(s->root, "Use", "data") && at(s->root, "Name") == NULL &&
-           number_at(s->root, "Bytes") >= (json_int_t)PATH_RESENT_BYTES_MAX &&
-           exit_of(stack_api_try(&once, "GET", "stacks", s->stack, "", NULL, &answer)) == EXIT_OK &&
-           json_is_true(at(answer, "FillsOnce"));
+           number_at(s->root, "Bytes") >= (json_int_t)PATH_RESENT_BYTES_MAX;
 }
 
 /* The cluster keeps a path's image for as long as a revision names it. So that of a large folder

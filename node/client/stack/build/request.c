@@ -109,9 +109,6 @@ bool build_share(struct stack_api *api, const char *image, const json_t *digest)
         (void)stack_report(
             "warning: image %s may exist on only one node, and would be lost if that node were "
             "lost. The image could not be copied to other nodes: %s",
-            image,
-            status == HTTP_NOT_FOUND
-                ? "this manager's version of Shoal is too old to copy images to other nodes"
-                : once.why);
+            image, once.why);
     return status >= 0;
 }

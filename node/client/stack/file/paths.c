@@ -6,7 +6,7 @@
  *   - data: the application owns the files, and may have left some in the user's copy too.
  *   - settings: containers may write to the files, but mostly the user does.
  * Unless the user has declared a root as data, each deploy sends what the user has changed in it. The
- * use then only says how readily a change is doubted, and what a node before 0.16.0 does.
+ * use then only says how readily a change is doubted.
  *
  * Invariants:
  *   - Once a root has a volume, later deploys keep that volume and the root's use. Only the user

@@ -340,23 +340,15 @@ static bool insert_ids(struct stack_api *api, json_t *spec)
 static bool put_service(struct stack_api *api, const json_t *spec)
 {
     int status = HTTP_OUT_OF_SEQUENCE;
-    json_int_t sent_at = -1; /* the iteration of a job whose update may have been applied */
 
     for (int i = 0; i < UPDATE_ATTEMPTS && status == HTTP_OUT_OF_SEQUENCE; i++) {
-        json_int_t iteration;
         json_auto_t *service = NULL;
 
         if (!stack_api_find(api, "services", text_at(spec, "Name"), &service))
             return false;
         if (service == NULL)
             return stack_api_create(api, "services", spec);
-        iteration = number_at(service, "JobStatus.JobIteration.Index");
-        if (sent_at >= 0 && iteration > sent_at) {
-            return true; /* another attempt would run the job twice */
-        }
         status = stack_api_update(api, "services", service, spec);
-        if (api->was_repeated && stack_is_job(spec))
-            sent_at = iteration;
     }
     return stack_api_check(api, status, text_at(spec, "Name"));
 }

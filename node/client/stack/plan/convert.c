@@ -7,8 +7,6 @@
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/progress.h"
 
-#define REPLICAS "Mode.Replicated.Replicas"
-
 static json_t *list_tasks(struct stack_api *api, const char *service)
 {
     return stack_api_filter(api, "tasks", json_pack("{s:[s]}", "service", service));
@@ -92,33 +90,6 @@ bool stack_convert_check(struct stack_api *api, const json_t *wanted, const json
 
 /* --- Stopping and starting */
 
-/* For a manager before 0.16.0, which cannot suspend a service. Does nothing if the service's tasks
- * differ from those of `former`: the deploy has then converted it, and its new replica count stays. */
-static bool scale(struct stack_api *api, const char *name, const json_t *former,
-                  json_int_t replicas)
-{
-    int status = HTTP_OUT_OF_SEQUENCE;
-
-    if (at(former, "Mode.Replicated") == NULL)
-        return stack_report("service %s must stop while its bind-mounted files are copied, but "
-                            "this manager can stop only a replicated service. Upgrade the managers",
-                            name);
-    for (int attempt = 0; attempt < 5 && status == HTTP_OUT_OF_SEQUENCE; attempt++) {
-        json_auto_t *service = NULL;
-        json_t *spec;
-
-        if (!stack_api_find(api, "services", name, &service))
-            return false;
-        spec = spec_at(service, "Spec");
-        if (service == NULL || number_at(spec, REPLICAS) == replicas ||
-            !json_equal(at(spec, STACK_CONTAINER ".Mounts"), at(former, STACK_CONTAINER ".Mounts")))
-            return true;
-        spec_put(spec, REPLICAS, json_integer(replicas));
-        status = stack_api_update(api, "services", service, spec);
-    }
-    return stack_api_check(api, status, name);
-}
-
 /* A job is neither stopped nor started, because it would run once more. */
 static bool set_stopped(struct stack_api *api, const char *name, const json_t *spec, bool stops)
 {
@@ -128,8 +99,8 @@ static bool set_stopped(struct stack_api *api, const char *name, const json_t *s
         return true;
     status =
         stack_api_try(api, "POST", "services", name, stops ? "/suspend" : "/resume", NULL, NULL);
-    return status == HTTP_NOT_FOUND ? scale(api, name, spec, stops ? 0 : number_at(spec, REPLICAS))
-                                    : stack_api_check(api, status, name);
+    return status == HTTP_NOT_FOUND ||
+           stack_api_check(api, status, name); /* it may have been pruned */
 }
 
 struct stopping {

@@ -5,11 +5,12 @@
 #include <unistd.h>
 
 #include "base/fields/json_builder.h"
+#include "base/previous/announce.h"
 #include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
-#include "node/client/stack/file/clone.h"
+#include "node/client/stack/file/content.h"
 #include "node/client/stack/file/paths.h"
 #include "node/client/stack/plan/progress.h"
 #include "node/client/stack/plan/warnings.h"
@@ -36,10 +37,10 @@ bool stack_status_read(struct stack_api *api, const char *name, struct stack_sta
     if (*name == '\0' || strchr(name, '/') != NULL)
         return true;
     code = stack_api_try(api, "GET", "stacks", name, "", NULL, &json);
-    return code == HTTP_NOT_FOUND || (stack_api_check(api, code, name) &&
-                                      answer_read(&stack_support_type, json, &out->support) &&
-                                      answer_read(&stack_standing_type, json, &out->standing) &&
-                                      answer_read(&stack_type, json, &out->stack));
+    return stack_api_check(api, code, name) &&
+           answer_read(&stack_support_type, json, &out->support) &&
+           answer_read(&stack_standing_type, json, &out->standing) &&
+           answer_read(&stack_type, json, &out->stack);
 }
 
 uint64_t stack_status_last(const struct stack_status *status)
@@ -205,7 +206,7 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
     spec_put(request, "Created", json_incref(s->created));
     spec_put(request, "Sequence", json_integer((json_int_t)status->stack.sequence));
     spec_put(request, "Token", json_string(s->token));
-    spec_put(request, "KnowsSurvive", json_true());
+    spec_put(request, "KnowsSurvive", json_boolean(PREVIOUS_EXPECTS));
     if (s->is_rollback)
         spec_put(request, "RollbackTo", json_integer((json_int_t)s->rollback_to));
     for (size_t i = 0; s->rewind != NULL && i < s->rewind->targets.count; i++) {
@@ -315,12 +316,11 @@ static bool check(struct stack_api *api, const struct stack_plan *plan,
     code = stack_api_try(api, "POST", "stacks", name, "/check", request, &answer);
     if (warns)
         print_answer(plan, answer, NULL);
-    /* A diff also works with an older manager, with the role read, and during another deploy. */
+    /* A diff also works with the role read, and during another deploy. */
     if (code == HTTP_FORBIDDEN)
         (void)stack_report("warning: the managers would not accept this deploy from you: %s",
                            api->why);
-    return code == HTTP_NOT_FOUND || code == HTTP_FORBIDDEN || code == HTTP_CONFLICT ||
-           stack_api_check(api, code, name);
+    return code == HTTP_FORBIDDEN || code == HTTP_CONFLICT || stack_api_check(api, code, name);
 }
 
 bool stack_check(struct stack_api *api, const struct stack_plan *plan,

@@ -7,8 +7,7 @@
 #include "node/client/cli/client/answers.h"
 #include "node/client/stack/plan/plan.h"
 
-/* The answer to GET /stacks/NAME; see docs/formats/stack.md. If `support.is_managed` is false,
- * the managers cannot run deploys. The client then runs the deploy itself; see apply.h. */
+/* The answer to GET /stacks/NAME; see docs/formats/stack.md. */
 struct stack_status {
     struct stack_support support;
     struct stack_standing standing;
@@ -16,8 +15,7 @@ struct stack_status {
 };
 void stack_status_deinit(struct stack_status *status);
 
-/* Fetches the stack's status. *out is empty if the daemon is too old to report it. The caller owns
- * *out, even after an error. */
+/* Fetches the stack's status. The caller owns *out, even after an error. */
 bool stack_status_read(struct stack_api *api, const char *name, struct stack_status *out);
 /* As stack_status_read(), but first waits until no deploy is in progress. */
 bool stack_status_await_idle(struct stack_api *api, const char *name, struct stack_status *out);

@@ -11,17 +11,15 @@
 #include "node/client/stack/plan/warnings.h"
 
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
-                                          const struct stack_support *support)
+                                          const char *former)
 {
     EACH_FIELD (s, services) {
         if (stack_get(s.value, "Labels", LABEL_STACK_READING) != NULL)
             return COMPOSE_AS_COMPOSE;
     }
-    if (json_object_size(services) == 0 && !str_is_empty(support->former_reading))
-        return strcmp(support->former_reading, "compose") == 0 ? COMPOSE_AS_COMPOSE
-                                                               : COMPOSE_AS_SWARM;
-    return json_object_size(services) == 0 && json_is_true(at(outline, "Survives")) &&
-                   support->reads_as_compose
+    if (json_object_size(services) == 0 && !str_is_empty(former))
+        return strcmp(former, "compose") == 0 ? COMPOSE_AS_COMPOSE : COMPOSE_AS_SWARM;
+    return json_object_size(services) == 0 && json_is_true(at(outline, "Survives"))
                ? COMPOSE_AS_COMPOSE
                : COMPOSE_AS_SWARM;
 }
@@ -82,14 +80,12 @@ static json_t *choose(struct stack_api *api, const json_t *outline, bool convert
     struct stack_status status = { 0 };
     bool is_read = services != NULL;
 
-    if (is_read && outline != NULL && (converts || json_object_size(services) == 0))
+    if (is_read && outline != NULL && json_object_size(services) == 0)
         is_read = stack_status_read(api, text_at(outline, "Name"), &status);
     if (is_read)
-        *out = stack_reading_choose(outline, services, &status.support);
+        *out = stack_reading_choose(outline, services, status.support.former_reading);
     if (is_read && converts && *out == COMPOSE_AS_SWARM)
-        *out = stack_reading_choose(
-            outline, NULL,
-            &(struct stack_support){ .reads_as_compose = status.support.reads_as_compose });
+        *out = stack_reading_choose(outline, NULL, NULL);
     *out_is_known = json_object_size(services) > 0 || !str_is_empty(status.support.former_reading);
     stack_status_deinit(&status);
     return is_read ? json_incref(services) : NULL;

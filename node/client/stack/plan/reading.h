@@ -11,13 +11,11 @@
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/plan/api.h"
 
-struct stack_support;
-
 /* Returns whether to read the stack with Swarm or Compose semantics. `outline` is from
  * stack_file_outline(), and `services` maps the names of the deployed services to their specs.
- * Pure. */
+ * `former` is the reading that a removed stack of this name had, or NULL. Pure. */
 enum compose_reading stack_reading_choose(const json_t *outline, const json_t *services,
-                                          const struct stack_support *support);
+                                          const char *former);
 
 /* Reads a stack from its files. It first looks up the stack in the cluster to choose Swarm or
  * Compose semantics, and stores the choice in request->reading. A deployed stack keeps its

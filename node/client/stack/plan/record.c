@@ -1,8 +1,5 @@
-/* Keeps what a stack was before its last change, in a config of the stack. */
+/* Reads the config in which a stack without a history has its state before the last change. */
 #include "node/client/stack/plan/record.h"
-
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/text/parse.h"
 #include "node/shared/object/secret.h"
@@ -28,57 +25,6 @@ static json_t *newest(const json_t *current)
 bool stack_record_exists(const json_t *current)
 {
     return newest(current) != NULL;
-}
-
-json_t *stack_record_of(const struct stack_plan *plan)
-{
-    json_t *record = stack_new(text_at(plan->current, "Name"));
-
-    EACH_FIELD (objects, plan->current) {
-        EACH_FIELD (m, objects.value)
-            (void)json_object_set_new(spec_at(record, objects.key), m.key, json_object());
-    }
-    spec_put(record, "services", json_deep_copy(at(plan->current, "services")));
-    spec_put(record, "After", json_deep_copy(at(plan->wanted, "After")));
-    spec_put(record, "Format", json_integer(RECORD_FORMAT));
-    return record;
-}
-
-static bool store(struct stack_api *api, const json_t *current, const char *text)
-{
-    const char *stack = text_at(current, "Name");
-    char base[OBJECT_NAME_LEN_MAX + 1];
-    json_t *name, *labels;
-    json_auto_t *spec = NULL;
-
-    if (strlen(text) > CONFIG_DATA_LEN_MAX)
-        return stack_report(
-            "stack %s: its services need %zu bytes to record, the limit is %d; split the stack",
-            stack, strlen(text), CONFIG_DATA_LEN_MAX);
-    (void)snprintf(base, sizeof(base), "%.50s.rollback", stack);
-    name = stack_api_free_name(api, "configs", base);
-    if (name == NULL)
-        return false;
-    labels = json_pack("{s:s, s:o}", STACK_LABEL, stack, LABEL_STACK_RECORD,
-                       json_sprintf("%llu", number_of(newest(current)) + 1));
-    spec = json_pack("{s:o, s:o, s:o}", "Name", name, "Labels", labels, "Data",
-                     base64_of(slice_of_str(text)));
-    return stack_api_create(api, "configs", spec);
-}
-
-bool stack_record_write(struct stack_api *api, const struct stack_plan *plan)
-{
-    json_auto_t *record = NULL;
-    char *text;
-    bool is_stored;
-
-    if (json_object_size(at(plan->current, "services")) == 0)
-        return true;
-    record = stack_record_of(plan);
-    text = json_dumps(record, JSON_COMPACT);
-    is_stored = text == NULL ? stack_report("out of memory") : store(api, plan->current, text);
-    free(text);
-    return is_stored;
 }
 
 json_t *stack_record_read(const json_t *current)

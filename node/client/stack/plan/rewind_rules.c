@@ -5,8 +5,6 @@
 
 #include <string.h>
 
-#include "node/shared/object/points_wish.h"
-
 /* --- Undoing a rewind */
 
 bool undo_is_forgotten(const struct volume_points *p)
@@ -59,37 +57,4 @@ struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack
         deploy = last != NULL && last->number > aim.revision ? last : NULL;
     aim.time = deploy == NULL ? 0 : deploy->point_at;
     return aim;
-}
-
-static bool asks_for_mirror(const struct str_map *labels)
-{
-    return points_wish_of(labels).is_to_survive || str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL;
-}
-
-static bool is_lowered(const struct str_map *present, const struct str_map *older)
-{
-    const struct points_wish now = points_wish_of(present), then = points_wish_of(older);
-
-    /* `space` limits the disk space for rewind points. The default, 0, stands for a share of the
-     * disk. Its size is unknown here, so assume that any change to or from 0 lowers the limit. */
-    return points_wish_keep(then) < points_wish_keep(now) || then.space < now.space ||
-           (now.space == 0 && then.space != 0) ||
-           (asks_for_mirror(present) && !asks_for_mirror(older));
-}
-
-const char *rollback_find_lowered(const struct service_list *present,
-                                  const struct stack_content *older)
-{
-    for (size_t i = 0; i < present->count; i++) {
-        const struct service_spec *spec = &present->items[i].spec;
-        const struct str_map *labels = &(struct str_map){ 0 };
-
-        for (size_t k = 0; k < older->services.count; k++)
-            if (strcmp(older->services.items[k].name, spec->name) == 0)
-                labels = &older->services.items[k].spec->labels;
-        if (spec->task.container != NULL && spec->task.container->mounts.count > 0 &&
-            is_lowered(&spec->labels, labels))
-            return spec->name;
-    }
-    return NULL;
 }

@@ -8,7 +8,7 @@
 
 /* --- Undoing a rewind */
 
-/* Whether a leader before 0.16.0 has lost the record of the rewind that an undo would revert. */
+/* Whether the stored points lack the record of the rewind that an undo would revert. */
 bool undo_is_forgotten(const struct volume_points *p);
 
 /* Whether that volume took part in the last successful rewind of any of them. Undoing an older
@@ -31,14 +31,5 @@ struct rollback_aim {
  * the time for the data. `asked` is the revision given with --to, or 0. */
 struct rollback_aim rollback_aim_find(const struct stack *st, const struct stack_standing *standing,
                                       uint64_t asked);
-
-/* Finds a service whose volumes could lose rewind points in a rollback from `present` to `older`.
- * Returns its name (borrowed), or NULL. The risk arises if the older spec keeps rewind points for
- * less time, gives them less space, or has no mirror.
- *
- * This matters for managers of an old version, which cannot protect a rewind point from deletion.
- * They apply the older spec before rewinding the data, and so might delete the rewind's target. */
-const char *rollback_find_lowered(const struct service_list *present,
-                                  const struct stack_content *older);
 
 #endif /* NODE_CLIENT_STACK_PLAN_REWIND_RULES_H */

@@ -202,7 +202,7 @@ function collectFindings(data) {
 }
 
 function link(answer) {
-  const data = { Stacks: [], Networks: [], Volumes: [], Addresses: [], ...answer, byId: new Map() }; // older managers send fewer
+  const data = { ...answer, byId: new Map() };
   for (const [path, list] of [['nodes', data.Nodes], ['services', data.Services], ['networks', data.Networks]])
     for (const item of list)
       data.byId.set(item.ID, Object.assign(item, { href: `#/${path}/${item.ID}`, tasks: [] }));

@@ -26,7 +26,7 @@ function changeOf(point) {
 async function pastOf({ Name }) {
   try {
     const answer = await (await get(`points/${Name}`)).json();
-    const { Marks } = await get(`marks/${Name}`).then(marks => marks.json(), () => ({ Marks: [] })); // older managers have none
+    const { Marks } = await (await get(`marks/${Name}`)).json();
     const start = Date.parse(answer.Points[0]?.Since ?? answer.Now);
     return {
       Name, start, end: Date.parse(answer.Now), changes: answer.Points.map(changeOf).filter(change => change.bytes),

@@ -48,7 +48,6 @@ function pastOf({ Backups: volumes }) {
 }
 
 export function backupOf({ AllMachines: all }) {
-  if (!all) return ['idle', 'backup not known', 'the manager is too old to tell'];
   if (!all.HasRepository) return ['idle', 'no stack backup', 'add `backup` to `x-shoal`'];
   if (!all.BackedUpAt) return all.BackupFailed ? ['bad', 'first backup failed', 'see `shoal doctor`'] : ['busy', 'first backup is due'];
   const details = joined(`last backup ${ago(Date.parse(all.BackedUpAt))}`, all.BackupFailed && 'a later attempt failed', ...all.Omissions ?? []);

@@ -9,13 +9,13 @@
     "Welcome\nstarted=yes\nsystem=debian12\narch=x86_64\ninit=systemd\ninstalled=none\nversion=\n" \
     "kernel=Linux 6.1.0-18\ntime=1000\nuid=0\nfree_kib=9000000\n"
 #define DAEMON(swarm) \
-    "installed=deb\nversion=0.4.0\ninfo={\"ServerVersion\":\"0.4.0\",\"Swarm\":{" swarm "}}\n"
+    "installed=deb\nversion=1.4.0\ninfo={\"ServerVersion\":\"1.4.0\",\"Swarm\":{" swarm "}}\n"
 #define ALONE    DAEMON("\"LocalNodeState\":\"inactive\"")
 #define ENTERING DAEMON("\"LocalNodeState\":\"pending\"")
 #define MEMBER   DAEMON("\"LocalNodeState\":\"active\",\"NodeID\":\"n\"")
 #define MANAGER  DAEMON("\"LocalNodeState\":\"active\",\"NodeID\":\"n\",\"Cluster\":{\"ID\":\"c\"}")
 
-static const char *const files[] = { "shoal_0.4.0~debian12_amd64.deb" };
+static const char *const files[] = { "shoal_1.4.0~debian12_amd64.deb" };
 static struct setup_machine machines[SETUP_AT_ONCE + 1];
 static struct setup s;
 static mono_ns now;
@@ -27,7 +27,7 @@ static void begin(enum setup_goal goal, size_t count)
     s = (struct setup){ .goal = goal,
                         .machines = machines,
                         .count = count,
-                        .version = "0.4.0",
+                        .version = "1.4.0",
                         .files = files,
                         .file_count = 1,
                         .has_looked = true,
@@ -140,7 +140,7 @@ TEST(test_a_run_begins_where_an_earlier_one_stopped)
         enum setup_step step;
     } cases[] = {
         { "", STEP_INSTALL },
-        { "installed=deb\nversion=0.4.0\n", STEP_INSTALL },
+        { "installed=deb\nversion=1.4.0\n", STEP_INSTALL },
         { ALONE "unfinished=yes\n", STEP_INSTALL },
         { ALONE "version=0.3.0\n", STEP_INSTALL },
         { ALONE, STEP_JOIN },
@@ -407,9 +407,9 @@ TEST(test_a_member_that_lacks_the_program_gets_it_and_does_not_join)
 
 TEST(test_each_machine_gets_its_own_file_and_all_are_fetched_before_a_change)
 {
-    static const char *const all[] = { "shoal_0.4.0~debian12_arm64.deb",
-                                       "shoal-0.4.0-linux-x86_64.tar.gz",
-                                       "shoal-0.4.0-linux-aarch64.tar.gz" };
+    static const char *const all[] = { "shoal_1.4.0~debian12_arm64.deb",
+                                       "shoal-1.4.0-linux-x86_64.tar.gz",
+                                       "shoal-1.4.0-linux-aarch64.tar.gz" };
 
     begin(SETUP_WORKERS, 3);
     s.files = all;
@@ -428,9 +428,9 @@ TEST(test_each_machine_gets_its_own_file_and_all_are_fetched_before_a_change)
 
 TEST(test_a_newer_version_is_replaced_only_on_request)
 {
-    static const char installed[] = "installed=deb\nversion=0.10.0\n",
+    static const char installed[] = "installed=deb\nversion=1.10.0\n",
                       running[] =
-                          "installed=deb\nversion=0.10.0\ninfo={\"ServerVersion\":\"0.10.0\","
+                          "installed=deb\nversion=1.10.0\ninfo={\"ServerVersion\":\"1.10.0\","
                           "\"Swarm\":{\"LocalNodeState\":\"inactive\"}}\n";
 
     begin(SETUP_FIRST_MANAGER, 1);
@@ -443,7 +443,7 @@ TEST(test_a_newer_version_is_replaced_only_on_request)
 
     begin(SETUP_FIRST_MANAGER, 1);
     inspect(0, installed);
-    expect_failure(0, "Shoal 0.10.0, which is newer than 0.4.0");
+    expect_failure(0, "Shoal 1.10.0, which is newer than 1.4.0");
 
     begin(SETUP_FIRST_MANAGER, 1);
     s.may_downgrade = true;
@@ -451,10 +451,30 @@ TEST(test_a_newer_version_is_replaced_only_on_request)
     expect(STEP_INSTALL, &machines[0]);
 }
 
+TEST(test_no_machine_enters_with_a_release_before_the_last_one)
+{
+    static const enum setup_goal goals[] = { SETUP_FIRST_MANAGER, SETUP_MANAGERS, SETUP_WORKERS };
+    static const char old_member[] =
+        "installed=deb\nversion=0.15.0\ninfo={\"ServerVersion\":\"0.15.0\","
+        "\"Swarm\":{\"LocalNodeState\":\"active\",\"NodeID\":\"n\"}}\n";
+
+    for (size_t i = 0; i < ARRAY_LEN(goals); i++) {
+        begin(goals[i], 1);
+        s.version = "0.15.0";
+        inspect(0, "");
+        expect_failure(0, "it would run Shoal 0.15.0, but a node needs");
+
+        begin(goals[i], 1);
+        inspect(0, old_member);
+        expect_failure(0, "it is in a cluster and runs Shoal 0.15.0");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_newer_version_is_replaced_only_on_request),
+        cmocka_unit_test(test_no_machine_enters_with_a_release_before_the_last_one),
         cmocka_unit_test(test_one_unfit_machine_keeps_all_unchanged),
         cmocka_unit_test(test_a_run_begins_where_an_earlier_one_stopped),
         cmocka_unit_test(test_the_modules_that_a_new_node_lacks_are_named),

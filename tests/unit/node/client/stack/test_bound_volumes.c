@@ -1,6 +1,7 @@
 /* Which volumes keep the wait for a drain going, and which end it. */
 #include "node/client/cli/client/bound_volumes.h"
 #include "node/shared/object/operation.h"
+#include "node/shared/object/volume.h"
 #include "tests/support/unit.h"
 
 TEST(test_only_the_claims_of_the_node_count)
@@ -54,33 +55,11 @@ TEST(test_the_wait_ends_when_a_move_waits_fails_or_never_begins)
     assert_int_equal(state_after(&rests, 300, NULL), OUTCOME_FAILED);
 }
 
-TEST(test_a_volume_with_copies_is_read_from_the_answer_of_the_api)
-{
-#define ID "\"0123456789abcdefghijklmno\""
-    json_auto_t *json = json_loads(
-        "{\"ID\":" ID ",\"Name\":\"data\","
-        "\"Backup\":{\"Settings\":{\"PasswordSecret\":\"as the role read sees them\"}},"
-        "\"Move\":{\"ID\":" ID ",\"Copy\":{\"NodeID\":" ID ",\"Phase\":\"waiting\"}},"
-        "\"Standby\":{\"Copy\":{\"NodeID\":" ID ",\"Phase\":\"idle\",\"Error\":\"no space\"}}}",
-        0, NULL);
-    struct errmsg why = { "" };
-    struct volume v;
-
-    assert_int_equal(bound_volume_read(json, &v, &why), 0);
-    assert_int_equal(v.move->copy.phase, PHASE_WAITING);
-    assert_int_equal(v.standby->copy.phase, PHASE_IDLE);
-    assert_int_equal(v.standby->copy.since, 0);
-    assert_string_equal(v.standby->copy.error, "no space");
-    fields_deinit(&volume_type, &v);
-    assert_true(bound_volume_read(at(json, "Move"), &v, &why) < 0);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_claims_of_the_node_count),
         cmocka_unit_test(test_the_wait_ends_when_a_move_waits_fails_or_never_begins),
-        cmocka_unit_test(test_a_volume_with_copies_is_read_from_the_answer_of_the_api),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

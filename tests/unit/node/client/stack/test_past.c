@@ -7,9 +7,9 @@
 #include "base/time/time_text.h"
 #include "node/client/cli/client/answers.h"
 #include "node/client/cli/spec/moment.h"
-#include "node/client/stack/file/clone.h"
 #include "node/client/stack/plan/rewind_rules.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node/client/stack/support_clone.h"
 
 TEST(test_a_time_is_read_in_the_users_zone_and_lies_in_the_past)
 {
@@ -123,8 +123,7 @@ TEST(test_a_clone_shares_nothing_that_it_could_change_or_act_through)
     assert_true(json_is_true(at(json_array_get(mounts, 1), "ReadOnly")));
     assert_string_equal(text_at(json_array_get(at(web, "TaskTemplate.Networks"), 0), "Target"),
                         "old_mail");
-    assert_true(json_is_true(at(clone, "networks.old_mail.Internal")));
-    assert_true(json_is_false(at(open, "networks.old_mail.Internal")));
+    assert_non_null(at(clone, "networks.old_mail"));
     assert_string_equal(stack_label(stack_get(open, "services", "old_mail"), LABEL_SCHEDULE),
                         "@daily");
 }
@@ -234,43 +233,6 @@ TEST(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts)
     }
 }
 
-TEST(test_older_managers_get_no_rollback_that_lowers_the_labels_of_points)
-{
-    static const struct {
-        const char *key, *present, *older; /* NULL: the revision lacks the service */
-        bool is_refused;
-    } rows[] = {
-        { LABEL_SURVIVE, "true", "true", false },
-        { LABEL_SURVIVE, "true", "false", true },
-        { LABEL_SURVIVE, "true", NULL, true },
-        { LABEL_VOLUME_REWIND, "1h", "2h", false },
-        { LABEL_VOLUME_REWIND, "2h", "1h", true },
-        { LABEL_VOLUME_REWIND_SPACE, "2G", "1G", true },
-        { LABEL_VOLUME_MIRROR, "1G", NULL, true },
-        { "team", "a", NULL, false },
-        { LABEL_VOLUME_REWIND_SPACE, "1G", "2G", false },
-        { LABEL_VOLUME_REWIND_SPACE, "", "2G", true },
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        json_auto_t *services =
-            json_pack("[{s:{s:s,s:{s:s},s:{s:{s:[{}]}}}}]", "Spec", "Name", "db", "Labels",
-                      rows[i].key, rows[i].present, "TaskTemplate", "ContainerSpec", "Mounts");
-        json_auto_t *stack = rows[i].older == NULL
-                                 ? json_object()
-                                 : json_pack("{s:{s:{s:{s:s}}}}", "services", "db", "Labels",
-                                             rows[i].key, rows[i].older);
-        struct stack_content older;
-        struct service_rows present;
-
-        assert_true(answer_read(&service_rows_type, services, &present));
-        assert_true(stack_to_content(stack, &older));
-        assert_int_equal(rollback_find_lowered(&present.list, &older) != NULL, rows[i].is_refused);
-        fields_deinit(&service_rows_type, &present);
-        fields_deinit(&stack_content_type, &older);
-    }
-}
-
 TEST(test_an_answer_may_have_new_names_and_states_and_lack_old_names)
 {
     json_auto_t *json =
@@ -322,7 +284,6 @@ int main(void)
             test_a_clone_mounts_the_copies_of_templated_volumes_and_takes_no_route_of_a_proxy),
         cmocka_unit_test(test_a_clone_cannot_act_on_its_host),
         cmocka_unit_test(test_a_rollback_takes_the_point_of_the_deploy_that_it_reverts),
-        cmocka_unit_test(test_older_managers_get_no_rollback_that_lowers_the_labels_of_points),
         cmocka_unit_test(test_an_answer_may_have_new_names_and_states_and_lack_old_names),
         cmocka_unit_test(test_the_times_of_a_message_are_shown_in_the_users_zone),
     };

@@ -621,24 +621,22 @@ TEST(test_only_a_new_stack_takes_its_reading_from_the_key)
 {
     static const struct {
         const char *label; /* of the one service in the cluster; NULL: there is none */
-        bool has_key, are_managers_new;
+        bool has_key;
         enum compose_reading expected;
     } rows[] = {
-        { NULL, true, true, COMPOSE_AS_COMPOSE },
-        { NULL, false, true, COMPOSE_AS_SWARM },
-        { NULL, true, false, COMPOSE_AS_SWARM },
-        { LABEL_SURVIVE, true, true, COMPOSE_AS_SWARM },
-        { LABEL_STACK_READING, false, false, COMPOSE_AS_COMPOSE },
+        { NULL, true, COMPOSE_AS_COMPOSE },
+        { NULL, false, COMPOSE_AS_SWARM },
+        { LABEL_SURVIVE, true, COMPOSE_AS_SWARM },
+        { LABEL_STACK_READING, false, COMPOSE_AS_COMPOSE },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_auto_t *outline = json_pack("{s:b}", "Survives", rows[i].has_key);
-        const struct stack_support support = { .reads_as_compose = rows[i].are_managers_new };
         json_auto_t *services = rows[i].label == NULL ? json_object()
                                                       : json_pack("{s:{s:{s:s}}}", "s_web",
                                                                   "Labels", rows[i].label, "x");
 
-        assert_int_equal(stack_reading_choose(outline, services, &support), rows[i].expected);
+        assert_int_equal(stack_reading_choose(outline, services, NULL), rows[i].expected);
     }
 }
 

@@ -323,7 +323,7 @@ TEST(test_a_deploy_waits_only_for_what_can_still_happen)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_t *why = parse(rows[i].why);
-        struct stack_outcome v = stack_judge(why, /*was_changed=*/true);
+        struct stack_outcome v = stack_judge(why);
 
         assert_int_equal(v.obstacles, rows[i].obstacles);
         assert_int_equal(v.has_failed, rows[i].has_failed);

@@ -1,6 +1,6 @@
 /* Each key of a compose file, in each of its forms: what it becomes, and what is refused. */
-#include "node/client/stack/file/clone.h"
 #include "tests/unit/node/client/cli/support_stack_file.h"
+#include "tests/unit/node/client/stack/support_clone.h"
 
 #define TASK          SPEC "TaskTemplate."
 #define IN_STACK      "'com.docker.stack.namespace':'s'"
@@ -478,7 +478,7 @@ TEST(test_a_clone_keeps_only_what_cannot_reach_the_first_stack)
         { WEB(""), .path = CLONED "TaskTemplate.Networks",
           "[{'Target':'c_default','Aliases':['web','s_web']}]" },
         { WEB("networks: [n]") "networks: {n: {external: true, name: sn}}", .path = "networks",
-          "{'c_sn':{'Name':'c_sn','Driver':'overlay','Internal':true,'Labels':{" IN_CLONE "}}}" },
+          "{'c_sn':{}}" },
         { WEB("labels: [caddy=a, shoal.readiness.cmd=a, shoal.a=b]"),
           .path = CLONED STACK_CONTAINER ".Labels", "{'shoal.readiness.cmd':'a'," IN_CLONE "}" },
         { THREE(""), REPLICAS(3) },

@@ -61,19 +61,15 @@ static bool take_item(const char **at, enum cron_field field, struct cron *c)
     const struct range steps = { "step", 1, r->high + 1, "" };
     unsigned long first = r->low, last = r->high, step = 1;
 
-    if ((field == CRON_DAY || field == CRON_WEEKDAY) && skip(at, '?')) {
-        c->is_extended = true;
-    } else if (!skip(at, '*')) {
+    if (!((field == CRON_DAY || field == CRON_WEEKDAY) && skip(at, '?')) && !skip(at, '*')) {
         if (!take_value(at, r, &first))
             return false;
         last = **at == '/' ? r->high : first;
         if (skip(at, '-') && !take_value(at, r, &last))
             return false;
     }
-    if (field == CRON_WEEKDAY && first > last) { /* "sat-sun", "fri-mon" */
-        c->is_extended |= last > 0;
+    if (field == CRON_WEEKDAY && first > last) /* "sat-sun", "fri-mon" */
         last += 7;
-    }
     if (first > last || (skip(at, '/') && !take_value(at, &steps, &step)))
         return false;
     for (unsigned long v = first; v <= last; v += step)
@@ -119,7 +115,7 @@ static size_t count_words(const char *at)
     return count;
 }
 
-static const char *expand(const char *text, struct cron *c)
+static const char *expand(const char *text)
 {
     static const char *const forms[][2] = {
         { "@hourly", "0 * * * *" },   { "@daily", "0 0 * * *" },   { "@midnight", "0 0 * * *" },
@@ -128,23 +124,17 @@ static const char *expand(const char *text, struct cron *c)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(forms) && count_words(text) == 1; i++)
-        if (slice_equal(first_word(text), slice_of_str(forms[i][0]))) {
-            c->is_extended |= strcmp(text, forms[i][0]) != 0;
+        if (slice_equal(first_word(text), slice_of_str(forms[i][0])))
             return forms[i][1];
-        }
     return text;
 }
 
 static int parse_interval(const char *at, struct cron *c, struct errmsg *why)
 {
-    int64_t ns;
-
     if (count_words(at) != 2 || duration_parse_days(first_word(next_word(at)), &c->every_ns) < 0 ||
         c->every_ns < SECOND || c->every_ns > YEAR_S * SECOND)
         return errmsg_set(why, ERR_INVALID,
                           "the interval must be 1s to a year, such as @every 90m");
-    c->is_extended |=
-        at[strlen(EVERY)] != ' ' || duration_parse(slice_of_str(at + strlen(EVERY) + 1), &ns) < 0;
     return 0;
 }
 
@@ -158,7 +148,6 @@ static int parse_fields(const char *at, struct cron *c, struct errmsg *why)
                           "must be minute, hour, day, month and weekday, such as \"0 3 * * *\", or "
                           "@hourly, @daily, @weekly, @monthly, @yearly or @every TIME");
     c->either_day = true;
-    c->is_extended |= count == CRON_FIELDS;
     if (count == CRON_FIELDS)
         rc = take_field(&at, CRON_SECOND, c, why);
     else
@@ -179,17 +168,15 @@ struct slice cron_zone(const char *text)
 int cron_parse(const char *text, struct cron *out, struct errmsg *why)
 {
     const char *at = text + strspn(text, SPACE);
-    struct cron c = { .is_extended = strpbrk(text, "\r\n") != NULL };
+    struct cron c = { 0 };
     int rc;
 
-    if (cron_zone(at).len > 0) {
-        c.is_extended = true;
+    if (cron_zone(at).len > 0)
         at = next_word(at);
-    }
     if (slice_equal(first_word(at), slice_of_str(EVERY)))
         rc = parse_interval(at, &c, why);
     else
-        rc = parse_fields(expand(at, &c), &c, why);
+        rc = parse_fields(expand(at), &c, why);
     if (rc == 0)
         *out = c;
     return rc;

@@ -26,7 +26,6 @@ struct cron {
     int64_t every_ns;             /* not 0: an interval; the rest is not used */
     uint64_t values[CRON_FIELDS]; /* a bit for each */
     bool either_day;              /* both day and weekday are restricted: one of them suffices */
-    bool is_extended;             /* 0.2.0 cannot read it */
 };
 
 /* The ZONE of a schedule that begins with CRON_TZ=ZONE or TZ=ZONE, for the caller to load; else empty. */

@@ -21,6 +21,7 @@
 #include "base/byte_order.h"
 #include "base/crypto/record.h"
 #include "base/err.h"
+#include "base/previous/mirror_protocols.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
@@ -321,7 +322,7 @@ static int read_answer(struct network *n, enum network_way way)
 
     if (rc <= 0)
         return rc;
-    if (answer[0] < 1 || answer[0] > REPLICA_PROTOCOL)
+    if (answer[0] < PREVIOUS_MIRROR_PROTOCOL_MIN || answer[0] > REPLICA_PROTOCOL)
         return ERR_UNSUPPORTED;
     h = detach_handshake(n, way);
     if (replica_accept(n->replica, answer[0], answer + 1, refusal))

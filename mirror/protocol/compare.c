@@ -22,6 +22,7 @@
 
 #include "base/byte_order.h"
 #include "base/check.h"
+#include "base/previous/mirror_protocols.h"
 #include "mirror/protocol/impl.h"
 
 /* Hashes each block of the extent (a fixed-size range of the volume) in `load`, and writes the
@@ -204,7 +205,7 @@ static void send_differing_block(struct replica *r, struct session *s, struct co
 
     if (!session_is_open(s) || (damaged != 0 && must_repair(r, s, x, UINT64_C(1) << index)))
         return;
-    if (damaged != 0 && s->protocol < 2)
+    if (damaged != 0 && previous_mirror_lacks_checksums(s->protocol))
         send_intact_sectors(r, s, offset, damaged);
     else if (is_thin(r) && is_all_zeros(r->block, block_len(r)))
         holder_send_hole(r, s, offset, slice_of(r->block, block_len(r)));
@@ -296,10 +297,11 @@ static bool ask_about_blanks(struct replica *r, struct session *s)
 {
     struct comparison *c = &s->comparison;
     const uint64_t offset = c->next * extent_len(r);
-    const uint64_t most = MIN(c->end - c->next, s->protocol >= 5 ? UINT64_MAX : BLANK_RUN_MAX);
+    const uint64_t most = MIN(
+        c->end - c->next, previous_mirror_lacks_holes(s->protocol) ? BLANK_RUN_MAX : UINT64_MAX);
     size_t len = thin_longest_run(r, c->next, most) * extent_len(r);
 
-    if (c->is_peer_written || s->protocol < 2)
+    if (c->is_peer_written || previous_mirror_lacks_checksums(s->protocol))
         return false;
     if (!load_checksums(r, POOL_BACKGROUND, &c->checksums_load, offset, extent_len(r)))
         return true;
@@ -382,8 +384,8 @@ static void advance_window(struct replica *r, struct session *s)
  * lost, although the mirror may have it intact. */
 static bool is_full_comparison_due(const struct replica *r)
 {
-    return holder_has_whole_mirror(r) && r->session.protocol >= 2 && r->comparison_due != 0 &&
-           r->comparison_due != r->comparison_done;
+    return holder_has_whole_mirror(r) && !previous_mirror_lacks_checksums(r->session.protocol) &&
+           r->comparison_due != 0 && r->comparison_due != r->comparison_done;
 }
 
 static void begin_full_comparison(struct replica *r)

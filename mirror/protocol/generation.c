@@ -18,6 +18,7 @@
  *     back cannot hide that by running alone for a while.
  *   - A holder that has gone back sends no block. A mirror that has gone back is compared in full,
  *     and refuses to serve until that is done. */
+#include "base/previous/mirror_protocols.h"
 #include "mirror/protocol/impl.h"
 
 #define SAVE_EVERY_NS NS_PER_S
@@ -202,7 +203,7 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
         return false;
     /* A mirror of a release without generations will never announce one. Forget the last
      * generation heard, or every connection would cause a full comparison. */
-    if (r->session.protocol == 1)
+    if (previous_mirror_lacks_generations(r->session.protocol))
         g->heard = 0;
     else
         replica_send(r, (struct message){ .kind = MESSAGE_BEHIND, .at = g->heard });
@@ -215,7 +216,8 @@ bool generation_check_mirror(struct replica *r, uint64_t shared)
  * just have been downgraded, but version 1 gives the mirror no way to tell the two cases apart. */
 bool generation_accepts_holder(struct replica *r, unsigned protocol)
 {
-    r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;
+    r->generations.has_refused_holder =
+        previous_mirror_lacks_generations(protocol) && r->generations.heard != 0;
     return !r->generations.has_refused_holder;
 }
 

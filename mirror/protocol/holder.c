@@ -30,6 +30,7 @@
 #include <string.h>
 
 #include "base/invariant.h"
+#include "base/previous/mirror_protocols.h"
 #include "mirror/protocol/impl.h"
 
 /* How long a disk may stall before it counts as hung. A disk is stalled while it makes no progress
@@ -276,7 +277,7 @@ void holder_send_write(struct replica *r, struct session *s, uint64_t offset, st
 
 static void send_hole(struct replica *r, struct session *s, uint64_t offset, struct slice zeros)
 {
-    if (s->protocol < 5)
+    if (previous_mirror_lacks_holes(s->protocol))
         send_data(r, s, offset, zeros);
     else if (session_is_open(s))
         session_send(r, s,

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/previous/mirror_protocols.h"
 #include "mirror/points/clock.h"
 #include "mirror/points/transfer.h"
 #include "mirror/protocol/queue.h"
@@ -685,7 +686,7 @@ bool points_save(struct replica *r, const struct entry *e);
 
 static inline bool past_is_exchanged(const struct replica *r, const struct session *s)
 {
-    return r->cfg.points != NULL && s->protocol >= 4;
+    return r->cfg.points != NULL && !previous_mirror_keeps_past_to_itself(s->protocol);
 }
 
 /* past.c, past_asking.c and past_relay.c */

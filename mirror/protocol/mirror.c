@@ -15,6 +15,7 @@
 
 #include "base/byte_order.h"
 #include "base/invariant.h"
+#include "base/previous/mirror_protocols.h"
 #include "mirror/protocol/impl.h"
 
 /* Keeping a block waits for the disk, and a mirror that was away has many blocks that are merely older. */
@@ -60,7 +61,7 @@ static void answer_compare(struct replica *r, const struct message *m, const str
         keep_undecided(r, load, answer.value & ~damaged);
     else if (m->value == 1 && load != NULL)
         keep_unproven(r, load, answer.value & ~damaged);
-    if (r->session.protocol >= 2) {
+    if (!previous_mirror_lacks_checksums(r->session.protocol)) {
         (void)be_put(undecided, answer.value & ~damaged, sizeof(undecided));
         answer.data = slice_of(undecided, sizeof(undecided));
     }
@@ -121,13 +122,13 @@ static bool is_valid(const struct replica *r, const struct message *m)
     case MESSAGE_WRITE:
         return replica_covers(r, m->at, m->data.len);
     case MESSAGE_ZEROS:
-        return r->session.protocol >= 5 && m->value <= r->cfg.write_len_max &&
-               replica_covers(r, m->at, (size_t)m->value);
+        return !previous_mirror_lacks_holes(r->session.protocol) &&
+               m->value <= r->cfg.write_len_max && replica_covers(r, m->at, (size_t)m->value);
     case MESSAGE_COMPARE:
         return m->at < extent_count(r) && m->data.len == r->cfg.extent_blocks * BLOCK_HASH_LEN;
     case MESSAGE_BLANK:
         return m->at < extent_count(r) && m->value <= extent_count(r) - m->at &&
-               (m->value <= BLANK_RUN_MAX || r->session.protocol >= 5);
+               (m->value <= BLANK_RUN_MAX || !previous_mirror_lacks_holes(r->session.protocol));
     case MESSAGE_FETCH:
         return m->at % block_len(r) == 0 && replica_covers(r, m->at, block_len(r));
     case MESSAGE_POINT:
@@ -302,8 +303,8 @@ void mirror_step(struct replica *r)
     backlog_step(r);
     /* Protocol version 1 has no MESSAGE_LEAVE. If the holder speaks that version, a mirror that is
      * shutting down keeps working until its process is stopped. */
-    if ((r->is_departing || thin_keeps_mirror_away(r)) && s->protocol >= 2 &&
-        s->stage != STAGE_LEFT)
+    if ((r->is_departing || thin_keeps_mirror_away(r)) &&
+        !previous_mirror_lacks_leaving(s->protocol) && s->stage != STAGE_LEFT)
         leave(r);
     if (r->is_syncing || s->stage == STAGE_LEFT)
         return;

@@ -4,6 +4,7 @@
  * past.h describes the messages; past_asking.c and past_answering.c have the two sides, and past_relay.c joins them
  * for a spare. */
 #include "mirror/protocol/past.h"
+#include "base/previous/mirror_protocols.h"
 
 /* --- Deploys */
 
@@ -13,7 +14,8 @@ void past_send_deploys(struct replica *r, struct session *s)
 {
     const struct point_list *all = r->cfg.points == NULL ? NULL : point_log_points(r->cfg.points);
 
-    for (size_t i = all == NULL || s->protocol < 5 ? 0 : all->count; i-- > 0;) {
+    for (size_t i = all == NULL || previous_mirror_lacks_deploys(s->protocol) ? 0 : all->count;
+         i-- > 0;) {
         const struct point *p = &all->items[i];
 
         if (p->is_precious && p->is_marked && p->purpose == POINT_FOR_DEPLOY)
@@ -103,7 +105,7 @@ bool past_receive(struct replica *r, struct session *s, const struct message *m)
     case MESSAGE_ANSWER:
         return past_receive_answer(r, s, m);
     case MESSAGE_DEPLOYED:
-        return s->protocol >= 5 && receive_deploy(r, m);
+        return !previous_mirror_lacks_deploys(s->protocol) && receive_deploy(r, m);
     case MESSAGE_MORE:
         return past_receive_more(r, s, m);
     default:

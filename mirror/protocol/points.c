@@ -21,6 +21,7 @@
 #include <string.h>
 
 #include "base/byte_order.h"
+#include "base/previous/mirror_protocols.h"
 #include "mirror/points/marker.h"
 #include "mirror/points/transfer.h"
 #include "mirror/protocol/impl.h"
@@ -56,7 +57,7 @@ static void send_point(struct replica *r, struct session *s, const struct point 
     };
     uint8_t data[POINT_DATA_LEN];
 
-    if (p == NULL || s->protocol < 3)
+    if (p == NULL || previous_mirror_lacks_points(s->protocol))
         return;
     (void)be_put(be_put(data, p->epoch, 8),
                  (p->is_marked ? POINT_IS_MARKED | of_purpose[p->purpose] : 0u) |

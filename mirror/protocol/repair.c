@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/previous/mirror_protocols.h"
 #include "mirror/protocol/impl.h"
 
 /* How long a repair waits for a disconnected mirror, counted from when the mirror was last seen. */
@@ -22,7 +23,7 @@
 
 static bool can_fetch(const struct replica *r)
 {
-    return is_connected(r) && r->session.protocol >= 2;
+    return is_connected(r) && !previous_mirror_lacks_checksums(r->session.protocol);
 }
 
 /* Starts to repair the block at offset `block` with data from the mirror. Does nothing while

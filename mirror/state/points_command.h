@@ -25,7 +25,7 @@
     E(REWIND_WRITING, 4, "writing") /* the only step that changes data */
 FIELDS_ENUM(rewind_step, REWIND_STEP_LIST);
 
-/* What both copies are told. It owns no memory. A node without CAPABILITY_POINTS skips it. */
+/* What both copies are told. It owns no memory. */
 #define POINTS_COMMAND_FIELDS(X, S)                                                               \
     X(S, 1, DURATION, RANGE(0, INT64_MAX), keep, NULL, OPTIONAL) /* 0: no points */               \
     X(S, 2, U64, ANY, budget, NULL, OPTIONAL)                    /* bytes */                      \

@@ -75,8 +75,6 @@ FIELDS_ENUM(fsck_outcome, FSCK_OUTCOME_LIST);
     X(S, 2, ENUM, fsck_outcome, outcome, "Outcome", OPTIONAL)
 FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
-/* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
- * so not match the command. */
 #define MIRROR_COMMAND_FIELDS(X, S)                                                               \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
     X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
@@ -99,9 +97,9 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                           \
     X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL) /* each write waits for both disks */       \
     /* How many seconds unsynced writes may take to reach both copies. 0 means the default of */  \
-    /* one second. Only nodes that announce CAPABILITY_WRITE_DELAY apply this setting. */         \
+    /* one second. */                                                                             \
     X(S, 15, U32, ANY, write_delay_s, NULL, OPTIONAL)                                             \
-    /* As in struct volume_mirror, but at least 1. A leader before 0.16.0 sends 0, and any */     \
+    /* As in struct volume_mirror, but at least 1. With 0, any */                                 \
     /* new mirror then counts as a user's choice. */                                              \
     X(S, 16, U64, ANY, chosen_in, NULL, OPTIONAL)                                                 \
     X(S, 17, LIST_STR, COUNT_LEN(8, 64), spare_addresses, NULL, OPTIONAL)                         \

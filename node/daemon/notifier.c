@@ -421,8 +421,7 @@ void notifier_tick(struct notifier *n)
     n->ticked_at = uv_hrtime();
     forget_removed(n, manager_store(m));
     STORE_EACH (&it, manager_store(m), OBJECT_NODE, struct node, other)
-        if (other->manager != NULL && !id_equal(&other->id, member_node_id(n->member)) &&
-            node_has(&other->description, CAPABILITY_HISTORY))
+        if (other->manager != NULL && !id_equal(&other->id, member_node_id(n->member)))
             ask(n, &other->id);
     if (n->leads)
         n->calls += node_poll_start(&n->poll, n->member, n->observer.is_waiting);

@@ -14,7 +14,6 @@
 #include "base/sys/state_file.h"
 #include "base/threads/background_job.h"
 #include "node/manager/role/manager.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/report/readings.h"
 #include "node/worker/peer/requests.h"
 
@@ -213,7 +212,6 @@ static void ask_all(struct timeline_keeper *k, const struct store *store)
         struct source *s;
 
         if (id_equal(&other->id, member_node_id(k->member)) ||
-            !node_has(&other->description, CAPABILITY_ONLINE_MIRRORS) ||
             (s = omap_open_record(&k->sources, id_slice(&other->id), sizeof(*s))) == NULL)
             continue;
         s->own.keeper = s->cluster.keeper = k;

@@ -123,8 +123,6 @@ int admit_node_join(struct admit *a, const struct node *node)
                       "version %s on it, and join again",
                       node->description.engine.version,
                       release_name(cluster_version(a->store)).text, shoal_version);
-    if (node->spec.role == ROLE_MANAGER && check_stores_volumes(a, node) < 0)
-        return ERR_CONFLICT;
     if (node->spec.role == ROLE_MANAGER && check_room_for_manager(a) < 0)
         return ERR_INVALID;
     new.spec_since = 1;
@@ -158,7 +156,7 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
     if (n->spec.role == ROLE_MANAGER && spec->role == ROLE_WORKER)
         rc = check_may_demote(a, n);
     if (n->spec.role == ROLE_WORKER && spec->role == ROLE_MANAGER)
-        rc = check_room_for_manager(a) < 0 ? ERR_INVALID : check_may_promote(a, n);
+        rc = check_room_for_manager(a) < 0 ? ERR_INVALID : 0;
     if (rc == 0 && n->spec.role == ROLE_MANAGER && spec->availability != AVAILABILITY_PAUSE)
         rc = check_may_unpause(a);
     if (rc == 0)

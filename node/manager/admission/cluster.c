@@ -74,25 +74,13 @@ static int edit_cluster(struct admit *a, struct cluster *copy)
     return fields_copy(&cluster_type, c, copy);
 }
 
-/* Clients send back what they read, and an older manager would refuse that. */
-static int check_raft(struct admit *a, const struct raft_spec *raft)
-{
-    const struct cluster *c = a->store == NULL ? NULL : store_the_cluster(a->store);
-
-    if (c == NULL || !raft_spec_is_set(raft) || raft_spec_is_set(&c->spec.raft))
-        return 0;
-    return check_managers_have(a, CAPABILITY_RAFT_SETTINGS, "Raft settings");
-}
-
 static int check_heartbeat(struct admit *a, int64_t period)
 {
     if (period > HEARTBEAT_PERIOD_MAX_NS)
         return refuse(a, ERR_INVALID,
                       "the time until a node counts as down may be 24h at most, which is a "
                       "heartbeat period of 8h");
-    if (period == 0 || a->store == NULL) /* a new cluster has only this manager */
-        return 0;
-    return check_managers_have(a, CAPABILITY_HEARTBEAT, "the time until a node counts as down");
+    return 0;
 }
 
 int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
@@ -102,7 +90,7 @@ int admit_cluster_spec(struct admit *a, const struct cluster_spec *spec)
     if (spec->ca.node_cert_expiry != 0 && spec->ca.node_cert_expiry < ADMIT_CERT_EXPIRY_MIN_NS)
         return refuse(a, ERR_INVALID, "minimum certificate expiry time is 1h0m0s");
     if (labels_check(&spec->labels, LABEL_ON_CLUSTER, a->err) < 0 ||
-        rebalance_check_window(&spec->labels, a->err) < 0 || check_raft(a, &spec->raft) < 0)
+        rebalance_check_window(&spec->labels, a->err) < 0)
         return ERR_INVALID;
     return check_heartbeat(a, spec->dispatcher.heartbeat_period);
 }

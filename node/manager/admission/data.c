@@ -348,8 +348,6 @@ int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struc
                       old->spec.name, successor);
     rc = check_len(a, data_kind(kind), data.len);
     if (rc == 0)
-        rc = check_managers_have(a, CAPABILITY_POLICIES, "rotation");
-    if (rc == 0)
         rc = retire(a, kind, old, REPLACED);
     if (rc == 0)
         rc = create_next(a, kind, old, data, &out->id);

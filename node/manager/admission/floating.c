@@ -120,8 +120,6 @@ int admit_floating_create(struct admit *a, const struct floating_address *asked)
     for (size_t i = 0; i < asked->constraints.count && rc == 0; i++)
         rc = constraint_parse(asked->constraints.items[i], &parsed, a->err);
     if (rc == 0)
-        rc = check_managers_have(a, CAPABILITY_FLOATING, "floating addresses");
-    if (rc == 0)
         rc = check_free(a, c, &wanted);
     return rc < 0 ? rc : change_list(a, c, NULL, &wanted);
 }

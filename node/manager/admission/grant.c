@@ -49,12 +49,6 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
 
     (void)snprintf(author, sizeof(author), "%s", str_or_empty(a->author)); /* it is ASCII */
     if (rc == 0)
-        rc = check_managers_have(a, CAPABILITY_GRANTS, "grants");
-    if (rc == 0 && role_has_scope(g.role))
-        rc = check_managers_have(a, CAPABILITY_SCOPES, "the roles deploy and refresh");
-    if (rc == 0 && grant_has_limits(&g))
-        rc = check_managers_have(a, CAPABILITY_ONLINE_MIRRORS, "the limits of a grant");
-    if (rc == 0)
         rc = scope_check_grant(&g, a->err);
     if (rc == 0)
         rc = check_free_name(a, OBJECT_GRANT, g.name);

@@ -50,7 +50,7 @@ static int add_routes(const struct service_spec *spec, struct str_map *routes, s
     return rc;
 }
 
-/* A rollback, a race or an older manager can store a label that would be refused. It must not keep the
+/* A rollback or a race can store a label that would be refused. It must not keep the
  * other services from being published. */
 static int collect_routes(const struct store *store, const struct id *except,
                           struct str_map *routes)
@@ -153,9 +153,7 @@ static int check_proxy(struct admit *a, const struct service_spec *spec)
         if (rc < 0)
             return rc;
     }
-    return find_proxy(a->store) != NULL
-               ? 0
-               : check_managers_have(a, CAPABILITY_POLICIES, "the HTTPS proxy");
+    return 0;
 }
 
 /* Returns owned; NULL: no memory. */

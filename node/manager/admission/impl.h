@@ -4,7 +4,6 @@
 #define NODE_MANAGER_ADMISSION_IMPL_H
 
 #include "node/manager/admission/admit.h"
-#include "node/shared/object/capability.h"
 
 /* "update out of sequence": the version given is not the stored one. */
 NODISCARD int check_version(struct admit *a, const struct version *stored, uint64_t version);
@@ -59,14 +58,11 @@ NODISCARD int admit_service_refresh(struct admit *a, const struct service *s);
  * its new spec, which is `asked` with defaults. */
 NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
 
-NODISCARD int check_stores_volumes(struct admit *a, const struct node *n);
-NODISCARD int check_may_promote(struct admit *a, const struct node *n);
-
 /* host_access.c */
 NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
 NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
 
 /* allow.c */
-NODISCARD int check_rules(struct admit *a, const struct service_spec *spec, const struct id *self);
+NODISCARD int check_rules(struct admit *a, const struct service_spec *spec);
 
 #endif /* NODE_MANAGER_ADMISSION_IMPL_H */

@@ -16,13 +16,12 @@ static int store_issuer(struct admit *a, struct issuer *changed)
 {
     const struct cluster *c = store_the_cluster(a->store);
     struct cluster copy; /* borrows */
-    int rc = changed == NULL ? 0 : check_managers_have(a, CAPABILITY_IDENTITY, "task identity");
 
     if (c == NULL)
         return refuse(a, ERR_UNAVAILABLE, "the cluster is not initialised yet");
     copy = *c;
     copy.issuer = changed;
-    return rc < 0 ? rc : transaction_update(a->out, OBJECT_CLUSTER, cluster_object(&copy));
+    return transaction_update(a->out, OBJECT_CLUSTER, cluster_object(&copy));
 }
 
 /* Verifiers compare it as text, and append paths to it. */

@@ -10,7 +10,7 @@
 #include "node/manager/policy/removed.h"
 #include "overlaynet/address/ipam.h"
 
-/* Of older versions, a cluster may have several. `except` may be NULL. */
+/* A stored cluster may have several. `except` may be NULL. */
 static const struct network *find_ingress(const struct admit *a, const struct network *except)
 {
     struct store_iter it;
@@ -120,12 +120,8 @@ static int check_ranges(struct admit *a, const struct network_spec *spec)
 
         IGNORE(ip_prefix_parse(slice_of_str(str_or_empty(c->subnet)), &subnet)); /* or none */
         rc = ipam_range_parse(c->ip_range, &subnet, &range, a->err);
-        if (rc == 0 && !str_is_empty(c->ip_range))
-            rc = check_managers_have(a, CAPABILITY_IP_RANGE, "IP ranges");
         if (rc == 0)
             rc = ipam_check_auxiliary(&c->auxiliary, &subnet, a->err);
-        if (rc == 0 && c->auxiliary.count > 0)
-            rc = check_managers_have(a, CAPABILITY_AUXILIARY, "auxiliary addresses");
     }
     return rc;
 }

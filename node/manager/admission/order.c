@@ -72,11 +72,8 @@ static uint32_t order_for(const struct store *store, const struct service *s, co
 int admit_task_order(struct admit *a, const struct task *t, struct order_request asked)
 {
     const struct service *s = store_service(a->store, &t->service_id);
-    const int rc = check_managers_have(a, CAPABILITY_TASK_ORDERS, "stopping a task");
     struct task next = *t; /* borrows */
 
-    if (rc < 0)
-        return rc;
     if (s != NULL && service_is_job(&s->spec))
         return refuse(a, ERR_CONFLICT, "service %s is a job, whose tasks run only once",
                       s->spec.name);

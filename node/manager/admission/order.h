@@ -15,8 +15,7 @@ struct order_request {
 };
 
 /* The transaction stays empty if the task needs no new order.
- *   ERR_CONFLICT   it is being replaced, or is a job's
- *   ERR_INVALID    a manager is too old */
+ *   ERR_CONFLICT   it is being replaced, or is a job's */
 NODISCARD int admit_task_order(struct admit *a, const struct task *t, struct order_request asked);
 
 /* Whether Docker would answer "not modified". */

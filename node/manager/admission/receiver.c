@@ -89,8 +89,6 @@ int admit_receiver_add(struct admit *a, const struct receiver *asked)
     added.number = store_applied(a->store);
     if (rc == 0)
         rc = check_receiver(a, asked);
-    if (rc == 0)
-        rc = check_managers_have(a, CAPABILITY_HISTORY, "notifications");
     if (rc == 0 && receiver_named(a->store, asked->name) != NULL)
         rc = refuse(a, ERR_EXISTS, "receiver %s exists; remove it first", asked->name);
     return rc < 0 ? rc : change_list(a, NULL, &added);

@@ -272,8 +272,6 @@ int check_service_spec(struct admit *a, const struct service_spec *spec, const s
     if (rc == 0)
         rc = check_mirror_labels(a, spec);
     if (rc == 0)
-        rc = check_size_spellings(a, spec);
-    if (rc == 0)
         rc = check_mirror_nodes(a, spec, self);
     if (rc == 0)
         rc = check_resources(a, spec->task.resources);
@@ -286,7 +284,7 @@ int check_service_spec(struct admit *a, const struct service_spec *spec, const s
     if (rc == 0)
         rc = check_networks(a, spec);
     if (rc == 0)
-        rc = check_rules(a, spec, self);
+        rc = check_rules(a, spec);
     if (rc == 0)
         rc = check_canary_labels(a, spec);
     if (rc == 0)

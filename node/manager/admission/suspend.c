@@ -8,10 +8,7 @@
 int admit_service_suspend(struct admit *a, const struct service *s, bool suspends)
 {
     struct service next = *s; /* borrows */
-    const int rc = check_managers_have(a, CAPABILITY_SKIPPED_RUNS, "suspended services");
 
-    if (rc < 0)
-        return rc;
     if (service_is_job(&s->spec))
         return refuse(a, ERR_INVALID,
                       "service %s is a job, whose tasks end by themselves; wait for that, or "

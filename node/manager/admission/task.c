@@ -6,7 +6,6 @@
 #include "node/manager/admission/issuer.h"
 #include "node/manager/plan/nodes.h"
 #include "node/shared/object/api_access.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/generic.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
@@ -79,12 +78,8 @@ static int check_readiness(struct admit *a, const struct task_container *c)
     return rc;
 }
 
-/* Every node routes. One that joins later must not prevent changes of the service; `doctor` names it. */
 static int check_primary(struct admit *a, const struct service_spec *spec)
 {
-    const struct object *stored =
-        store_find_name(a->store, OBJECT_SERVICE, str_or_empty(spec->name));
-    const struct node *old = live_node_lacking(a->store, CAPABILITY_PRIMARY);
     struct health_config check;
     int rc = primary_check_read(&spec->task.container->labels, &check, a->err);
 
@@ -95,12 +90,6 @@ static int check_primary(struct admit *a, const struct service_spec *spec)
         return refuse(a, ERR_INVALID,
                       "label " LABEL_PRIMARY_CMD " (--primary-cmd): needs the endpoint mode vip, "
                       "because with dnsrr clients would stay with a former primary");
-    if (old != NULL && (stored == NULL ||
-                        !primary_check_is_used(&store_service(a->store, &stored->id)->spec.task)))
-        return refuse(
-            a, ERR_INVALID,
-            "node %s runs a version that does not support --primary-cmd; upgrade all nodes first",
-            node_name(old));
     return 0;
 }
 
@@ -151,9 +140,5 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
         rc = admit_audiences(a, spec);
     if (rc == 0)
         rc = check_sidecars(a, &spec->task);
-    /* An older leader would place the tasks on any node. */
-    for (enum capability c = 0; c < CAPABILITY_COUNT && rc == 0; c++)
-        if (task_needs(&spec->task, c))
-            rc = check_managers_have(a, c, capability_name(c));
     return rc;
 }

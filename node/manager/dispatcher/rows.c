@@ -1,5 +1,6 @@
 /* node/manager/dispatcher/rows.c - Derives the rows of the nodes' assignments from the store. */
 #include "node/manager/dispatcher/rows.h"
+#include "base/previous/announce.h"
 #include "node/manager/allocator/host_networks.h"
 
 #include <stdio.h>
@@ -9,7 +10,6 @@
 #include "base/collections/omap_records.h"
 #include "base/slice.h"
 #include "node/manager/storage/storage.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sources.h"
@@ -589,7 +589,7 @@ static void offer_peer(const struct derivation *d, const struct node *n)
                       .role = listed_role(d, n),
                       .reachable = is_up(d, &n->id),
                       .stopped = n->description.stopped,
-                      .has_paths = node_has(&n->description, CAPABILITY_PATHS) };
+                      .has_paths = PREVIOUS_EXPECTS };
     char key[DISPATCHER_KEY_MAX];
 
     memcpy(r.identity_key, n->identity_key, sizeof(r.identity_key));

@@ -99,12 +99,9 @@ struct subject {
     const struct task *fetcher;  /* whose images it lacks; NULL: none */
 };
 
-/* The first release reports no cause: there the text is all that tells. */
 static bool is_missing_image(const struct task *t)
 {
-    return t != NULL && (t->status.cause == TASK_CAUSE_IMAGE ||
-                         (t->status.cause == TASK_CAUSE_UNKNOWN && !str_is_empty(t->status.err) &&
-                          strncmp(t->status.err, "No such image", 13) == 0));
+    return t != NULL && t->status.cause == TASK_CAUSE_IMAGE;
 }
 
 static const char *what_failed(const struct task *t)

@@ -48,7 +48,6 @@
     E(WHY_REFUSED_BY_NODE, 35, "refused_by_node") /* a name or a port */                         \
     E(WHY_NO_PRIMARY, 150, "no_primary")                                                         \
     E(WHY_SEVERAL_PRIMARIES, 151, "several_primaries")                                           \
-    E(WHY_PRIMARY_UNSUPPORTED, 152, "primary_unsupported") /* by the version of a node */        \
     /* of a service that has converged: worth knowing */                                         \
     E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                  \
     E(WHY_COMPLETED, 120, "completed") /* tasks have exited with 0 and are not restarted */      \
@@ -78,7 +77,6 @@ FIELDS_ENUM(why_code, WHY_CODE_LIST);
     E(WHY_FILTER_DISK, 10, "disk_full")           \
     E(WHY_FILTER_CONDITION, 11, "condition")      \
     E(WHY_FILTER_GENERIC, 50, "generic_resource") \
-    E(WHY_FILTER_VERSION, 51, "version")          \
     E(WHY_FILTER_ACCESS, 52, "not_allowed")
 FIELDS_ENUM(why_filter_kind, WHY_FILTER_KIND_LIST);
 

@@ -142,15 +142,18 @@ static void check_conditions(struct checkup *c, const struct node *n)
 
     for (enum condition_kind kind = 0; kind < CONDITION_KINDS; kind++) {
         const struct condition *found = condition_find(&n->status.conditions, kind);
+        struct finding *f = NULL;
 
         if (found != NULL && found->is_over)
             finding_add(c->out, FINDING_NODE_RECOVERS, &n->id, "node %s: %s", node_name(n),
                         condition_text(found).text);
         else if (found != NULL)
-            finding_add_with(
+            f = finding_add_with(
                 c->out, found->effect >= EFFECT_REFUSE ? FINDING_NODE_UNFIT : FINDING_NODE_IMPAIRED,
                 &n->id, PARTICULARS(ways_out[kind]), "node %s: %s", node_name(n),
                 condition_text(found).text);
+        if (f != NULL)
+            f->is_of_link = kind == CONDITION_LINK;
     }
 }
 
@@ -350,8 +353,6 @@ static void check_primary(struct checkup *c, const struct service_why *why)
             kind = FINDING_NO_PRIMARY;
         else if (r->code == WHY_SEVERAL_PRIMARIES)
             kind = FINDING_SEVERAL_PRIMARIES;
-        else if (r->code == WHY_PRIMARY_UNSUPPORTED)
-            kind = FINDING_PRIMARY_UNSUPPORTED;
         else
             continue;
         finding_add(c->out, kind, &why->service_id, "service %s: %s", why->name, r->message);

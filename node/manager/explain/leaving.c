@@ -81,8 +81,7 @@ static void explain_tied(struct explainer *e, const struct task *t, const struct
                  v->move->progress.pause > v->move->copy.max_pause && v->move->copy.step > 2;
     /* The leader's next plan begins the move. */
     bool is_due = to == NULL && state->cause == REPLACE_DRAIN && v->state == VOLUME_BOUND &&
-                  !move_has_just_failed(&v->last_move) &&
-                  node_has(&plan_get_node(&e->p, &t->node_id)->description, CAPABILITY_VOLUMES);
+                  !move_has_just_failed(&v->last_move);
     struct errmsg why = { "no other node has its volume" };
 
     if (waits)

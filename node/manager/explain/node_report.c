@@ -292,9 +292,7 @@ static void correct_remedies(struct checkup *c, const struct refused_link *link,
         struct finding *f = &c->out->findings.items[i];
         bool is_about_link = f->kind == FINDING_NODE_DOWN ||
                              f->kind == FINDING_MANAGER_UNREACHABLE ||
-                             (f->kind == FINDING_NODE_UNFIT &&
-                              strstr(str_or_empty(f->message),
-                                     enum_text(&condition_kind_names, CONDITION_LINK)) != NULL);
+                             (f->kind == FINDING_NODE_UNFIT && f->is_of_link);
         bool needs_clock = f->kind == FINDING_NO_LEADER && link->cause == REFUSAL_DATE &&
                            finding_find(c->out, FINDING_MANAGER_UNREACHABLE, &link->node) != NULL;
 

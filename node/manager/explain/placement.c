@@ -8,7 +8,6 @@
 #include "base/slice.h"
 #include "node/manager/explain/impl.h"
 #include "node/manager/scheduler/constraint.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/generic.h"
 #include "node/shared/object/host_access.h"
 
@@ -35,8 +34,6 @@ static enum why_filter_kind kind_of(const struct filter_result *v, const struct 
     switch (v->filter) {
     case FILTER_READY:
         return kind_of_unready(v->node);
-    case FILTER_VERSION:
-        return WHY_FILTER_VERSION;
     case FILTER_ACCESS:
         return WHY_FILTER_ACCESS;
     case FILTER_RESOURCES:
@@ -68,7 +65,7 @@ static const char *failing_constraint(const struct filter_result *v, const struc
                : NULL;
 }
 
-/* The generic resource, feature or option that the node lacks; NULL: it is excluded for another reason. */
+/* The generic resource or option that the node lacks; NULL: it is excluded for another reason. */
 static const char *lacking(const struct filter_result *v, const struct task *t,
                            char option[ALLOW_OPTION_MAX])
 {
@@ -77,8 +74,6 @@ static const char *lacking(const struct filter_result *v, const struct task *t,
     if (v->filter == FILTER_ACCESS &&
         host_access_is_denied(&t->spec, &v->node->description, option))
         return option;
-    if (v->filter == FILTER_VERSION)
-        return task_capability_missing(t, &v->node->description);
     return v->filter == FILTER_RESOURCES && r != NULL ? generic_kind(r) : NULL;
 }
 
@@ -198,15 +193,10 @@ static void describe_resources(struct explainer *e, struct why_filter *f)
 
 static void describe_lack(struct explainer *e, struct why_filter *f, size_t all)
 {
-    if (f->kind == WHY_FILTER_VERSION)
-        explain_text(e, &f->message,
-                     "%" PRIu64 " of %zu nodes must be upgraded to support %s (for example %s)",
-                     f->nodes, all, f->lacks, f->node);
-    else
-        explain_text(e, &f->message,
-                     "not enough %s on %" PRIu64 " of %zu nodes: each task reserves %" PRId64
-                     ", %s has the most free (%" PRId64 ")",
-                     f->lacks, f->nodes, all, f->wanted, f->node, f->left);
+    explain_text(e, &f->message,
+                 "not enough %s on %" PRIu64 " of %zu nodes: each task reserves %" PRId64
+                 ", %s has the most free (%" PRId64 ")",
+                 f->lacks, f->nodes, all, f->wanted, f->node, f->left);
 }
 
 static void describe_platform(struct explainer *e, struct why_filter *f, size_t all,
@@ -244,7 +234,6 @@ static void describe_filter(struct explainer *e, struct why_filter *f, size_t al
         describe_resources(e, f);
         return;
     case WHY_FILTER_GENERIC:
-    case WHY_FILTER_VERSION:
         describe_lack(e, f, all);
         return;
     case WHY_FILTER_ACCESS:

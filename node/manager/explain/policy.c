@@ -11,7 +11,7 @@
 
 #define RUNS_SHOWN 5 /* `service inspect` has more */
 
-/* Only an older manager stores such labels. */
+/* Such labels were stored without a check. */
 #define INVALID_LABELS "%s; update the service"
 
 static const char *node_of(const struct explainer *e, const struct id *task)

@@ -21,17 +21,6 @@ static const char *describe(struct explainer *e, const struct task *t, char out[
     return out;
 }
 
-static void explain_older_node(struct explainer *e)
-{
-    const struct node *n = live_node_lacking(e->p.store, CAPABILITY_PRIMARY);
-
-    if (n != NULL)
-        explain_reason(e, WHY_PRIMARY_UNSUPPORTED,
-                       "node %s runs a version that does not support --primary-cmd, so connections "
-                       "may reach a task that is not the primary",
-                       node_name(n));
-}
-
 void explain_primary(struct explainer *e)
 {
     const struct task *first = NULL, *last = NULL;
@@ -62,8 +51,6 @@ void explain_primary(struct explainer *e)
     else if (replicas > 0 && primaries + unchecked == 0)
         explain_reason(e, WHY_NO_PRIMARY,
                        "connections are refused: the primary check passes in no ready task");
-    if (primaries + replicas > 0)
-        explain_older_node(e);
     if (first != NULL && first == last)
         explain_reason(e, WHY_PRIMARY, "the primary is %s", describe(e, first, one));
 }

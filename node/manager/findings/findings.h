@@ -74,7 +74,7 @@
       "A manager's log is over 100 entries behind.", \
       "if this lasts, check its disk and its connection to the leader") \
     F(FINDING_GRANTS_LOST, "grants_lost", SEVERITY_WARNING, \
-      "A manager lacks grants that another manager has, for example after a downgrade.", \
+      "A manager lacks grants that another manager has.", \
       "that manager refuses the clients of those grants; run `shoal node demote {NODE}`, and then `shoal node promote {NODE}`") \
     F(FINDING_OVER_LIMIT, "grant_limit", SEVERITY_WARNING, \
       "The volumes of a grant's stacks have outgrown its `--max-disk`.", \
@@ -248,8 +248,6 @@
     F(FINDING_SEVERAL_PRIMARIES, "several_primaries", SEVERITY_ERROR, \
       "More than one ready task passes the primary check.", \
       "demote all but one with the database's own tools, or correct the check") \
-    F(FINDING_PRIMARY_UNSUPPORTED, "primary_unsupported", SEVERITY_ERROR, \
-      "A service has a primary check, and a node is too old to route by it.", "upgrade that node") \
     F(FINDING_QUARANTINED, "service_set_aside", SEVERITY_ERROR, \
       "A service has crashed a daemon twice.", \
       "update the service to have it tried again; report the crash, with that node's log") \
@@ -396,8 +394,8 @@
       "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
       "use three managers, or put the mirror on a worker with `shoal volume mirror {VOLUME} NODE`") \
     F(FINDING_MIRROR_OLD_MOUNT, "volume_mirror", SEVERITY_WARNING, \
-      "A mirrored volume has stayed mounted since a version before 0.15.0, whose processes can deadlock when a hypervisor freezes the machine for a snapshot.", \
-      "`shoal volume move {VOLUME} {NODE}` remounts the volume, and restarts its tasks once") \
+      "A mirrored volume has stayed mounted since an earlier release, so the cluster's version cannot rise.", \
+      "run {COMMANDS}, which stops its tasks once, and mounts it again") \
     F(FINDING_MIRROR_FS_REPAIRED, "volume_mirror", SEVERITY_WARNING, \
       "The file system of a mirrored volume had errors, so its tasks were restarted after a repair.", \
       "check the memory of its holder and the application's data; `shoal volume verify {VOLUME}` ends this warning") \
@@ -418,12 +416,6 @@
       "At its present rate of writes, a volume cannot keep points for the configured time, because its share of free disk space is too small.", \
       "set the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE}, and ensure that {NODE} has that " \
       "much space. Or shorten the time in the label " LABEL_VOLUME_REWIND) \
-    F(FINDING_POINTS_NEED_UPGRADE, "volume_points", SEVERITY_WARNING, \
-      "A volume has no points, because its holder runs an old version of Shoal.", \
-      "upgrade {NODE}") \
-    F(FINDING_POINTS_NEED_MOUNT, "volume_points", SEVERITY_WARNING, \
-      "A volume has no points, because it has not been remounted since the upgrade from 0.13.1.", \
-      "`shoal volume move {VOLUME} {NODE}` remounts the volume, and restarts its tasks once") \
     F(FINDING_POINTS_ASIDE, "volume_points", SEVERITY_NOTE, \
       "A volume's points are due to be deleted, because its services' settings now keep less " \
       "history, or none.", \

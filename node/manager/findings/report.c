@@ -62,8 +62,9 @@ static void write_remedy(const char *remedy, const char *const *particulars,
     }
 }
 
-void finding_add_with(struct cluster_health *out, enum finding_kind kind, const struct id *subject,
-                      const char *const *particulars, const char *format, ...)
+struct finding *finding_add_with(struct cluster_health *out, enum finding_kind kind,
+                                 const struct id *subject, const char *const *particulars,
+                                 const char *format, ...)
 {
     char message[OBJECT_TEXT_LEN_MAX], remedy[OBJECT_TEXT_LEN_MAX];
     struct finding *f = make_room(out, rows[kind].severity);
@@ -71,7 +72,7 @@ void finding_add_with(struct cluster_health *out, enum finding_kind kind, const 
 
     out->is_healthy = out->is_healthy && rows[kind].severity != SEVERITY_ERROR;
     if (f == NULL)
-        return;
+        return NULL;
     *f = (struct finding){ .kind = kind, .severity = rows[kind].severity };
     if (subject != NULL)
         f->subject = *subject;
@@ -83,6 +84,7 @@ void finding_add_with(struct cluster_health *out, enum finding_kind kind, const 
     utf8_repair(remedy);
     if (str_set(&f->message, message) < 0 || str_set(&f->remedy, remedy) < 0)
         out->err = -ENOMEM;
+    return f;
 }
 
 const struct finding *finding_find(const struct cluster_health *health, enum finding_kind kind,

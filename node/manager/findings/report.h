@@ -8,12 +8,14 @@
 
 #define HEALTH_FINDINGS_MAX 128 /* of one report; the least severe others are only counted */
 
-#define FINDING_FIELDS(X, S)                                      \
-    X(S, 1, ENUM, finding_kind, kind, "Code", ALWAYS)             \
-    X(S, 2, ENUM, finding_severity, severity, "Severity", ALWAYS) \
-    X(S, 3, STR, ANY, message, "Message", ALWAYS)                 \
-    X(S, 4, STR, ANY, remedy, "Remedy", ALWAYS)                   \
-    X(S, 5, ID, ANY, subject, "SubjectID", OPTIONAL) /* a node or a service */
+#define FINDING_FIELDS(X, S)                                                          \
+    X(S, 1, ENUM, finding_kind, kind, "Code", ALWAYS)                                 \
+    X(S, 2, ENUM, finding_severity, severity, "Severity", ALWAYS)                     \
+    X(S, 3, STR, ANY, message, "Message", ALWAYS)                                     \
+    X(S, 4, STR, ANY, remedy, "Remedy", ALWAYS)                                       \
+    X(S, 5, ID, ANY, subject, "SubjectID", OPTIONAL) /* a node or a service */        \
+    X(S, 6, ID, ANY, volume_id, NULL, OPTIONAL)      /* if the subject is its node */ \
+    X(S, 7, BOOL, ANY, is_of_link, NULL, OPTIONAL)   /* it reports CONDITION_LINK */
 FIELDS_STRUCT(finding, FINDING_FIELDS);
 
 #define CLUSTER_HEALTH_FIELDS(X, S)                                                         \
@@ -31,9 +33,11 @@ FIELDS_STRUCT(finding, FINDING_FIELDS);
 FIELDS_STRUCT(cluster_health, CLUSTER_HEALTH_FIELDS);
 
 /* Adds a finding of that row. `subject` may be NULL; `particulars` has one text for each {WORD} of
- * the row's way out. A failure is kept in out->err, so a series of checks looks at it once. */
-void finding_add_with(struct cluster_health *out, enum finding_kind kind, const struct id *subject,
-                      const char *const *particulars, const char *format, ...) PRINTF_LIKE(5, 6);
+ * the row's way out. A failure is kept in out->err, so a series of checks looks at it once.
+ * Returns the finding, borrowed until the next is added, or NULL if the list is full. */
+struct finding *finding_add_with(struct cluster_health *out, enum finding_kind kind,
+                                 const struct id *subject, const char *const *particulars,
+                                 const char *format, ...) PRINTF_LIKE(5, 6);
 #define PARTICULARS(...)                     ((const char *const[]){ __VA_ARGS__, NULL })
 #define finding_add(out, kind, subject, ...) finding_add_with(out, kind, subject, NULL, __VA_ARGS__)
 

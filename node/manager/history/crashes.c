@@ -7,20 +7,21 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/previous/errors.h"
 #include "node/manager/history/span.h"
 #include "node/manager/history/step.h"
 #include "node/manager/orchestrator/outcome.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/plan/nodes.h"
-#include "node/shared/object/fixed_texts.h"
 
 /* After a single failure, a service must run this long before its problems count as solved. */
 #define PROOF_NS MINUTES(2)
 
 bool task_was_out_of_memory(const struct task *t)
 {
-    return strstr(str_or_empty(t->status.err), FIXED_TEXT_OUT_OF_MEMORY) != NULL;
+    return t->status.cause == TASK_CAUSE_MEMORY ||
+           previous_error_is_out_of_memory(str_or_empty(t->status.err));
 }
 
 /* Returns the last revision that did more than scale the service. Older failures may belong to

@@ -134,8 +134,7 @@ int history_merge(struct history *h, const struct notice *n)
     for (size_t i = own->owed.count; i-- > 0;)
         if (!notice_is_owed(n, own->owed.items[i]))
             history_delivered(h, &n->id, own->owed.items[i]);
-    /* This manager may have got its copy from an older manager, which drops the memo of a
-     * notice. */
+    /* This manager's stored copy of a notice may lack the memo. */
     if (n->count == own->count && !has_memo(own) && has_memo(n)) {
         own->memo = n->memo;
         own->change = ++h->change;

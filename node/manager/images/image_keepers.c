@@ -139,7 +139,7 @@ const struct node *image_next_keeper(const struct store *s, const struct needed_
         errmsg_set(
             why, 0,
             "no other node can store the image. A suitable node is ready, is not drained, matches "
-            "the image's architecture, has enough disk space and runs Shoal 0.15.0 or later");
+            "the image's architecture, and has enough disk space");
     return NULL;
 }
 
@@ -155,7 +155,7 @@ size_t image_first_keepers(const struct store *s, const char *reference, const s
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         if (from != NULL && n != from && n->spec.role == ROLE_MANAGER && !node_is_drained(n))
             consider(&c, &(struct keeper){ n, claim_of(n, reference, key, from) });
-    /* The store may know too little, as of an older node, or of an image that its source has yet to
+    /* The store may know too little, as of a node that is starting, or of an image that its source has yet to
      * report as independent of the architecture. So if no manager seems fit, the others may try. */
     for (size_t i = 0; i < IMAGE_KEEPERS && c.best[i].node != NULL; i++)
         if (c.best[i].claim < HAS_FAILED || c.best[0].claim >= HAS_FAILED)

@@ -239,8 +239,7 @@ static enum image_standing judge(const struct store *s, const struct image_quest
     errmsg_set(why, 0, "may be on node %.64s, which %s", node_name(f->unlisted),
                f->unlisted->description.images.listing == IMAGES_PARTIAL
                    ? "has too many images to list them all; run `shoal image prune` on that node"
-                   : "has not listed its images; wait if that node is still starting, or upgrade "
-                     "it if it runs an older version of Shoal");
+                   : "has not listed its images; wait if that node is still starting");
     return IMAGE_NOT_KNOWN;
 }
 

@@ -258,56 +258,6 @@ static void set_doubt(struct plan *p, const struct id *id, bool has_doubt)
         p->err = -ENOMEM;
 }
 
-const char *node_cannot_store(const struct store *s, const struct node *n)
-{
-    struct store_iter it;
-    const char *what = NULL;
-
-    if (store_count(s, OBJECT_GRANT) > 0 && !node_has(&n->description, CAPABILITY_GRANTS))
-        what = "grants";
-    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
-        if (role_has_scope(g->role) && !node_has(&n->description, CAPABILITY_SCOPES))
-            what = "grants with the role deploy or refresh";
-        else if (grant_has_limits(g) && !node_has(&n->description, CAPABILITY_ONLINE_MIRRORS))
-            what = "the limits of grants";
-    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
-        if ((stack_has_backups(st) || stack_is_being_restored(st)) &&
-            !node_has(&n->description, CAPABILITY_STACK_BACKUPS))
-            what = "the backups of stacks";
-    if (store_count(s, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
-        what = "the history of stacks";
-    if (store_count(s, OBJECT_MAINTENANCE) > 0 &&
-        !node_has(&n->description, CAPABILITY_MAINTENANCE))
-        what = "the last upgrade or reboot";
-    if (store_count(s, OBJECT_VOLUME) > 0 && !node_has(&n->description, CAPABILITY_VOLUMES))
-        what = "which node has a volume";
-    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (volume_is_mirrored(v) && !node_has(&n->description, CAPABILITY_MIRRORS))
-            what = "the mirrors of volumes";
-    STORE_EACH (&it, s, OBJECT_CLUSTER, struct cluster, c)
-        if (c->floating.count > 0 && !node_has(&n->description, CAPABILITY_FLOATING))
-            what = "floating addresses";
-        else if (c->receivers.count > 0 && !node_has(&n->description, CAPABILITY_HISTORY))
-            what = "the receivers of notifications";
-        else if (c->issuer != NULL && !node_has(&n->description, CAPABILITY_IDENTITY))
-            what = "the keys of task identity";
-    return what;
-}
-
-/* Returns whether a service has network rules, and the node's version does not know such rules. As
- * the leader, the node would place that service's tasks on nodes that cannot enforce the rules. */
-static bool would_ignore_rules(const struct store *store, const struct node *n)
-{
-    struct store_iter it;
-
-    if (node_has(&n->description, CAPABILITY_NETWORK_RULES))
-        return false;
-    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
-        if (allow_is_used(&s->spec.labels) || allow_isolates(&s->spec.labels))
-            return true;
-    return false;
-}
-
 /* Gives a Raft ID to a node whose desired role is manager, and takes it from a demoted node. A
  * manager that has lost its log gets a new ID, because it may have voted under the old ID, and must
  * not vote twice. */
@@ -319,12 +269,6 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
     struct node *n;
 
     if (wanted == has)
-        return;
-    if (wanted && node_cannot_store(p->store, seen) != NULL)
-        /* The node's version would lose some of the cluster's state. That can happen if the node
-         * was promoted while the first object of such a kind was being written. */
-        return;
-    if (wanted && would_ignore_rules(p->store, seen))
         return;
     n = plan_edit_node(p, &seen->id);
     if (n == NULL)

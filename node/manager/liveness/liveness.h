@@ -24,7 +24,4 @@ bool liveness_is_alive(const struct liveness *l, const struct id *node);
 /* Writes the states that have changed. True: there are some, so any service may be affected. */
 bool nodes_reconcile(struct liveness *l, struct plan *p);
 
-/* What the cluster has and this node's version would lose as a manager; NULL: nothing. */
-const char *node_cannot_store(const struct store *s, const struct node *n);
-
 #endif /* NODE_MANAGER_LIVENESS_LIVENESS_H */

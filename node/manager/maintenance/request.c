@@ -95,25 +95,6 @@ static int take_nodes(struct admit *a, const struct maintenance_request *r, stru
 
 /* --- Whether it can work */
 
-/* Any manager may become the leader. A worker that is down is skipped later. */
-static int check_capable(struct admit *a, struct maintenance *m)
-{
-    struct names old = { 0 };
-    struct store_iter it;
-
-    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
-        if (!node_has(&n->description, CAPABILITY_MAINTENANCE) &&
-            (node_manages(n) || (!node_is_down(n) && node_step_find(m, &n->id) != NULL)))
-            names_add(&old, node_name(n));
-    if (old.count == 0)
-        return 0;
-    return refuse(a, ERR_CONFLICT,
-                  "nodes with a version before 0.4.0 cannot take part: %s. Upgrade each once by "
-                  "hand, the leader last: `apt install ./FILE.deb` there, and wait until "
-                  "`shoal node ls` shows it as ready",
-                  names_text(&old));
-}
-
 static int check_not_older(struct admit *a, const struct maintenance *m)
 {
     struct store_iter it;
@@ -184,8 +165,6 @@ int admit_maintenance(struct admit *a, const struct maintenance_request *r, cons
     rc = is_upgrade ? take_files(a, r, &m) : 0;
     if (rc == 0)
         rc = take_nodes(a, r, &m);
-    if (rc == 0)
-        rc = check_capable(a, &m);
     if (rc == 0)
         rc = is_upgrade ? check_not_older(a, &m) : check_majority(a, &m);
     if (rc == 0 && is_upgrade)

@@ -167,12 +167,8 @@ static int describe_protecting(const struct stack *st, const struct stack_volume
 /* The finding about a standby copy has the standby node as its subject. */
 static bool is_about(const struct finding *f, const struct volume *v)
 {
-    char words[VOLUME_NAME_LEN_MAX + 16];
-
-    (void)snprintf(words, sizeof(words), "volume %s is ", v->name);
     return f->severity != SEVERITY_NOTE &&
-           (id_equal(&f->subject, &v->id) ||
-            (f->kind == FINDING_VOLUME_STANDBY && strstr(f->message, words) != NULL));
+           (id_equal(&f->subject, &v->id) || id_equal(&f->volume_id, &v->id));
 }
 
 static int add_findings_of(const struct cluster_health *health, const struct stack_volume *v,

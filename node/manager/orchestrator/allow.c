@@ -12,7 +12,6 @@
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/allow.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/store/survey.h"
 
 /* The reason of an outcome has room for this many node names of this length. */
@@ -55,7 +54,7 @@ static void put_rule(const struct allow_rule *r, struct buf *out)
     buf_putf(out, "%s%s", out->len == 0 ? "" : ",", allow_format(r, text));
 }
 
-/* A wrong rule, which only an older manager can have stored, allows nothing. */
+/* A wrong rule, which was stored without a check, allows nothing. */
 static void put_own_rules(const struct str_map *labels, struct buf *out)
 {
     const char *at = str_map_get(labels, LABEL_ALLOW);
@@ -161,32 +160,13 @@ void allow_give(struct plan *p, const struct service *s, struct task *t)
     buf_deinit(&w.rules);
 }
 
-/* Returns whether the task has rules, but is on a node that is too old to enforce them. Admission
- * refuses that combination, but a rollback or a downgrade can still produce it. */
-static bool is_unguarded(const struct plan *p, const struct task *t)
-{
-    const struct node *n;
-
-    if (t->status.state < TASK_ASSIGNED || !allow_is_used(&t->labels))
-        return false;
-    n = plan_get_node(p, &t->node_id);
-    return n != NULL && !node_has(&n->description, CAPABILITY_NETWORK_RULES);
-}
-
 static void reconcile_task(struct plan *p, const struct wanted *w, const struct task *t)
 {
-    struct id id = t->id;
+    const struct id id = t->id;
+    struct task *edited = has_wanted(w, t) ? NULL : plan_edit_task(p, &id);
 
-    if (!has_wanted(w, t)) {
-        struct task *edited = plan_edit_task(p, &id);
-
-        if (edited == NULL)
-            return;
+    if (edited != NULL)
         set_wanted(p, w, edited);
-        t = edited;
-    }
-    if (is_unguarded(p, t))
-        task_shut(p, &id, TASK_SHUTDOWN);
 }
 
 bool allow_concerns_task(const struct store *store, const struct task *t)

@@ -26,6 +26,7 @@ int canary_promote(struct service *s, wall_ns now)
     if (s->update_status == NULL)
         return 0;
     s->update_status->progressed_at = now; /* the wait for promotion does not count */
+    s->update_status->obstacle_at = 0;
     return str_set(&s->update_status->message, "update in progress");
 }
 
@@ -143,6 +144,7 @@ static void hold(struct plan *p, const struct id *id)
     if (s == NULL)
         return;
     s->canary->is_proven = true;
+    s->update_status->obstacle_at = 0;
     if (str_set(&s->update_status->message, canary_has_check(&s->spec)
                                                 ? "the canaries are being checked"
                                                 : "the canaries wait for promotion") < 0)

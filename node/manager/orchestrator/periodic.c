@@ -47,8 +47,8 @@ int periodic_read(const struct service_spec *spec, struct periodic *out, struct 
 
 /* --- The status */
 
-/* The time of the last success is also taken from the list of runs, because an older leader keeps
- * only that list, and drops `succeeded_at`. */
+/* The time of the last success is also taken from the list of runs, because a stored service
+ * may have only that list, and no `succeeded_at`. */
 struct periodic_summary periodic_summarize(const struct schedule_status *status)
 {
     struct periodic_summary sum = { .succeeded_at = status->succeeded_at };

@@ -60,8 +60,7 @@ void prepull_describe(struct plan *p, const struct service *s, const struct task
 
 static bool can_fetch_for(const struct service *s, const struct node *n)
 {
-    return n != NULL && node_has(&n->description, CAPABILITY_PREPULL) && node_takes_tasks(n) &&
-           node_is_fit(n) && service_suits_node(s, n) &&
+    return n != NULL && node_takes_tasks(n) && node_is_fit(n) && service_suits_node(s, n) &&
            node_has_platform(n, s->spec.task.placement);
 }
 

@@ -5,8 +5,8 @@
  * answers in that task's status, so the store has all of it and a new leader continues. A slot is not
  * replaced before its node has answered, and the scheduler then keeps it there unless the spread suffers.
  *
- * A slot does not wait if its task serves nobody, or if its node cannot take the new task or is too old to
- * answer. A failed fetch becomes a rejected task in the history, which is what a new task without its image
+ * A slot does not wait if its task serves nobody, or if its node cannot take the new task.
+ * A failed fetch becomes a rejected task in the history, which is what a new task without its image
  * would have been: the update counts it, the outcome quotes it, and the scheduler avoids its node. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_PREPULL_H
 #define NODE_MANAGER_ORCHESTRATOR_PREPULL_H

@@ -1,7 +1,7 @@
 /* node/manager/orchestrator/revisions.h - Keeps the last revisions of a service, oldest first. Pure.
  *
  * They are a part of the service, so one log entry has a change and its record. Nodes are not sent them.
- * A manager of 0.2.0 drops them when it writes the service; the next change begins them again. */
+ * A stored service may have none; its next change begins them. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_REVISIONS_H
 #define NODE_MANAGER_ORCHESTRATOR_REVISIONS_H
 

@@ -2,7 +2,7 @@
  * suspended. Pure.
  *
  * To suspend a service sets `skips_run`, which a rollback also sets for work that must not be repeated.
- * It never does so for a service that is always restarted, which helps if a manager before 0.16.0 has dropped `is_suspended`. */
+ * It never does so for a service that is always restarted, which helps if a stored service lacks `is_suspended`. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_SUSPENDED_H
 #define NODE_MANAGER_ORCHESTRATOR_SUSPENDED_H
 

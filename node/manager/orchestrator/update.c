@@ -332,15 +332,12 @@ static struct record *read_records(struct plan *p, const struct service *s,
     return all;
 }
 
-/* Returns whether a ready task proves that some node meets the new spec's placement, resources and
- * capabilities. Without that proof, the new spec may fit no node, and a slot may be pending only
+/* Returns whether a ready task proves that some node meets the new spec's placement and
+ * resources. Without that proof, the new spec may fit no node, and a slot may be pending only
  * because an earlier attempt at this update has stopped its task. If such slots released their
  * permits, the update would stop the tasks of the other slots too. */
 static bool is_known_to_fit(struct plan *p, const struct service *s)
 {
-    const struct task probe = { .spec = s->spec.task,
-                                .labels = s->spec.labels,
-                                .ports = s->endpoint.ports };
     const struct task_spec wanted = { .placement = s->spec.task.placement,
                                       .resources = s->spec.task.resources };
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
@@ -352,8 +349,7 @@ static bool is_known_to_fit(struct plan *p, const struct service *s)
         const struct node *n = plan_get_node(p, &t->node_id);
 
         if (n != NULL && task_is_live(t) && task_is_ready(t) &&
-            fields_equal(&task_spec_type, &has, &wanted) &&
-            task_capability_missing(&probe, &n->description) == NULL)
+            fields_equal(&task_spec_type, &has, &wanted))
             return true;
     }
     return false;
@@ -522,6 +518,7 @@ void update_set_status(struct plan *p, const struct id *service_id, enum update_
         p->err = -ENOMEM;
         return;
     }
+    s->update_status->obstacle_at = 0;
     if (state == UPDATE_UPDATING || state == UPDATE_ROLLBACK_STARTED) {
         s->update_status->started_at = p->now.wall;
         s->update_status->completed_at = 0;
@@ -671,19 +668,24 @@ static bool has_unplaced_successor(struct plan *p, const struct service *s,
 /* Puts the obstacle at the end of the update's message, or removes it if it is "". */
 static void note_obstacle(struct plan *p, const struct service *s, const char *obstacle)
 {
-    const char *message = str_or_empty(s->update_status->message),
-               *held = strstr(message, UPDATE_HELD);
+    const char *message = str_or_empty(s->update_status->message), *former = update_obstacle(s);
+    const size_t len = former == NULL
+                           ? strlen(message)
+                           : (size_t)MAX(former - message - (ptrdiff_t)strlen(UPDATE_HELD), 0);
     char text[2 * PREPULL_TEXT_MAX];
     struct service *edited;
 
-    if (strcmp(str_or_empty(update_obstacle(s)), obstacle) == 0)
+    if (strcmp(str_or_empty(former), obstacle) == 0)
         return;
-    (void)snprintf(text, sizeof(text), "%.*s%s%s",
-                   held == NULL ? (int)strlen(message) : (int)(held - message), message,
+    (void)snprintf(text, sizeof(text), "%.*s%s%s", (int)len, message,
                    *obstacle == '\0' ? "" : UPDATE_HELD, obstacle);
     utf8_repair(text);
     edited = plan_edit_service(p, &s->id);
-    if (edited != NULL && str_set(&edited->update_status->message, text) < 0)
+    if (edited == NULL)
+        return;
+    edited->update_status->obstacle_at =
+        *obstacle == '\0' ? 0 : (uint32_t)(len + strlen(UPDATE_HELD));
+    if (str_set(&edited->update_status->message, text) < 0)
         p->err = -ENOMEM;
 }
 

@@ -5,17 +5,6 @@
 
 #include "base/previous/previous.h"
 
-const struct node *live_node_lacking(const struct store *s, enum capability c)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (!node_is_down(n) && !str_is_empty(n->description.engine.version) &&
-            !node_has(&n->description, c))
-            return n;
-    return NULL;
-}
-
 release_number cluster_version(const struct store *s)
 {
     const struct cluster *c = store_the_cluster(s);
@@ -65,14 +54,4 @@ bool node_has_address(const struct node *n, const char *address)
 const char *node_name(const struct node *n)
 {
     return str_or(n->description.hostname, n->id.text);
-}
-
-const struct node *manager_lacking(const struct store *s, enum capability c)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if ((n->spec.role == ROLE_MANAGER || n->manager != NULL) && !node_has(&n->description, c))
-            return n;
-    return NULL;
 }

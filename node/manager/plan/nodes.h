@@ -4,7 +4,6 @@
 
 #include "base/release.h"
 #include "node/manager/plan/plan.h"
-#include "node/shared/object/capability.h"
 
 /* The oldest release that may run in the cluster. */
 release_number cluster_version(const struct store *s);
@@ -28,9 +27,6 @@ bool node_has_address(const struct node *n, const char *address);
 
 /* Its host name, or else its id. Borrowed. */
 const char *node_name(const struct node *n);
-
-/* The first one, also if it is demoted but still a member of Raft; NULL: all have it. */
-const struct node *manager_lacking(const struct store *s, enum capability c);
 
 /* After a node comes back up, it waits this long before taking over work from nodes that are still
  * down. Nodes that went down together usually return together, but not in the same instant. */
@@ -79,8 +75,5 @@ static inline bool node_is_unconfirmed(const struct node *n)
 {
     return n != NULL && n->status.state == NODE_READY && !str_is_empty(n->status.message);
 }
-
-/* A node that is not down, and whose version is known to lack the capability; NULL: none. */
-const struct node *live_node_lacking(const struct store *s, enum capability c);
 
 #endif /* NODE_MANAGER_PLAN_NODES_H */

@@ -115,7 +115,7 @@ void reach_describe_doubt(const struct store *s, const struct node *lost, struct
                 !is_direct(n, best.voters[i], REACH_AT_WORST)) {
                 errmsg_set(out, 0,
                            "node %s has not reported if it reaches manager %s directly; try "
-                           "again in a moment, or upgrade the nodes that run an older Shoal",
+                           "again in a moment",
                            node_name(n), node_name(best.voters[i]));
                 return;
             }

@@ -60,23 +60,6 @@ int check_name_up_to(struct admit *a, const char *what, const char *name, size_t
                   str_or_empty(name), len_max);
 }
 
-int check_managers_have(struct admit *a, enum capability c, const char *feature)
-{
-    const struct node *n = manager_lacking(a->store, c);
-
-    if (n == NULL)
-        return 0;
-    if (c == CAPABILITY_POLICIES) /* the answer of 0.1.0 */
-        return refuse(
-            a, ERR_CONFLICT,
-            "%s is not supported by the early build of 0.1.0 that manager %s or the leader "
-            "runs; upgrade all managers first",
-            feature, node_name(n));
-    return refuse(a, ERR_INVALID,
-                  "manager %s runs a version that does not support %s; upgrade all managers first",
-                  node_name(n), feature);
-}
-
 /* --- Resolving references */
 
 static const struct object *find_prefix(const struct store *s, unsigned kind, const char *prefix,

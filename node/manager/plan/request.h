@@ -4,7 +4,6 @@
 #define NODE_MANAGER_PLAN_REQUEST_H
 
 #include "base/prng.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/store/store.h"
 
 /* A node's part in Raft, as the admitting manager sees it. Stored roles run ahead of that. */
@@ -52,8 +51,5 @@ NODISCARD int admit_plan_end(struct admit *a, struct plan *p, int rc);
 /* Letters, digits, '-', '_', '.', beginning and ending with a letter or digit. */
 NODISCARD int check_name(struct admit *a, const char *what, const char *name);
 NODISCARD int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max);
-
-/* Any manager may become the leader, so all must have `c`. The error names `feature`. */
-NODISCARD int check_managers_have(struct admit *a, enum capability c, const char *feature);
 
 #endif /* NODE_MANAGER_PLAN_REQUEST_H */

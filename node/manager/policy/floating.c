@@ -58,9 +58,6 @@ static const char *obstacle_of(const struct node *n, const struct floating_addre
 
     if (n == NULL || n->status.state != NODE_READY)
         return "it is down";
-    /* An older daemon ignores the assignment, so no machine would answer for the address. */
-    if (!node_has(&n->description, CAPABILITY_FLOATING))
-        return "its version of Shoal is too old";
     /* A node is drained before maintenance or as it shuts down. Moving the address now spares the
      * clients the wait until the node counts as down. */
     if (node_is_drained(n))

@@ -84,16 +84,6 @@ static bool may_move(const struct service *s)
            (label == NULL ? !needs_consent(&s->spec) : strcmp(label, "true") == 0);
 }
 
-/* Returns whether the task may have data in a volume that its image declares. Only the task's
- * node knows that, and an older node does not report it. */
-static bool may_have_volumes(struct plan *p, const struct task *t)
-{
-    const struct node *n = plan_get_node(p, &t->node_id);
-
-    return (t->status.container != NULL && t->status.container->has_volumes) ||
-           (n != NULL && !node_has(&n->description, CAPABILITY_POLICIES));
-}
-
 /* Returns 0 if the service is steady, which means that all its tasks are ready and none is new.
  * Otherwise returns how long to wait before looking again, or MONO_NEVER if its tasks must not
  * move. */
@@ -114,7 +104,7 @@ static mono_ns unsteady_for(struct plan *p, const struct service *s, const struc
         if (!task_is_live(t) || !task_is_ready(t) ||
             MIN(MAX(t->running_since, t->created_at), t->updated_at) > p->now.wall - pause)
             return RETRY_NS;
-        if (may_have_volumes(p, t))
+        if (t->status.container != NULL && t->status.container->has_volumes) /* of its image */
             return MONO_NEVER;
         ready++;
     }

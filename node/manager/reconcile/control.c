@@ -283,8 +283,7 @@ static void mark_change(struct control *c, const struct store_change *change)
     stacks_changed(&c->stacks, change);
     slot_caches_changed(&c->slots, change);
     c->images_dirty = c->images_dirty || image_keepers_may_change(change);
-    /* A node of an older release becomes a manager only when the store has nothing that its release
-     * would lose. So a change of any object other than a task may affect nodes. */
+    /* A change of any object other than a task may affect the states and conditions of nodes. */
     if (change->kind != OBJECT_TASK)
         c->nodes_due = 0;
     switch (change->kind) {

@@ -145,8 +145,7 @@ static bool demotes(const struct store *s, const struct change *c)
     return is_worker;
 }
 
-/* The leader judges a demotion again: a follower notices later that a voter is gone, and one of 0.6
- * does not look. */
+/* The leader judges a demotion again: a follower notices later that a voter is gone. */
 static bool costs_majority(struct manager *m, struct slice bytes, struct errmsg *why)
 {
     struct transaction t;

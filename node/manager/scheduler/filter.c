@@ -142,13 +142,9 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
     /* A node with a serious fault is still ready, but new tasks would fail there. */
     if (node_has_effect(c->node, EFFECT_REFUSE))
         return FILTER_CONDITION;
-    /* An older daemon would skip the settings that it does not know, and run the task without
-     * them. */
-    if (c->may_lack && task_capability_missing(t, &c->node->description) != NULL)
-        return FILTER_VERSION;
     /* The task needs access to the host that the node's daemon does not allow, so the node would
      * reject the task. */
-    if (c->may_lack && host_access_is_denied(&t->spec, &c->node->description, option))
+    if (c->checks_access && host_access_is_denied(&t->spec, &c->node->description, option))
         return FILTER_ACCESS;
     return FILTER_COUNT;
 }

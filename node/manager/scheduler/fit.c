@@ -90,7 +90,7 @@ struct fit schedule_fit(struct plan *p, const struct node *n, const struct group
     struct candidate c = { .node = n,
                            .cpus_left = n->description.resources.nano_cpus,
                            .memory_left = n->description.resources.memory_bytes,
-                           .may_lack = true,
+                           .checks_access = true,
                            .ignores_passing = question == FIT_AT_ALL };
     struct fit fit = { .filter = FILTER_COUNT };
     struct node_iter it;

@@ -16,7 +16,6 @@
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/storage/storage.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
 
@@ -105,8 +104,7 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
     else if (h->has_volume || h->has_binds || old->spec_version != h->task->spec_version)
         h->candidate = schedule_candidate(s, &old->node_id);
     h->has_images = h->candidate != NULL && old->running_since != 0 &&
-                    task_images_may_differ(&old->spec, &h->task->spec) &&
-                    node_has(&h->candidate->node->description, CAPABILITY_PREPULL);
+                    task_images_may_differ(&old->spec, &h->task->spec);
     h->predecessor_stops = !task_is_live(old) && task_holds_resources(old);
     /* Reserve the home by counting the new task there. A predecessor that still runs is counted
      * already, and so reserves the home by itself. */

@@ -37,7 +37,7 @@ struct candidate {
     size_t replaced;      /* how many of service_tasks the task being placed replaces */
     /* The result of filter_misfit() for the current placement; FILTER_COUNT: the node fits. */
     enum filter misfit;
-    bool may_lack; /* the current spec needs a capability, so version and host access count */
+    bool checks_access; /* the current spec may ask for access to the host */
     bool
         lacks_mirrors; /* the current spec asks for a mirrored volume, which the node cannot mount */
     bool lacks_program; /* that the current spec needs */
@@ -96,7 +96,7 @@ struct schedule {
     size_t seat_count;
     struct home *homes; /* of that service, by slot */
     size_t home_count;
-    bool is_prepared; /* `misfit`, `may_lack`, `spread` and `blocks` have been computed */
+    bool is_prepared; /* `misfit`, `checks_access`, `spread` and `blocks` have been computed */
     /* The version of the service's spec from which those fields were computed. */
     uint64_t spec_version;
     /* One rating per candidate. It says how suitable that node is for holding the service's

@@ -81,7 +81,6 @@ void schedule_advise(size_t *refused, const struct volume *claim, struct errmsg 
         [FILTER_MAX_REPLICAS] = "raise its maximum of replicas per node",
         [FILTER_DISK] = "free some disk space",
         [FILTER_CONDITION] = "see `shoal doctor`",
-        [FILTER_VERSION] = "upgrade the nodes",
         [FILTER_ACCESS] = "permit that in a node's settings, such as `allow-device`",
     };
     enum filter furthest = FILTER_READY; /* of the node that has passed most filters */

@@ -15,6 +15,7 @@
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/compose_view.h"
 #include "node/shared/object/fixed_texts.h"
+#include "node/shared/object/host_access.h"
 #include "node/shared/object/programs.h"
 #include "node/shared/object/stack.h"
 
@@ -504,9 +505,8 @@ static void avoid_listed_nodes(struct schedule *s, const struct service *service
 
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
 {
-    static const struct node_description without_capabilities;
     const struct placement *placement = t->spec.placement;
-    bool needs_capability;
+    bool uses_access;
 
     count_service(s, p, &t->service_id);
     if (s->is_prepared && s->spec_version == t->spec_version)
@@ -515,10 +515,10 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
     s->spec_version = t->spec_version;
     s->preferences = s->block_count = 0;
     p->effort += s->candidate_count / 2;
-    needs_capability = task_capability_missing(t, &without_capabilities) != NULL;
+    uses_access = host_access_is_used(&t->spec);
     for (size_t i = 0; i < s->candidate_count; i++) {
         s->candidates[i].misfit = filter_misfit(placement, s->candidates[i].node);
-        s->candidates[i].may_lack = needs_capability;
+        s->candidates[i].checks_access = uses_access;
         s->candidates[i].spec_failed = 0;
         add_to_block(s, &s->candidates[i], i == 0);
     }

@@ -48,7 +48,6 @@ int ranking_compare(const struct schedule *s, const struct candidate *a, const s
     X(MAX_REPLICAS, "max replicas per node limit exceed", NOWHERE) \
     X(DISK, "disk full", AFTER)                                    \
     X(CONDITION, "bad condition", AFTER)                           \
-    X(VERSION, "version too old", AFTER)                           \
     X(ACCESS, "devices or privileges not allowed", AFTER)
 
 enum filter {

@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "base/previous/errors.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/reason.h"
@@ -15,11 +16,13 @@
 
 const char *update_obstacle(const struct service *s)
 {
-    const char *held = s == NULL || s->update_status == NULL
-                           ? NULL
-                           : strstr(str_or_empty(s->update_status->message), UPDATE_HELD);
+    const struct update_status *u = s == NULL ? NULL : s->update_status;
+    size_t at;
 
-    return held == NULL ? NULL : held + strlen(UPDATE_HELD);
+    if (u == NULL || u->message == NULL)
+        return NULL;
+    at = u->obstacle_at != 0 ? u->obstacle_at : previous_update_obstacle_at(u->message);
+    return at == 0 || at > strlen(u->message) ? NULL : u->message + at;
 }
 
 bool update_is_halted(const struct service *s)
@@ -123,7 +126,7 @@ static bool fill(struct question *q, const struct node *n)
                            .cpus_left = n->description.resources.nano_cpus,
                            .memory_left = n->description.resources.memory_bytes,
                            .misfit = filter_misfit(q->probe.spec.placement, n),
-                           .may_lack = true,
+                           .checks_access = true,
                            .ignores_drain =
                                q->claim != NULL && !str_is_empty(q->claim->last_move.error) };
     enum filter filter;

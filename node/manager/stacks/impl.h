@@ -68,7 +68,7 @@ NODISCARD int past_read(const struct store *s, const char *stack, wall_ns time,
                         struct stack_content *out, struct str_list *warnings);
 /* Saves the specs of a stack that is being removed, so that it can still be cloned. Returns 1 if it
  * has appended them to the transaction. Saves nothing if none of the stack's volumes keeps rewind
- * points, or if a manager's release is too old for clones. */
+ * points. */
 NODISCARD int past_keep(struct admit *a, const struct stack *st);
 /* Deletes the specs that past_keep() has saved, once the removed stack has no rewind points left to
  * clone from. Each call handles at most one stack. */
@@ -205,7 +205,7 @@ NODISCARD int protect_begin(struct admit *a, struct stack *st);
  * if any of them keeps points. */
 NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
 /* Checks whether the volumes have saved the rewind point that protect_mark_point() requested.
- * Returns 1 while a node's confirmation is awaited; nodes too old to confirm are not awaited.
+ * Returns 1 while a node's confirmation is awaited.
  * Volumes that failed to save the point are added to `without_point` in the stack's last
  * revision. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);

@@ -55,14 +55,10 @@ static int check_request(struct admit *a, const char *name, const struct stack *
 {
     int rc = check_stack_name(a, name);
 
-    if (rc == 0)
-        rc = check_managers_have(a, CAPABILITY_STACKS, "deploys of stacks");
     if (rc == 0 && r->rewind.count > 0 && (r->rollback_to == NULL || r->settings.detaches))
         rc = refuse(a, ERR_INVALID,
                     "a request that sets the field Rewind must also set RollbackTo, and must not "
                     "set Detach");
-    if (rc == 0 && r->rewind.count > 0)
-        rc = check_managers_have(a, CAPABILITY_PINS, "rollbacks with data");
     if (rc == 0 && stored != NULL && stored->sequence != r->sequence)
         rc = refuse(a, ERR_CONFLICT, "another deploy has changed stack %s meanwhile; try again",
                     name);

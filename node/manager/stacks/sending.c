@@ -17,8 +17,8 @@
 /* Before a deploy changes services, it asks the nodes to save a rewind point at a time T. This
  * margin applies on both sides of T:
  *   - T is at least this far in the future, so that the request reaches the nodes in time.
- *   - The deploy waits at least this long after T, because nodes of older releases do not confirm
- *     that they have saved the point. */
+ *   - The deploy waits at least this long after T, because not every holder confirms
+ *     that it has saved the point. */
 #define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
 /* Determines how many service specs a deploy may put into one Raft log entry:
  * 1 + steps / STEPS_PER_SPEC. Large deploys need this batching, because every entry repeats the
@@ -84,12 +84,10 @@ static bool had_completed_in_backup(const struct stack *st, const char *service)
  *
  * The result is always false in these cases:
  *   - The job has a schedule, so a deploy does not start it anyway.
- *   - A manager runs an older release without this feature. As leader, it would start the task.
  *   - The user has set LABEL_JOB_ON_ROLLBACK to "run". */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
     if (!(restores(r) || stack_is_being_restored(&r->st)) || periodic_is_wanted(spec) ||
-        manager_lacking(r->a->store, CAPABILITY_SKIPPED_RUNS) != NULL ||
         strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_JOB_ON_ROLLBACK)), "run") == 0)
         return false;
     return service_is_job(spec) || had_completed_in_backup(&r->st, spec->name) ||

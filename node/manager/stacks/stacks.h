@@ -64,8 +64,7 @@ NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct
                                  const struct str_list *volumes);
 
 /* Begins to deploy the stack `name` as a clone of another stack. If `name` is itself a clone that
- * has failed, the new clone replaces it. The caller owns *out, also after an error.
- * ERR_UNSUPPORTED  a manager, or the holder of a volume, runs too old a version */
+ * has failed, the new clone replaces it. The caller owns *out, also after an error. */
 NODISCARD int admit_stack_clone(struct admit *a, const char *name, const struct clone_request *r,
                                 struct clone_answer *out);
 
@@ -84,10 +83,10 @@ NODISCARD int admit_stack_retire(struct admit *a, const char *name);
 
 /* --- The key `survive` of a Compose file, which the client turns into a label of each service */
 
-/* Adds back the settings that an older client has left out of `spec`:
- *   - Such a client ignores `x-shoal` in the Compose file. The stack's `survive` and backup labels
+/* Adds back the settings that `docker stack deploy` has left out of `spec`:
+ *   - It ignores `x-shoal` in the Compose file. The stack's `survive` and backup labels
  *     are added back, with a warning.
- *   - Such a client always reads the file by Swarm's rules. A service that was deployed by Docker
+ *   - It always reads the file by Swarm's rules. A service that was deployed by Docker
  *     Compose's rules gets its default host name and restart policy back.
  *
  * Fails with ERR_INVALID in these cases:

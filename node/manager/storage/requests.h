@@ -48,9 +48,6 @@ NODISCARD int admit_operation_cancel(struct admit *a, const char *id, enum outco
 /* --- What storage has to say about other requests */
 
 NODISCARD int check_mirror_labels(struct admit *a, const struct service_spec *spec);
-/* Refuses a size written like "20 GB" if some node may be too old to parse that form. Checks the
- * sizes for mirrors, rewind points and logs. */
-NODISCARD int check_size_spellings(struct admit *a, const struct service_spec *spec);
 /* Refuses a spec that begins to ask for a mirror which its nodes cannot mount. `self` is the service's ID. */
 NODISCARD int check_mirror_nodes(struct admit *a, const struct service_spec *spec,
                                  const struct id *self);

@@ -32,7 +32,7 @@ const char *task_unnamed_data(const struct node *n, const struct service *s, con
 /* The first mirrored volume that the task mounts, or will mount once it has a node. NULL: none. */
 const struct volume *task_mirrored_volume(struct plan *p, const struct task *t);
 
-/* Whether a name without a claim may get one. It may not while a manager is too old to store claims, or if
+/* Whether a name without a claim may get one. It may not if
  * a node mounts a volume of that name from elsewhere. */
 bool volume_may_be_claimed(const struct plan *p, const char *name);
 

@@ -42,12 +42,27 @@ static void begin_schedule(struct plan *p, const struct service *seen)
         p->err = -ENOMEM;
 }
 
+/* A held update may name its obstacle only in its message. */
+static void locate_obstacle(struct plan *p, const struct service *seen)
+{
+    static const char words[] = "; the old tasks keep running, because a new one would have ";
+    const struct update_status *u = seen->update_status;
+    const char *held =
+        u == NULL || u->obstacle_at != 0 ? NULL : strstr(str_or_empty(u->message), words);
+    struct service *s = held == NULL ? NULL : plan_edit_service(p, &seen->id);
+
+    if (s != NULL)
+        s->update_status->obstacle_at = (uint32_t)((size_t)(held - u->message) + strlen(words));
+}
+
 void objects_migrate(struct plan *p)
 {
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_NETWORK, struct network, n)
         drop_placeholders(p, n);
-    STORE_EACH_STORED (&it, p->store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH_STORED (&it, p->store, OBJECT_SERVICE, struct service, s) {
         begin_schedule(p, s);
+        locate_obstacle(p, s);
+    }
 }

@@ -134,8 +134,7 @@ const char *deletion_refusal(const struct deletion *d)
         return refusal_of_volume(d);
     case DELETION_COMMANDED:
         /* A command from an earlier epoch than the data comes from managers that were restored from
-         * a backup, and do not know this data. Versions before 0.7 send no epoch, and are
-         * obeyed. */
+         * a backup, and do not know this data. A command without an epoch is obeyed. */
         return d->other != 0 && d->own > d->other ? "it is newer than the managers' record" : NULL;
     case DELETION_REPLACED:
         /* The replacement must be strictly newer. If its time is unknown (0), the data stays. */

@@ -59,7 +59,7 @@ struct deletion {
     const char *volume;               /* pruned, expired */
     const struct volume_needs *needs; /* the same; may be NULL */
 
-    /* Commanded: the epochs of the data and of the command, which versions before 0.7 lack.
+    /* Commanded: the epochs of the data and of the command, which may be 0.
      * Replaced: the times of the data and of the newest whole copy. */
     uint64_t own, other;
 };

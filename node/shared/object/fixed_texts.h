@@ -6,9 +6,6 @@
 #ifndef NODE_SHARED_OBJECT_FIXED_TEXTS_H
 #define NODE_SHARED_OBJECT_FIXED_TEXTS_H
 
-/* In `status.err` of a task whose container the kernel has killed for lack of memory. */
-#define FIXED_TEXT_OUT_OF_MEMORY "out of memory"
-
 /* In `status.err` of a task that could not start. The runtime writes them, in Docker's words, and cannot use
  * these names; tests/e2e/stack/deploy.sh checks that both agree. */
 #define FIXED_TEXT_NO_BIND_SOURCE "bind source path does not exist: "

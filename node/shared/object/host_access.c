@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/sidecar.h"
 
 #define PLUGIN_TYPE "Allow"
@@ -108,7 +107,7 @@ static struct sidecar_list sidecars_with_access(const struct task_spec *spec)
 
 static bool uses_access(const struct task_container *c)
 {
-    return (labels_need(&c->labels, LABEL_ON_CONTAINER) >> CAPABILITY_HOST_ACCESS & 1) != 0 ||
+    return labels_have_topic(&c->labels, LABEL_ON_CONTAINER, TOPIC_HOST_ACCESS) ||
            (c->privileges != NULL && c->privileges->seccomp.mode != SECCOMP_OPTION_DEFAULT);
 }
 

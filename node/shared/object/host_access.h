@@ -33,7 +33,7 @@ const char *host_access_port_label(uint32_t published, const char *protocol,
 /* "": the port is open on all addresses. */
 const char *host_access_port_address(const struct task_spec *spec, const struct port *port);
 
-/* --- What a node allows: entries among the plugins of its engine, which older managers store too */
+/* --- What a node allows: entries among the plugins of its engine */
 
 /* A device's path or CDI name, or the beginning of one and a star. */
 bool host_access_is_pattern(const char *text);

@@ -9,14 +9,12 @@
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/service.h"
 #include "node/shared/object/sidecar.h"
 
 #define KEY_LEN_MAX 100 /* that is shown and compared */
 
 static_assert(SERVICE_TASKS_MAX == 65536, "LABEL_IS_REPLICAS spells the number out");
-static_assert(CAPABILITY_COUNT <= 64, "a set of capabilities is a uint64_t");
 
 #define AS_DEF(k, p, f, o, h, s, ...) \
     { .key = (k),                     \
@@ -54,7 +52,7 @@ const struct label_def *label_find(const char *key, unsigned places)
 
 bool label_protects(const struct label_def *def)
 {
-    return (def->needs >> CAPABILITY_PROTECTION & 1) != 0;
+    return def->topic == TOPIC_PROTECTION;
 }
 
 bool label_is_backup_command(const char *key)
@@ -135,16 +133,16 @@ const char *labels_first_of(const struct str_map *labels, const char *family)
     return NULL;
 }
 
-uint64_t labels_need(const struct str_map *labels, unsigned places)
+bool labels_have_topic(const struct str_map *labels, unsigned places, enum label_topic topic)
 {
-    uint64_t needs = 0;
 
     for (size_t i = 0; i < labels->count; i++) {
         const struct label_def *d = label_find(labels->items[i].key, places);
 
-        needs |= d == NULL ? 0 : d->needs;
+        if (d != NULL && d->topic == topic)
+            return true;
     }
-    return needs;
+    return false;
 }
 
 /* --- Checks */

@@ -134,10 +134,12 @@ enum label_type {
     .type = LABEL_SIZE, .values = "a size from 32M to 8T", .min = 0x1p25, .max = 0x1p43
 #define LABEL_IS_PERIOD LABEL_IS_TIME("a time of at least 10ms, such as 5s", 1e7, 1e19)
 
-/* While the label is set, all managers must have this capability (capability.h); for a label of the
- * container, so must the task's node. Whether network rules need theirs depends on values: allow.h. */
-#define LABEL_NEEDS(name)  .needs = UINT64_C(1) << CAPABILITY_##name
-#define LABEL_NEEDS_POINTS LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_POINTS
+/* Groups of labels that some code treats alike. */
+enum label_topic {
+    TOPIC_OTHER,
+    TOPIC_PROTECTION,  /* backups, standby copies and mirrors */
+    TOPIC_HOST_ACCESS, /* privileges, devices and addresses of the node */
+};
 
 struct label_def {
     const char *key;
@@ -149,7 +151,7 @@ struct label_def {
     const char *values;   /* continues "must be" */
     const char *words[4]; /* of a choice, up to a NULL */
     double min, max;
-    uint64_t needs;
+    enum label_topic topic;
 
     const char *option, *placeholder;
     const char *off;        /* the option's value that removes the label; for most it is "" */
@@ -171,7 +173,7 @@ const struct label_def *label_find(const char *key, unsigned places);
 /* The row that a misspelt key may mean. Of two that are equally near, the one for these places wins. */
 const struct label_def *label_nearest(const char *key, unsigned places);
 
-/* It is about backups, standby copies or mirrors. Versions up to 0.8 have stored any value of such a label,
+/* It is about backups, standby copies or mirrors. A stored spec may have any value of such a label,
  * so the checks below leave it to protection_check(), which runs only when one of them changes. */
 bool label_protects(const struct label_def *def);
 /* Returns whether `key` is one of the two backup labels whose value is a command:
@@ -192,8 +194,7 @@ bool label_is_true(const struct str_map *labels, const char *key);
 
 /* The first key that is `family` or lies below it. Borrowed; NULL: there is none. */
 const char *labels_first_of(const struct str_map *labels, const char *family);
-/* The capabilities that the labels need: bit N is enum capability N. */
-uint64_t labels_need(const struct str_map *labels, unsigned places);
+bool labels_have_topic(const struct str_map *labels, unsigned places, enum label_topic topic);
 
 /* --- Checks. ERR_INVALID: `why` names the label */
 
@@ -246,8 +247,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "move tasks to nodes that join or return (--rebalance=false: never)", LABEL_IS_FLAG) \
     X(LABEL_SCHEDULE, LABEL_ON_SERVICE, "", "schedule", "CRON", \
       "run as a job at these times, such as \"0 3 * * *\" or \"@every 10m\"", \
-      LABEL_IS_TEXT("five fields as in crontab(5), @hourly, @daily, @weekly, @monthly, @yearly or @every TIME"), \
-      LABEL_NEEDS(POLICIES)) \
+      LABEL_IS_TEXT("five fields as in crontab(5), @hourly, @daily, @weekly, @monthly, @yearly or @every TIME")) \
     X(LABEL_SCHEDULE_TIMEZONE, LABEL_ON_SERVICE, "UTC", "schedule-timezone", "ZONE", \
       "time zone of the schedule, such as Europe/Berlin", LABEL_IS_TEXT("a zone of tzdata")) \
     X(LABEL_JOB_ON_ROLLBACK, LABEL_ON_SERVICE, "skip", "", "",          \
@@ -256,7 +256,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_AUTOSCALE_MIN, LABEL_ON_SERVICE, "1", "autoscale-min", "N", \
       "minimum number of replicas when autoscaling", LABEL_IS_REPLICAS) \
     X(LABEL_AUTOSCALE_MAX, LABEL_ON_SERVICE, "", "autoscale-max", "N", \
-      "maximum number of replicas when autoscaling", LABEL_IS_REPLICAS, LABEL_NEEDS(POLICIES)) \
+      "maximum number of replicas when autoscaling", LABEL_IS_REPLICAS) \
     X(LABEL_AUTOSCALE_CPU, LABEL_ON_SERVICE, "", "autoscale-cpu", "CPUS", \
       "scale so that each task uses this many CPUs, such as 0.5", \
       LABEL_IS_NUMBER(LABEL_AMOUNT, 0.001, 1000000)) \
@@ -269,13 +269,13 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "time after a task's start in which its CPU use does not count", LABEL_IS_DELAY) \
     X(LABEL_CANARY, LABEL_ON_SERVICE, "", "canary", "N", \
       "updates first start N tasks beside the old ones, and wait for `service promote` (--canary 0: none)", \
-      LABEL_IS_REPLICAS, LABEL_NEEDS(CANARIES), .off = "0", .family = LABEL_CANARY) \
+      LABEL_IS_REPLICAS, .off = "0", .family = LABEL_CANARY) \
     X(LABEL_CANARY_CHECK, LABEL_ON_SERVICE, "", "canary-check", "COMMAND", \
       "shell command whose exit status promotes the canaries or rolls them back (empty = none)", \
       LABEL_IS_TEXT("a shell command"), .is_sensitive = true) \
     X(LABEL_FOLLOW, LABEL_ON_SERVICE, "", "follow", "TIME", \
       "check the image's tag in its registry at this interval, and update the service when it has moved (empty = never)", \
-      LABEL_IS_DELAY, LABEL_NEEDS(FOLLOW), .family = LABEL_FOLLOW) \
+      LABEL_IS_DELAY, .family = LABEL_FOLLOW) \
     X(LABEL_FOLLOW_WINDOW, LABEL_ON_SERVICE, "", "follow-window", "CRON", \
       "times at which an update to a moved tag may begin, such as \"* 2-4 * * mon-fri\"", \
       LABEL_IS_TEXT("five fields as in crontab(5), in UTC or after CRON_TZ=ZONE")) \
@@ -290,10 +290,10 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       LABEL_IS_LIST("HOST[:PORT]"), .own_option = "publish-host") \
     X(LABEL_SURVIVE, LABEL_ON_SERVICE, "false", "", "", \
       "the service is to survive the loss of any machine: Shoal mirrors its volumes, and chooses their sizes", \
-      LABEL_IS_FLAG, LABEL_NEEDS(ONLINE_MIRRORS)) \
+      LABEL_IS_FLAG) \
     X(LABEL_STACK_READING, LABEL_ON_SERVICE, "", "", "", \
       "`stack deploy` interprets this stack's files by Docker Compose's rules, not Swarm's", \
-      LABEL_IS_CHOICE("compose", "compose"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
+      LABEL_IS_CHOICE("compose", "compose"), .is_written_by_shoal = true) \
     X(LABEL_PORTS_CLOSED, LABEL_ON_SERVICE, "false", "", "", \
       "keep the ports in ingress mode closed until the first change of the service, as `stack import` does", LABEL_IS_FLAG) \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
@@ -306,70 +306,70 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_BACKUP_REPOSITORY, LABEL_ON_SERVICE, "", "backup-repository", "PLACE", \
       "back up the service's volumes to this repository (empty = no backups)", \
       LABEL_IS_TEXT("/DIRECTORY, sftp://USER@HOST[:PORT]//DIRECTORY or s3:https://HOST/BUCKET"), \
-      .family = LABEL_BACKUP_PREFIX, .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
+      .family = LABEL_BACKUP_PREFIX, .is_sensitive = true, .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_PASSWORD_SECRET, LABEL_ON_SERVICE, "", "backup-password-secret", "SECRET", \
       "secret with the password that encrypts the backups", \
-      LABEL_IS_TEXT("a name"), .names_secret = true, LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TEXT("a name"), .names_secret = true, .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_CREDENTIALS_SECRET, LABEL_ON_SERVICE, "", "backup-credentials-secret", "SECRET", \
       "secret with the private key for SFTP, or the credentials file for S3", \
-      LABEL_IS_TEXT("a name"), .names_secret = true, LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TEXT("a name"), .names_secret = true, .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_HOST_KEY, LABEL_ON_SERVICE, "", "backup-host-key", "KEY", \
       "public key of the SFTP server", \
-      LABEL_IS_TEXT("a public key of SSH"), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TEXT("a public key of SSH"), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_SCHEDULE, LABEL_ON_SERVICE, "", "backup-schedule", "CRON", \
       "schedule of the backups; without a schedule, only `volume backup` makes a backup", \
-      LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_HOOK, LABEL_ON_SERVICE, "", "backup-hook", "COMMAND", \
       "runs before a backup, in a task of this service", \
-      LABEL_IS_TEXT("a shell command"), .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TEXT("a shell command"), .is_sensitive = true, .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_KEEP_LAST, LABEL_ON_SERVICE, "", "backup-keep-last", "N", \
       "keep the last N backups; without any such rule, all are kept", \
-      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_KEEP_DAILY, LABEL_ON_SERVICE, "", "backup-keep-daily", "N", \
       "keep the last backup of each of N days", \
-      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_KEEP_WEEKLY, LABEL_ON_SERVICE, "", "backup-keep-weekly", "N", \
       "keep the last backup of each of N weeks", \
-      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_KEEP_MONTHLY, LABEL_ON_SERVICE, "", "backup-keep-monthly", "N", \
       "keep the last backup of each of N months", \
-      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_TRIAL_SCHEDULE, LABEL_ON_SERVICE, "", "backup-trial-schedule", "CRON", \
       "times at which the newest backup is restored and started as a trial", \
-      LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_TRIAL_CMD, LABEL_ON_SERVICE, "", "backup-trial-cmd", "COMMAND", \
       "command that must succeed in a trial restore, in place of the health check", \
-      LABEL_IS_TEXT("a shell command"), .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TEXT("a shell command"), .is_sensitive = true, .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_TRIAL_TIMEOUT, LABEL_ON_SERVICE, "10m", "backup-trial-timeout", "TIME", \
       "time after which a trial restore has failed", \
-      LABEL_IS_DELAY, LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_DELAY, .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_STACK, LABEL_ON_SERVICE, "", "", "", \
       "the service is included in its stack's backups, " \
       "which `x-shoal` configures", \
       LABEL_IS_CHOICE("true", "true"), .is_written_by_shoal = true, \
-      LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_STACK_BACKUPS) \
+      .topic = TOPIC_PROTECTION) \
     X(LABEL_STANDBY_EVERY, LABEL_ON_SERVICE, "", "standby-every", "TIME", \
       "keep standby copies of the service's volumes on another node, refreshed at this interval", \
-      LABEL_IS_TIME("a time from 1s to 720h", 1e9, 720 * 3600e9), LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_TIME("a time from 1s to 720h", 1e9, 720 * 3600e9), .topic = TOPIC_PROTECTION) \
     X(LABEL_VOLUME_MIRROR, LABEL_ON_SERVICE, "", "volume-mirror", "SIZE", \
       "give each volume of the service this size, and a mirror that takes over by itself", \
-      LABEL_IS_MIRROR, LABEL_NEEDS(PROTECTION)) \
+      LABEL_IS_MIRROR, .topic = TOPIC_PROTECTION) \
     X(LABEL_VOLUME_REWIND, LABEL_ON_SERVICE, "", "volume-rewind", "TIME", \
       "how far back in time its mirrored volumes can go; 24h for a service that is to survive", \
-      LABEL_IS_TIME("a time from 0s to 720h", 0, 720 * 3600e9), LABEL_NEEDS_POINTS) \
+      LABEL_IS_TIME("a time from 0s to 720h", 0, 720 * 3600e9), .topic = TOPIC_PROTECTION) \
     X(LABEL_VOLUME_REWIND_SPACE, LABEL_ON_SERVICE, "", "volume-rewind-space", "SIZE", \
       "disk space for rewind points, per copy of a mirrored volume; " \
       "by default a share of the free space", \
-      LABEL_IS_MIRROR, LABEL_NEEDS_POINTS) \
+      LABEL_IS_MIRROR, .topic = TOPIC_PROTECTION) \
     X(LABEL_VOLUME_WRITE_DELAY, LABEL_ON_SERVICE, "", "volume-write-delay", "TIME", \
       "how long unsynced writes to mirrored volumes may stay in memory, by default 1s; " \
       "longer delays reduce SD card wear, but risk losing more writes in a failover", \
       LABEL_IS_TIME("a time from 1s to 1m", 1e9, 60e9), \
-      LABEL_NEEDS(PROTECTION) | UINT64_C(1) << CAPABILITY_WRITE_DELAY) \
+      .topic = TOPIC_PROTECTION) \
     \
     X(LABEL_READINESS_CMD, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
       "readiness check: while it fails, the task runs but receives no connections (empty = none)", \
-      LABEL_IS_COMMAND, LABEL_NEEDS(READINESS), \
+      LABEL_IS_COMMAND, \
       .family = LABEL_READINESS_PREFIX, .is_sensitive = true) \
     X(LABEL_READINESS_INTERVAL, LABEL_ON_CONTAINER, "2s", "ready-interval", "TIME", \
       "time between readiness checks", LABEL_IS_PERIOD) \
@@ -380,25 +380,25 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_PRIMARY_CMD, LABEL_ON_CONTAINER, "", "primary-cmd", "COMMAND", \
       "primary check: the service's name and ports lead only to the one task in which this " \
       "command succeeds (empty = none)", \
-      LABEL_IS_COMMAND, LABEL_NEEDS(PRIMARY), \
+      LABEL_IS_COMMAND, \
       .family = LABEL_PRIMARY_CMD, .is_sensitive = true) \
     X(LABEL_SIDECARS, LABEL_ON_CONTAINER, "", "", "", \
-      "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
+      "run further containers in each task", LABEL_IS_TEXT("a JSON array"), \
       .own_option = "sidecar", .is_sensitive = true) \
     X(LABEL_FILES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
       "the Compose project's files that the container mounts, and the images containing them", \
-      LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(COMPOSE), .is_written_by_shoal = true) \
+      LABEL_IS_TEXT("a JSON array"), .is_written_by_shoal = true) \
     X(LABEL_PRIVILEGED, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
       "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \
-      LABEL_NEEDS(HOST_ACCESS), .own_option = "privileged") \
+      .topic = TOPIC_HOST_ACCESS, .own_option = "privileged") \
     X(LABEL_DEVICES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
       "add devices of the node; a node needs --allow-device", \
-      LABEL_IS_LIST("PATH[:TARGET][:rwm] or a CDI name"), LABEL_NEEDS(HOST_ACCESS), \
+      LABEL_IS_LIST("PATH[:TARGET][:rwm] or a CDI name"), .topic = TOPIC_HOST_ACCESS, \
       .own_option = "device") \
     X(LABEL_PUBLISH_PREFIX "PORT.PROTOCOL", LABEL_ON_CONTAINER, "", "", "", \
       "open the published port in the label's name, such as 8080.tcp, only at this address or " \
       "interface", \
-      LABEL_IS_TEXT("an IP address or an interface"), LABEL_NEEDS(HOST_ACCESS), \
+      LABEL_IS_TEXT("an IP address or an interface"), .topic = TOPIC_HOST_ACCESS, \
       .own_option = "publish", .prefix = LABEL_PUBLISH_PREFIX) \
     /* It is a label of the container so that a change replaces the tasks, which hold ports in host mode. */ \
     X(LABEL_TAKE_PORTS, LABEL_ON_CONTAINER, "false", "", "", \
@@ -406,13 +406,13 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_API_ACCESS, LABEL_ON_CONTAINER, "", "api-access", "ROLE", \
       "with discover, each task gets a read-only API socket at /var/run/docker.sock " \
       "(--api-access none: no socket)", \
-      LABEL_IS_CHOICE("discover", "discover"), LABEL_NEEDS(API_ACCESS), .off = "none") \
+      LABEL_IS_CHOICE("discover", "discover"), .off = "none") \
     X(LABEL_SOCKET_CONTROL, LABEL_ON_CONTAINER, "false", "", "", \
       "also on a worker, a mounted docker.sock shows the variables and logs of all stacks with " \
       "`survive`, and controls their containers", LABEL_IS_FLAG) \
     X(LABEL_IDENTITY, LABEL_ON_CONTAINER, "", "", "", \
       "give each task an OIDC token in /run/shoal/identity/NAME", \
-      LABEL_IS_LIST("NAME=AUDIENCE"), LABEL_NEEDS(IDENTITY), .own_option = "identity") \
+      LABEL_IS_LIST("NAME=AUDIENCE"), .own_option = "identity") \
     \
     X(LABEL_VOLUME_CACHE, LABEL_ON_MOUNT, "false", "", "", \
       "the volume is a cache: its task may move to another node without the data", LABEL_IS_FLAG) \

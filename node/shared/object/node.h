@@ -103,7 +103,7 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                 \
     X(S, 30, STRUCT, node_volumes, volumes, NULL, OPTIONAL)                                       \
     X(S, 52, STRUCT, observed, observed, NULL, OPTIONAL)                                          \
-    X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* only for capability.c */                 \
+    X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* PREVIOUS_EXPECTS */                      \
     /* its host's IPv4 addresses, and routes as CIDR */                                           \
     X(S, 50, LIST_STR, COUNT_LEN(HOST_NETWORKS_MAX, 64), host_networks, NULL, OPTIONAL)           \
     /* free bytes above --disk-min-free, as exact as disk_room_margin() says; 0: unknown */       \

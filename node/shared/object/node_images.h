@@ -50,12 +50,12 @@ FIELDS_STRUCT(node_image, NODE_IMAGE_FIELDS);
     X(S, 2, STR, LEN(IMAGE_FAILURE_LEN_MAX), message, NULL, OPTIONAL)
 FIELDS_STRUCT(image_failure, IMAGE_FAILURE_FIELDS);
 
-#define IMAGE_LISTING_LIST(E)                                           \
-    /* The node runs a version before 0.15, which reports no images. */ \
-    E(IMAGES_UNLISTED, 0, "unlisted")                                   \
-    /* The node has just started; its previous list remains valid. */   \
-    E(IMAGES_PENDING, 1, "pending")                                     \
-    E(IMAGES_PARTIAL, 2, "partial")                                     \
+#define IMAGE_LISTING_LIST(E)                                         \
+    /* The node has not reported its images. */                       \
+    E(IMAGES_UNLISTED, 0, "unlisted")                                 \
+    /* The node has just started; its previous list remains valid. */ \
+    E(IMAGES_PENDING, 1, "pending")                                   \
+    E(IMAGES_PARTIAL, 2, "partial")                                   \
     E(IMAGES_COMPLETE, 3, "complete")
 FIELDS_ENUM(image_listing, IMAGE_LISTING_LIST);
 
@@ -80,7 +80,7 @@ const struct image_failure *image_failure_find(const struct node_images *all, ui
 /* --- What the leader decides */
 
 #define KEPT_USE_LIST(E)                                                                  \
-    E(KEPT_USE_UNKNOWN, 0, "unknown") /* the leader runs a version before 0.16 */         \
+    E(KEPT_USE_UNKNOWN, 0, "unknown") /* a stored record does not say */                  \
     E(KEPT_USE_CURRENT, 1, "current") /* the present spec of a service needs the image */ \
     E(KEPT_USE_FORMER, 2, "former")   /* only earlier revisions do */
 FIELDS_ENUM(kept_use, KEPT_USE_LIST);

@@ -19,8 +19,7 @@
 #define NOTICE_INCIDENT  "incident"  /* what the loss of a node has done to the services */
 #define NOTICE_CONTAINER "container" /* a standalone container has failed */
 
-/* What the leader has noted for its successors. A manager before 0.14 drops it, and the notice is then judged
- * like one that such a manager has written. */
+/* What the leader has noted for its successors. A stored notice may lack it. */
 #define NOTICE_MEMO_FIELDS(X, S)                                                                   \
     X(S, 1, TIME, ANY, since, NULL,                                                                \
       OPTIONAL) /* of an end, a node or an incident: when the trouble began */                     \

@@ -370,8 +370,6 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
     if (!str_is_empty(error) || mirror_is_in_doubt(m))
         return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
                              str_or(error, MIRROR_IN_DOUBT));
-    if (m->cannot_sync_writes && m->size != 0)
-        return operation_say(op, OUTCOME_FAILED, "volume %s: " MIRROR_CANNOT_SYNC_WRITES, v->name);
     if (m->is_precopying || m->growth != GROWTH_NONE)
         return proceed(op, m->is_precopying ? "copying" : "growing");
     if (mirror_is_rewound(m))

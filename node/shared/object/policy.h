@@ -43,15 +43,15 @@ FIELDS_STRUCT(autoscale_status, AUTOSCALE_STATUS_FIELDS);
 /* Of a service that follows its tag: node/manager/images/follow/follow.h. */
 #define FOLLOW_REJECTED_MAX    16
 #define FOLLOW_MESSAGE_LEN_MAX 512
-#define FOLLOW_STATUS_FIELDS(X, S)                                                                          \
-    X(S, 1, STR, LEN(160), tried, "Tried", OPTIONAL) /* the digest of its latest update */                  \
-    X(S, 2, LIST_STR, COUNT(FOLLOW_REJECTED_MAX), rejected, "Rejected",                                     \
-      OPTIONAL)                                           /* oldest first */                                \
-    X(S, 3, TIME, ANY, refresh_at, "RefreshAt", OPTIONAL) /* a webhook has asked for a check */             \
-    X(S, 4, STR, LEN(FOLLOW_MESSAGE_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))                     \
-    X(S, 5, BOOL, ANY, is_stuck, "Stuck", OPTIONAL) /* `message` is about a failure */                      \
-    /* `tried` could not be fetched, so it is not rejected. An older manager drops both, and rejects it. */ \
-    X(S, 6, TIME, ANY, retry_at, "RetryAt", OPTIONAL)                                                       \
+#define FOLLOW_STATUS_FIELDS(X, S)                                                              \
+    X(S, 1, STR, LEN(160), tried, "Tried", OPTIONAL) /* the digest of its latest update */      \
+    X(S, 2, LIST_STR, COUNT(FOLLOW_REJECTED_MAX), rejected, "Rejected",                         \
+      OPTIONAL)                                           /* oldest first */                    \
+    X(S, 3, TIME, ANY, refresh_at, "RefreshAt", OPTIONAL) /* a webhook has asked for a check */ \
+    X(S, 4, STR, LEN(FOLLOW_MESSAGE_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))         \
+    X(S, 5, BOOL, ANY, is_stuck, "Stuck", OPTIONAL) /* `message` is about a failure */          \
+    /* `tried` could not be fetched, so it is not rejected. */                                  \
+    X(S, 6, TIME, ANY, retry_at, "RetryAt", OPTIONAL)                                           \
     X(S, 7, U32, ANY, fetch_failures, NULL, OPTIONAL)
 FIELDS_STRUCT(follow_status, FOLLOW_STATUS_FIELDS);
 

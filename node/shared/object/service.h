@@ -64,12 +64,14 @@ FIELDS_STRUCT(update_config, UPDATE_CONFIG_FIELDS);
     E(UPDATE_ROLLBACK_COMPLETED, 6, "rollback_completed")
 FIELDS_ENUM(update_state, UPDATE_STATE_LIST);
 
-#define UPDATE_STATUS_FIELDS(X, S)                                                   \
-    X(S, 1, ENUM, update_state, state, "State", ALWAYS)                              \
-    X(S, 2, TIME, ANY, started_at, "StartedAt", OPTIONAL)                            \
-    X(S, 3, TIME, ANY, completed_at, "CompletedAt", OPTIONAL)                        \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL)) \
-    X(S, 5, TIME, ANY, progressed_at, NULL, OPTIONAL) /* for the progress deadline */
+#define UPDATE_STATUS_FIELDS(X, S)                                                         \
+    X(S, 1, ENUM, update_state, state, "State", ALWAYS)                                    \
+    X(S, 2, TIME, ANY, started_at, "StartedAt", OPTIONAL)                                  \
+    X(S, 3, TIME, ANY, completed_at, "CompletedAt", OPTIONAL)                              \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))       \
+    X(S, 5, TIME, ANY, progressed_at, NULL, OPTIONAL) /* for the progress deadline */      \
+    /* The index in `message` of the obstacle that holds the update. 0: it is not held. */ \
+    X(S, 6, U32, ANY, obstacle_at, NULL, OPTIONAL)
 FIELDS_STRUCT(update_status, UPDATE_STATUS_FIELDS);
 
 /* --- Endpoint: how others reach the service */

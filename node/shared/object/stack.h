@@ -175,8 +175,8 @@ FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
       "found") /* as other commands, or an older version, left the stack */
 FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
 
-/* Whether the volumes of a revision that is done have the copies that its labels ask for. A manager before 0.14
- * drops this, and the revision is then simply done. */
+/* Whether the volumes of a revision that is done have the copies that its labels ask for. A stored revision may
+ * lack this, and is then simply done. */
 #define STACK_PROTECTION_LIST(E)                                                         \
     E(STACK_PROTECTION_SETTLED, 0, "settled") /* they have them, or none is asked for */ \
     E(STACK_PROTECTING, 1, "protecting")                                                 \

@@ -1,6 +1,5 @@
 /* node/shared/object/stack_backups.h - Declares the records that track the backup and restore of a
- * whole stack; see docs/formats/stack-backups.md. Only nodes that announce
- * CAPABILITY_STACK_BACKUPS understand these records.
+ * whole stack; see docs/formats/stack-backups.md.
  *
  * The files of each volume are saved by a separate job. The leader saves the rest of the stack,
  * such as the service specs, in a backup repository called the catalog. */

@@ -1,6 +1,5 @@
 /* node/shared/object/stack_steps.h - Decides in which order a deploy changes its services, and how long it
- * waits for each. Pure, and without the store: a client whose managers are too old to deploy drives the
- * same steps.
+ * waits for each. Pure, and without the store.
  *
  *     BLOCKED --its dependencies are ready; the spec is sent--> WAITING <--> READY --> DONE
  *

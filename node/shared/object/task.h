@@ -80,8 +80,8 @@ FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
-/* What `err` is about, for programs. A number on the wire, because an older node refuses a constant
- * that it does not know. The first release leaves it out. */
+/* What `err` is about, for programs. A number on the wire, because a node would refuse a constant
+ * that it does not know. A stored task may lack it. */
 enum task_cause {
     TASK_CAUSE_UNKNOWN = 0,
     TASK_CAUSE_IMAGE = 1,     /* the image is not on the node and could not be fetched */
@@ -90,6 +90,7 @@ enum task_cause {
     TASK_CAUSE_STOPPING = 4,  /* it has failed or finished; some of its containers still run */
     TASK_CAUSE_RIVAL = 20,    /* `message` names the task that has to stop before this one starts */
     TASK_CAUSE_MACHINE = 21,  /* it has failed because its container was lost, as in a power cut */
+    TASK_CAUSE_MEMORY = 22,   /* the kernel has killed its container for lack of memory */
 };
 
 /* Whether a task may run on its node beside another one of its slot. A number on the wire, too. */

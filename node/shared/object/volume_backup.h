@@ -78,8 +78,7 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 FIELDS_ENUM(barrier, BARRIER_LIST);
 
 /* When a whole stack is backed up or restored, each of its volumes gets a separate job. These are
- * the extra parameters of such a job. Only nodes that announce CAPABILITY_STACK_BACKUPS understand
- * them. */
+ * the extra parameters of such a job. */
 #define BACKUP_PART_FIELDS(X, S)                                                                  \
     /* The ID of the stack's backup or restore. Unset if the job is not part of one. */           \
     X(S, 1, ID, ANY, of, NULL, OPTIONAL)                                                          \
@@ -103,8 +102,6 @@ FIELDS_STRUCT(backup_part, BACKUP_PART_FIELDS);
     X(S, 3, BOOL, ANY, is_by_service, NULL, OPTIONAL) /* a label of a service asks for it */
 FIELDS_STRUCT(fetched_image, FETCHED_IMAGE_FIELDS);
 
-/* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. A node before 0.14
- * skips tag 12, and one before 0.16 tag 14. */
 #define BACKUP_COMMAND_FIELDS(X, S)                                                              \
     X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                                   \
     X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                                \
@@ -143,8 +140,7 @@ static inline bool backup_is_part(const struct backup_command *c)
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
 /* Tracks an "installation": the step that puts new files into a volume. The step is part of an
- * in-place restore and of `shoal volume adopt`. Only nodes that can undo the step (CAPABILITY_UNDO)
- * understand these fields. */
+ * in-place restore and of `shoal volume adopt`. */
 #define INSTALLATION_FIELDS(X, S)                                                                  \
     /* If true, Shoal may enlarge the mirrored volume to fit the new files. This is set only if */ \
     /* Shoal, not the user, chooses the volume's size. */                                          \

@@ -98,7 +98,7 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
                                      .addresses = m->addresses,
                                      .spare_addresses = m->spare.addresses,
                                      .room = m->size,
-                                     .reserved = m->cannot_be_thin ? 0 : m->reserved };
+                                     .reserved = m->reserved };
     struct copy_command command = { .copy_id = m->set.holder.id,
                                     .volume = at->v->name,
                                     .action =
@@ -111,11 +111,11 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.holder.node_id);
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
-    wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
+    wanted.syncs_writes = m->syncs_writes;
     /* The write delay is how long unsynced writes may stay in memory. During a restore, ignore the
      * user's setting, so that the short default applies. A restore saves a rewind point before it
      * replaces the files, and that point would lack any writes that are still in memory. */
-    if (!m->cannot_delay_writes && !volume_is_restored(at->v))
+    if (!volume_is_restored(at->v))
         wanted.write_delay_s = m->write_delay_s;
     wanted.is_limited = m->is_limited && wanted.reserved != 0;
     wanted.precopies = m->is_precopying;
@@ -132,8 +132,7 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted = (struct mirror_command){ .set = m->set,
                                       .addresses = m->holder_addresses,
                                       .room = m->size,
-                                      .reserved =
-                                          m->cannot_be_thin && !m->is_mirror_thin ? 0 : m->reserved,
+                                      .reserved = m->reserved,
                                       .images = m->images,
                                       .points = wanted.points };
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);
@@ -143,7 +142,6 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
         at->each(at->ctx, &m->set.mirror.node_id, &command);
     wanted.set = mirror_set_for_spare(&m->set);
     wanted.knows_of_lost_flush = false;
-    wanted.reserved = m->cannot_be_thin && !m->is_spare_thin ? 0 : m->reserved;
     command.copy_id = m->set.spare.id;
     if (mirror_has_spare(m))
         at->each(at->ctx, &m->set.spare.node_id, &command);

@@ -43,8 +43,7 @@ FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
     E(COPY_FETCH, 18, "fetch")                                                               \
     /* Act as the holder or as the mirror of a mirrored volume. */                           \
     E(COPY_MIRROR, 24, "mirror")                                                             \
-    /* Copy the files that a volume had at a rewind point. Only nodes that announce */       \
-    /* CAPABILITY_PINS support this action. */                                               \
+    /* Copy the files that a volume had at a rewind point. */                                \
     E(COPY_POINT, 60, "point")
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
@@ -178,8 +177,7 @@ FIELDS_STRUCT(point_source, POINT_SOURCE_FIELDS);
 FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
 
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
- * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
- * receive from no peer. */
+ * That tag comes with the action to receive from no peer. */
 #define COPY_COMMAND_FIELDS(X, S)                                                                 \
     X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                     \
     X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                             \

@@ -53,9 +53,9 @@ FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
     /* managers use it to tell when the old limits are no longer needed. */                       \
     X(S, 14, TIME, ANY, lacks_points_before, NULL, OPTIONAL)                                      \
     X(S, 15, BOOL, ANY, refuses_mirror, NULL, OPTIONAL) /* see mirror_awaited_peer() */           \
-    /* The volume is mounted by processes of a version before 0.15.0. */                          \
+    /* The volume is mounted, and previous_mirror_may_deadlock(). */                              \
     X(S, 16, BOOL, ANY, has_old_mount, NULL, OPTIONAL)                                            \
-    X(S, 17, BOOL, ANY, refuses_spare, NULL, OPTIONAL)     /* its process is older than 0.16.0 */ \
+    X(S, 17, BOOL, ANY, refuses_spare, NULL, OPTIONAL)     /* its protocol is an earlier one */   \
     X(S, 18, BOOL, ANY, lacks_reservation, NULL, OPTIONAL) /* both as in mirror_status */         \
     X(S, 19, BOOL, ANY, lacks_limit, NULL, OPTIONAL)                                              \
     X(S, 20, ENUM, points_shortage, points_shortage, NULL, OPTIONAL)                              \
@@ -127,14 +127,12 @@ FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
     X(S, 36, U32, RANGE(0, 100), used_percent, "UsedPercent", OPTIONAL)                            \
     X(S, 37, BOOL, ANY, follows_failed_mount, NULL, OPTIONAL) /* of the former holder */           \
     X(S, 38, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* wanted */                         \
-    X(S, 39, BOOL, ANY, cannot_sync_writes, "CannotSyncWrites", OPTIONAL) /* a node is too old */  \
+    /* Tags 39, 43, 56, 58 and 59 are reserved. */                                                 \
     X(S, 40, STR, LEN(COPY_ERROR_MAX), missing, "Missing", OPTIONAL) /* since the last failover */ \
     X(S, 41, STRUCT, volume_points, points, "Points", OPTIONAL)                                    \
     /* How many seconds unsynced writes may take to reach both copies, as set by the user. 0 */    \
     /* means the default of 1 s. */                                                                \
     X(S, 42, U32, ANY, write_delay_s, "WriteDelaySeconds", OPTIONAL)                               \
-    /* A node's version is too old to support `write_delay_s`. */                                  \
-    X(S, 43, BOOL, ANY, cannot_delay_writes, NULL, OPTIONAL)                                       \
     X(S, 44, BOOL, ANY, is_relayed, "Relayed", OPTIONAL)                                           \
     X(S, 45, LIST_STR, COUNT_LEN(8, 64), holder_addresses, NULL, OPTIONAL)                         \
     /* The holder's node ID, if blocks on its disk stayed damaged after being rewritten. */        \
@@ -152,10 +150,6 @@ FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
     /* Not 0 if the images are thin. They then take `held` on the holder, and at least this. */    \
     X(S, 54, U64, RANGE(0, MIRROR_SIZE_MAX), reserved, "Reserved", OPTIONAL)                       \
     X(S, 55, U64, RANGE(0, MIRROR_SIZE_MAX), held, "Held", OPTIONAL)                               \
-    X(S, 56, BOOL, ANY, cannot_be_thin, NULL, OPTIONAL) /* the node of a copy is too old */        \
-    /* With `cannot_be_thin`: the node of that copy is new enough. */                              \
-    X(S, 58, BOOL, ANY, is_mirror_thin, NULL, OPTIONAL)                                            \
-    X(S, 59, BOOL, ANY, is_spare_thin, NULL, OPTIONAL)                                             \
     X(S, 57, BOOL, ANY, is_limited, "Limited", OPTIONAL) /* to `reserved`, by a label's size */    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
@@ -202,10 +196,6 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
         return "mirror";
     return NULL;
 }
-
-#define MIRROR_CANNOT_SYNC_WRITES                                                            \
-    "its writes do not wait for the mirror, because its holder or a manager runs a version " \
-    "before 0.14.0; upgrade that node"
 
 /* Users see this message while the managers do not know which copy of a volume is up to date; see
  * mirror_doubt() below. */
@@ -262,7 +252,7 @@ static inline bool mirror_is_rewound(const struct volume_mirror *m)
     return m != NULL && m->points.rewind.step != REWIND_NONE;
 }
 
-/* Whether a process of Shoal 0.13.1 still serves the volume. Such a process outlives an upgrade of
+/* Whether a process of the first protocol still serves the volume. Such a process outlives an upgrade of
  * its node, and runs until the volume is unmounted. It keeps no rewind points. It keeps no
  * checksums either, which is how this function recognizes it. */
 static inline bool mirror_has_old_process(const struct volume_mirror *m)

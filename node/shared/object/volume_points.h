@@ -90,11 +90,10 @@ FIELDS_STRUCT(point_pin, POINT_PIN_FIELDS);
     E(MARK_REWIND, 4, "rewind")
 FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
 
-#define MARK_STATE_LIST(E)                                                                  \
-    /* The holder was asked to save the point, and has not confirmed it. If the holder's */ \
-    /* version is too old to send confirmations, the state never changes. */                \
-    E(MARK_ASKED, 0, "asked")                                                               \
-    E(MARK_TAKEN, 1, "taken")                                                               \
+#define MARK_STATE_LIST(E)                                                  \
+    /* The holder was asked to save the point, and has not confirmed it. */ \
+    E(MARK_ASKED, 0, "asked")                                               \
+    E(MARK_TAKEN, 1, "taken")                                               \
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
@@ -156,14 +155,9 @@ FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
     X(S, 32, TIME, ANY, present, "Present", OPTIONAL)                                              \
     /* When the last successful rewind ended. Rewinds with --no-undo do not count. */              \
     X(S, 33, TIME, ANY, rewound_at, NULL, OPTIONAL)                                                \
-    /* New points are compressed. Set only once all nodes can read that format. */                 \
+    /* New points are compressed. */                                                               \
     X(S, 25, BOOL, ANY, packs, NULL, OPTIONAL)                                                     \
-    /* The time at which all live nodes were first seen to support compressed rewind points. */    \
-    /* Compression starts one retention period later, in case the user downgrades. An older */     \
-    /* release cannot read compressed points. It would also lose the points from before the */     \
-    /* upgrade, because reading a point needs the newer ones too. For a volume without points */   \
-    /* there is no delay, and this field stays 0. */                                               \
-    X(S, 26, TIME, ANY, upgraded_at, NULL, OPTIONAL)                                               \
+    /* Tag 26 is reserved. */                                                                      \
     /* The mirror may hold a mix of old and rewound data, because it has not been in sync */       \
     /* since a rewind began to write. */                                                           \
     X(S, 9, BOOL, ANY, is_mirror_mixed, NULL, OPTIONAL)
@@ -204,8 +198,8 @@ FIELDS_STRUCT(point_span, POINT_SPAN_FIELDS);
     X(S, 4, U64, ANY, room, "Room", OPTIONAL)
 FIELDS_STRUCT(point_spans, POINT_SPANS_FIELDS);
 
-/* Returns the volume's last successful rewind, or zeros. Leaders before 0.16.0 forget it when
- * another rewind is requested. */
+/* Returns the volume's last successful rewind, or zeros. A stored volume may lack it if
+ * another rewind was requested since. */
 struct good_rewind points_last_good_rewind(const struct volume_points *p);
 
 /* Whether a rewind to `time` may cause earlier rewind points to be deleted. A rewind saves the

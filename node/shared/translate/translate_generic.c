@@ -57,8 +57,7 @@ static int add_variable(const struct task *t, const char *kind, struct str_list 
         rc = str_list_append(env, (const char *)text.ptr);
     buf_deinit(&text);
     if (rc == ERR_NOT_FOUND)
-        return errmsg_set(err, ERR_INVALID,
-                          "generic resource %s was not assigned to the task; upgrade all managers",
+        return errmsg_set(err, ERR_INVALID, "generic resource %s was not assigned to the task",
                           kind);
     return rc;
 }

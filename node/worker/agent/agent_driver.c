@@ -4,6 +4,7 @@
  * changed, they are written first and the agent waits until they are on disk; then the agent
  * decides, operations start, and the report goes out. */
 #include "node/worker/agent/agent_driver.h"
+#include "base/previous/announce.h"
 #include "base/sys/clock.h"
 
 #include <errno.h>
@@ -15,7 +16,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/shared/object/backlog.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/work.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/data.h"
@@ -225,7 +225,7 @@ static void send_hello(struct agent_driver *d)
     struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
 
     hello.description = *d->cfg.description; /* borrowed for the call */
-    capabilities_announce_in_hello(&hello);
+    hello.confirms = PREVIOUS_EXPECTS;
     agent_hold(d->agent, d->boot / 4 + ++d->hellos, &holding); /* not one of an earlier start */
     d->cfg.send(d->cfg.ctx, &frame);
     fields_deinit(&holding_type, &holding);

@@ -8,7 +8,6 @@
 #include "base/invariant.h"
 #include "base/slice.h"
 #include "base/utf8.h"
-#include "node/shared/object/fixed_texts.h"
 
 #define TEXT_MAX 1024
 
@@ -139,8 +138,8 @@ static void decide_by_exit(struct runner *tr, unsigned number)
                     "non-zero exit (255): its host or its monitor went down");
     } else if (c->exit_code != 0 || c->oom_killed) {
         (void)snprintf(err, sizeof(err), "non-zero exit (%" PRId64 ")%s", c->exit_code,
-                       c->oom_killed ? ": killed, " FIXED_TEXT_OUT_OF_MEMORY : "");
-        status_fail(tr, number, TASK_CAUSE_UNKNOWN, err);
+                       c->oom_killed ? ": killed, out of memory" : "");
+        status_fail(tr, number, c->oom_killed ? TASK_CAUSE_MEMORY : TASK_CAUSE_UNKNOWN, err);
     } else if (number != MAIN_CONTAINER) {
         status_fail(tr, number, TASK_CAUSE_UNKNOWN, "exited (0) before the main container");
     } else {

@@ -11,8 +11,8 @@
 #include <uv.h>
 
 #include "base/err.h"
+#include "base/previous/announce.h"
 #include "base/version.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/generic.h"
 #include "node/shared/object/host_access.h"
 #include "node/worker/host/daemon_options.h"
@@ -43,7 +43,14 @@ static int describe_addresses(const struct machine_addresses *a, struct node_des
     return rc;
 }
 
-static int describe_engine(struct node_description *out)
+static int add_plugin(struct engine *engine, const char *type, const char *name)
+{
+    struct engine_plugin *p = LIST_ADD(&engine->plugins);
+
+    return p == NULL || str_set(&p->type, type) < 0 ? -ENOMEM : str_set(&p->name, name);
+}
+
+int describe_engine(struct node_description *out)
 {
     static const struct {
         const char *type, *name;
@@ -52,16 +59,12 @@ static int describe_engine(struct node_description *out)
     };
     int rc = str_set(&out->engine.version, shoal_version);
 
-    for (size_t i = 0; i < ARRAY_LEN(plugins) && rc == 0; i++) {
-        struct engine_plugin *p = LIST_ADD(&out->engine.plugins);
-
-        if (p == NULL)
-            return -ENOMEM;
-        rc = str_set(&p->type, plugins[i].type);
-        if (rc == 0)
-            rc = str_set(&p->name, plugins[i].name);
-    }
-    return rc < 0 ? rc : capabilities_announce(out);
+    for (size_t i = 0; i < ARRAY_LEN(plugins) && rc == 0; i++)
+        rc = add_plugin(&out->engine, plugins[i].type, plugins[i].name);
+    for (size_t i = 0; previous_features[i] != NULL && rc == 0; i++)
+        rc = add_plugin(&out->engine, PREVIOUS_FEATURE_TYPE, previous_features[i]);
+    out->has_policies = PREVIOUS_EXPECTS;
+    return rc;
 }
 
 int description_of_machine(const struct machine_addresses *a, struct node_description *out)

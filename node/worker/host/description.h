@@ -19,4 +19,7 @@ struct machine_addresses {
 NODISCARD int description_of_machine(const struct machine_addresses *a,
                                      struct node_description *out);
 
+/* Sets only the version and the plugins, which are the same on each machine.  -ENOMEM */
+NODISCARD int describe_engine(struct node_description *out);
+
 #endif /* NODE_WORKER_HOST_DESCRIPTION_H */

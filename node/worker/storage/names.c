@@ -266,8 +266,8 @@ static int keep_removed(struct background_job *bg, const char *volume)
     return 0;
 }
 
-/* A copy without a command is kept, because the managers may be new or have gone back to a backup. Versions
- * before 0.6 did not note the name of its volume. */
+/* A copy without a command is kept, because the managers may be new or have gone back to a backup. A stored
+ * copy may lack the name of its volume. */
 int keep_without_command(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);

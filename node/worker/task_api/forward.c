@@ -95,8 +95,6 @@ static void describe_refusal(const struct client *c, char out[REFUSAL_LEN_MAX])
         text = "this task has no access to the API any more: it was told to stop";
     else if (c->refusal == ERR_NOT_FOUND)
         text = "No such container: it has just been removed";
-    else if (c->refusal == ERR_UNSUPPORTED)
-        text = "the leading manager is too old for --api-access; upgrade it";
     else if (c->refusal == ERR_FULL && c->has_asked)
         text = "the leading manager has reached its limit of connections from tasks";
     else if (c->refusal == ERR_FULL)

@@ -23,15 +23,13 @@ static void on_closed(uv_handle_t *handle)
     free(r);
 }
 
-static void on_end(struct socket_stream *socket, int outcome)
+static void on_end(struct socket_stream *socket, UNUSED int outcome)
 {
     struct relay *r = CONTAINER_OF(socket, struct relay, socket);
 
     if (socket->awaits_greeting)
         refusal_send(socket->fd, ERR_UNAVAILABLE,
-                     outcome == ERR_UNSUPPORTED
-                         ? "the node of this container is too old for such a request; upgrade it"
-                         : "the node of this container does not answer; `shoal doctor` shows why");
+                     "the node of this container does not answer; `shoal doctor` shows why");
     list_remove(&r->link);
     uv_close((uv_handle_t *)&socket->poll, on_closed);
 }

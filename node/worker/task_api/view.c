@@ -10,7 +10,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/unconst.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/store/store.h"
 #include "node/worker/peer/requests.h"
 #include "node/worker/task_api/impl.h"
@@ -30,17 +29,6 @@ enum view_access view_access_in(const struct store *store, const struct task *vi
     return view_access_of(viewer, n != NULL && n->spec.role == ROLE_MANAGER, target);
 }
 
-static bool do_managers_take_orders(const struct store *store)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
-        if ((n->spec.role == ROLE_MANAGER || n->manager != NULL) &&
-            !node_has(&n->description, CAPABILITY_TASK_ORDERS))
-            return false;
-    return true;
-}
-
 static int add_container(const struct task *t, struct view_container *c, struct compose_view *out)
 {
     struct view_container *added;
@@ -57,21 +45,20 @@ static int add_container(const struct task *t, struct view_container *c, struct 
 }
 
 static int add_task(const struct store *store, const struct task *viewer, const struct task *t,
-                    bool has_orders, struct compose_view *out)
+                    struct compose_view *out)
 {
     const struct node *node = store_node(store, &t->node_id);
     char long_id[CONTAINER_LONG_ID_LEN + 1];
-    struct view_source from = {
-        .task = t,
-        .access = view_access_in(store, viewer, t),
-        .takes_orders = has_orders && view_takes_orders(viewer, t) &&
-                        (node == NULL || node_has(&node->description, CAPABILITY_TASK_ORDERS)),
-        .long_id = long_id,
-        .exposed = t->status.container == NULL ? NULL : t->status.container->exposed,
-        .node_addr = node == NULL ? NULL : node->status.addr,
-        .network = find_network,
-        .ctx = unconst(store)
-    };
+    struct view_source from = { .task = t,
+                                .access = view_access_in(store, viewer, t),
+                                .takes_orders = view_takes_orders(viewer, t),
+                                .long_id = long_id,
+                                .exposed = t->status.container == NULL
+                                               ? NULL
+                                               : t->status.container->exposed,
+                                .node_addr = node == NULL ? NULL : node->status.addr,
+                                .network = find_network,
+                                .ctx = unconst(store) };
     int rc = 0;
 
     for (; rc == 0; from.number++, from.exposed = NULL) {
@@ -97,12 +84,11 @@ int view_serve(const struct store *store, const struct peer_call *call)
     if (!view_is_granted(viewer, call->from))
         return ERR_FORBIDDEN;
     if (asked->applied != view.applied) {
-        const bool has_orders = do_managers_take_orders(store);
 
         STORE_EACH (&it, store, OBJECT_TASK, struct task, t) {
             if (rc == 0 && (task_is_live(t) || t->order != TASK_ORDER_NONE) &&
                 !id_is_none(&t->node_id) && view_shows(t))
-                rc = add_task(store, viewer, t, has_orders, &view);
+                rc = add_task(store, viewer, t, &view);
         }
     }
     if (rc == 0)

@@ -325,9 +325,7 @@ static void print_node(struct invocation *in, const char *what, const char *id)
 
 static void print_writes(const struct volume_mirror *m)
 {
-    if (m->cannot_sync_writes)
-        (void)puts(MIRROR_CANNOT_SYNC_WRITES);
-    else if (m->of_holder.syncs_writes)
+    if (m->of_holder.syncs_writes)
         (void)puts("each write waits until it is on disk");
     else if (m->of_holder.lag_s > 0 && m->set.is_in_sync)
         (void)printf("unsynced writes reach the mirror within %.0f s\n",

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/fields/json_each.h"
+#include "base/previous/announce.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "node/daemon/api/cluster/port_warnings.h"
@@ -27,7 +28,6 @@
 #include "node/manager/storage/survival/exposure.h"
 #include "node/manager/storage/volumes/first_use.h"
 #include "node/shared/object/answers.h"
-#include "node/shared/object/capability.h"
 
 static int put_fields(struct json_builder *b, const struct fields *type, const void *obj)
 {
@@ -41,14 +41,11 @@ static int put_fields(struct json_builder *b, const struct fields *type, const v
 
 static int put_support(const struct store *store, const char *name, struct json_builder *b)
 {
-    struct stack_support support = {
-        .is_managed = manager_lacking(store, CAPABILITY_STACKS) == NULL,
-        .reads_as_compose = manager_lacking(store, CAPABILITY_COMPOSE) == NULL,
-        .pins_points = manager_lacking(store, CAPABILITY_PINS) == NULL,
-        .fills_once = manager_lacking(store, CAPABILITY_DIRECT_FILL) == NULL &&
-                      live_node_lacking(store, CAPABILITY_DIRECT_FILL) == NULL,
-        .backs_up = manager_lacking(store, CAPABILITY_STACK_BACKUPS) == NULL
-    };
+    struct stack_support support = { .is_managed = PREVIOUS_EXPECTS,
+                                     .reads_as_compose = PREVIOUS_EXPECTS,
+                                     .pins_points = PREVIOUS_EXPECTS,
+                                     .fills_once = PREVIOUS_EXPECTS,
+                                     .backs_up = PREVIOUS_EXPECTS };
     int rc = stack_former_services(store, name, &support.former_services);
 
     if (rc == 0)

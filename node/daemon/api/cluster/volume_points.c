@@ -6,7 +6,6 @@
 #include "base/time/time_text.h"
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/download.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/point_marks.h"
 #include "node/shared/object/volume_mirror.h"
 #include "node/worker/peer/files_call.h"
@@ -131,14 +130,6 @@ void handle_volume_point_changes(struct request *r)
                            (request_query(r, "to") == NULL || read_time(r, "to", &call.later));
     const struct volume *v = has_times ? find_volume(r) : NULL;
 
-    if (v != NULL &&
-        !node_has(&store_node(request_store(r), &v->node_id)->description, CAPABILITY_PINS)) {
-        reply_status(
-            r, MHD_HTTP_CONFLICT,
-            "volume %s: the version of Shoal on %s cannot compare points; upgrade that node",
-            v->name, v->node_name);
-        return;
-    }
     call.socket = v == NULL ? -1 : download_open(r);
     if (call.socket >= 0)
         ask_holder(r, v, &call);

@@ -21,7 +21,6 @@
 #include "node/daemon/api/http/upgraded.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/orchestrator/one_off.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/compose_view.h"
 #include "runtime/change.h"
 
@@ -532,16 +531,11 @@ static void refuse_again(struct request *r, const struct exec *e, const struct e
 
 static void start_detached(struct request *r, struct exec *e)
 {
-    const struct node *n = other_node(e);
-    bool reports_start = n == NULL || node_has(&n->description, CAPABILITY_EXEC_START);
-
     request_hold(r);
     e->starter = r;
     run(&e->upgraded);
     if (e->upgraded.process == NULL)
         answer_starter(e, -ENOMEM, NULL); /* on_end will not come */
-    else if (!reports_start)
-        answer_starter(e, 0, NULL);
 }
 
 static void start(struct request *r, struct exec *e, struct exec_start *msg)

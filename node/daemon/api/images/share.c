@@ -29,16 +29,8 @@ void handle_image_share(struct request *r)
 
 /* --- GET /images/{name}/files */
 
-/* The rules of these images came in the same release. */
-#define CAPABILITY_FILE_RULES CAPABILITY_SPARES
-
 static void on_files(void *owner, int err, const char *message, json_t *answer)
 {
-    const struct store *store = request_is_over(owner) ? NULL : request_store(owner);
-    const struct node *old = store == NULL ? NULL : live_node_lacking(store, CAPABILITY_FILE_RULES);
-
-    if (old != NULL)
-        (void)json_object_set_new(answer, "OldNode", json_string(old->description.hostname));
     reply_result_json(owner, err, message, MHD_HTTP_OK, json_incref(answer));
 }
 

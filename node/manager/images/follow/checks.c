@@ -97,7 +97,7 @@ static int visit(struct follower *f, struct admit *a, const struct service *s, m
     int rc;
 
     if (!follow_is_wanted(&s->spec) || follow_read(&s->spec, &rule, a->err) < 0)
-        return 0; /* an older manager has stored that; `service why` tells */
+        return 0; /* it was stored without a check; `service why` tells */
     t = find_or_add(f, rule.tag, bytes_slice(&s->spec.image_login));
     if (t == NULL)
         return -ENOMEM;

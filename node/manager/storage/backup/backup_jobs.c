@@ -164,18 +164,6 @@ static int check_room(struct plan *p, const struct id *node, const struct backup
         node_name(plan_get_node(p, node)));
 }
 
-/* Keeps the retention from removing the last backup that has passed a trial. If the holder or a
- * manager is too old to exempt a single backup, the retention is turned off for this job. */
-static void spare_proven(const struct plan *p, const struct volume *v, struct backup_command *c)
-{
-    struct backup_settings *s = &c->settings;
-
-    if (check_protection(p, plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) == 0)
-        c->proven = v->backup.trial.proven;
-    else if (v->backup.trial.proven != 0)
-        s->keep_last = s->keep_daily = s->keep_weekly = s->keep_monthly = 0;
-}
-
 /* Lists the services in whose containers the hook may run. `out` has room for HOOK_SERVICES_MAX. A
  * hook from a label may run only in the services that have the label, because another service may
  * have more privileges than the label's author. If a command has set the hook, the list stays
@@ -225,8 +213,7 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
          find_secret(p, settings->credentials, &job.command.credentials_id, why) < 0))
         return ERR_NOT_FOUND;
     /* Trial settings are left out of the command: the schedule always, and the others unless the
-     * job is a trial. An older node would drop these fields, and its report would then not match
-     * the command. */
+     * job is a trial. */
     settings->trial = NULL;
     if (step != BACKUP_TRYING) {
         settings->trial_cmd = NULL;
@@ -236,7 +223,7 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
         job.command.hook_services = (struct id_list){ .items = hook_services };
         if (find_hook_services(p, v, &g, settings->hook, &job.command.hook_services, why) < 0)
             return ERR_CONFLICT;
-        spare_proven(p, v, &job.command);
+        job.command.proven = v->backup.trial.proven; /* the retention spares that backup */
         job.command.lineage = lineage_of(v);
     }
     if (check_room(p, node, &job.command, why) < 0)
@@ -289,7 +276,7 @@ struct group group_by_backups(struct plan *p, const struct volume *v)
     size_t all = g.count;
 
     g.count = MIN(all, 1u);
-    for (size_t i = 1; i < all && node_takes_sets(p, &v->node_id); i++) {
+    for (size_t i = 1; i < all; i++) {
         const struct volume *other = plan_get_volume(p, &g.volumes[i]);
 
         if (other->backup.settings != NULL && other->state == VOLUME_BOUND &&
@@ -649,14 +636,9 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     /* Wait even for a node that is down: only that node knows whether it has replaced the data. */
     if (job->step == BACKUP_INSTALLING && n != NULL)
         return job->is_done ? BACKUP_ENDED : STAY;
-    if (check_copies(n, why) < 0 || check_set(p, v, &job->set, &job->node_id, why) < 0)
+    if (check_copies(n, why) < 0 || check_set(p, v, &job->set, why) < 0)
         return ERR_CONFLICT;
-    if (backup_is_part(&job->command) && part_check(p, job, n, why) < 0)
-        return ERR_CONFLICT;
-    /* A node or manager that was downgraded would ignore these parts of the command. The retention
-     * could then remove the backup that has passed a trial, for example. */
-    if ((job->step == BACKUP_COPYING || job->command.proven != 0 || job->command.expires) &&
-        check_protection(p, n, why) < 0)
+    if (backup_is_part(&job->command) && part_check(p, job, why) < 0)
         return ERR_CONFLICT;
     if (!str_is_empty(job->volume))
         return part_check_local_source(p, job->volume, &job->node_id, why) < 0 ? ERR_CONFLICT

@@ -61,12 +61,6 @@ static int check_schedule(const struct plan *p, const char *schedule, struct err
     if (cron_zone(schedule).len > 0)
         return errmsg_set(why, ERR_INVALID,
                           "the schedule of a backup is in UTC; remove the time zone");
-    /* Any manager may become the leader, and a leader that cannot parse the schedule would make no
-     * backups. */
-    if (cron.is_extended && manager_lacking(p->store, CAPABILITY_SCHEDULE_FORMS) != NULL)
-        return errmsg_set(
-            why, ERR_INVALID,
-            "a manager cannot read this form of a schedule; upgrade all managers first");
     if (backup_next_time(schedule, p->now.wall) == 0)
         return errmsg_set(why, ERR_INVALID,
                           "no date matches the schedule; check the day and the month");
@@ -81,7 +75,7 @@ static int check_trial(const struct plan *p, const struct backup_settings *s, st
                    : errmsg_set(why, ERR_INVALID,
                                 "a command or a timeout is set for trial restores, but no "
                                 "schedule; set their schedule too");
-    if (check_protection(p, NULL, why) < 0 || check_schedule(p, s->trial, why) < 0)
+    if (check_schedule(p, s->trial, why) < 0)
         return errmsg_prefix(why, ERR_INVALID, "trials");
     return 0;
 }
@@ -262,7 +256,7 @@ int backup_claim_for_job(struct plan *p, const char *name, struct volume **out, 
         return *out == NULL ? -ENOMEM : 0;
     if (!volume_may_be_claimed(p, name))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the cluster cannot manage this volume: a manager is too old, or a node "
+                          "the cluster cannot manage this volume: a node "
                           "has a volume of that name with mount options");
     /* volume_create() needs a holder. Any node will do, since volume_unbind() below removes the
      * holder again. */
@@ -282,8 +276,7 @@ int backup_claim_for_job(struct plan *p, const char *name, struct volume **out, 
 static int begin(struct plan *p, const struct volume *v, enum backup_step step,
                  const struct node *on, const struct backup_request *r, struct errmsg *why)
 {
-    bool expires = r->expires && id_equal(&on->id, &v->node_id) &&
-                   check_protection(p, on, &(struct errmsg){ "" }) == 0;
+    bool expires = r->expires && id_equal(&on->id, &v->node_id);
 
     return backup_begin(p, &v->id, step, &on->id,
                         &(struct backup_command){ .settings = *settings_of(v, r),
@@ -413,9 +406,7 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
     if (on == NULL)
         return ERR_CONFLICT;
     rc = begin(p, v, BACKUP_FETCHING, on, r, why);
-    return rc < 0 || g.count == 0 || !node_takes_sets(p, &on->id)
-               ? rc
-               : add_companions(p, v, on, r, why);
+    return rc < 0 || g.count == 0 ? rc : add_companions(p, v, on, r, why);
 }
 
 /* --- All volumes of a stack */
@@ -460,7 +451,7 @@ static int replace_part(struct plan *p, const struct saved_volume *part, struct 
     earlier_backups_drop_listing(v);
     cancel_saving(p, v);
     if (volume_check_begin(p->store, v, ACTIVITY_RESTORE, why) < 0 ||
-        (on = choose_node_of_part(p, v, begun, why)) == NULL || part_check_node(on, why) < 0)
+        (on = choose_node_of_part(p, v, begun, why)) == NULL)
         return ERR_CONFLICT;
     if (like.settings.password == NULL)
         return 0;
@@ -523,8 +514,7 @@ int backup_request_copy(struct plan *p, const char *name, const struct node *on,
     if (rc < 0)
         return rc;
     on = choose_node(p, v, NULL, on, why);
-    if (on == NULL || check_protection(p, on, why) < 0 ||
-        volume_check_name_is_free(p, r->as, why) < 0)
+    if (on == NULL || volume_check_name_is_free(p, r->as, why) < 0)
         return ERR_CONFLICT;
     return begin(p, v, BACKUP_COPYING, on, r, why);
 }

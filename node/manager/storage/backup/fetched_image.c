@@ -8,14 +8,10 @@
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/protection/protection.h"
-#include "node/shared/object/capability.h"
 
-/* An older leader would hand the volume over without its image. */
-static bool is_possible(const struct plan *p, const struct volume *v, const struct node *n)
+static bool is_possible(const struct volume *v, const struct node *n)
 {
     return id_is_none(&v->node_id) && v->mirror == NULL &&
-           node_has(&n->description, CAPABILITY_DIRECT_FILL) &&
-           manager_lacking(p->store, CAPABILITY_DIRECT_FILL) == NULL &&
            check_converts_to_mirror(n, &(struct errmsg){ "" }) == 0;
 }
 
@@ -24,7 +20,7 @@ struct fetched_image fetched_image_choose(struct plan *p, const struct stack_con
 {
     struct wanted_volume w = protection_mirror_wanted_by(p, &wanted->services, v);
 
-    if (w.mirror_size == 0 || !is_possible(p, v, n))
+    if (w.mirror_size == 0 || !is_possible(v, n))
         return (struct fetched_image){ 0 };
     /* A volume may have grown beyond its label. Its former size is known to hold the files, but may be far too large. */
     if (!w.is_sized_by_shoal && v->clone.files > w.mirror_size / 2)

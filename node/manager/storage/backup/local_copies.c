@@ -34,8 +34,8 @@ const char *local_copy_obstacle(const struct local_copy *c)
 {
     struct errmsg why;
 
-    if (check_copies(c->node, &why) < 0 || !node_has(&c->node->description, CAPABILITY_LOCAL_PARTS))
-        return "that node is down, or its version is too old";
+    if (check_copies(c->node, &why) < 0)
+        return "that node is down";
     return c->is_known ? NULL : "that node has not listed the volume yet";
 }
 

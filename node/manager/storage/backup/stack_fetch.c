@@ -55,8 +55,7 @@ static uint64_t rate_node(const struct saved_volume_list *all, const struct stac
 {
     uint64_t room = n->description.disk_room;
 
-    if (!node_takes_tasks(n) || !node_is_fit(n) ||
-        !node_has(&n->description, CAPABILITY_STACK_BACKUPS))
+    if (!node_takes_tasks(n) || !node_is_fit(n))
         return 0;
     for (size_t i = 0; i < all->count; i++) {
         const struct saved_volume *v = &all->items[i];

@@ -24,16 +24,6 @@
 
 /* --- Beginning */
 
-int part_check_node(const struct node *n, struct errmsg *why)
-{
-    return n == NULL || node_has(&n->description, CAPABILITY_STACK_BACKUPS)
-               ? 0
-               : errmsg_set(why, ERR_CONFLICT,
-                            "the version of Shoal on node %s is too old for stack backups; upgrade "
-                            "that node",
-                            node_name(n));
-}
-
 /* Whether the stack's backup includes the volume. A volume is left out if:
  * - a user has abandoned its data with `volume unbind`;
  * - no task has used it yet; or
@@ -115,7 +105,7 @@ static int check_volume(struct plan *p, const struct stack *st, const struct vol
         return ERR_UNAVAILABLE;
     if (backup_awaits_hook_task(p, v, own->hook))
         return errmsg_set(why, ERR_UNAVAILABLE, "the task that runs its hook is starting");
-    return part_check_node(plan_get_node(p, &v->node_id), why);
+    return 0;
 }
 
 /* Returns a number that identifies the group of `v`. A group consists of volumes that tasks mount
@@ -525,18 +515,17 @@ int parts_await_end(const struct plan *p, const struct stack_saving *saving, str
     return 1;
 }
 
-int part_check(const struct plan *p, const struct backup_job *job, const struct node *n,
-               struct errmsg *why)
+int part_check(const struct plan *p, const struct backup_job *job, struct errmsg *why)
 {
     const struct id *whole = &job->command.part.of;
     struct store_iter it;
 
     if (part_replaces(job))
-        return part_check_node(n, why);
+        return 0;
     STORE_EACH (&it, p->store, OBJECT_STACK, struct stack, st)
         if (id_equal(&st->backups.saving.id, whole) ||
             (st->deploy.data.phase == DATA_FETCHING && id_equal(&st->deploy.data.id, whole)))
-            return part_check_node(n, why);
+            return 0;
     return errmsg_set(
         why, ERR_CONFLICT,
         "the stack's backup or restore ended before this volume's data was fully copied");

@@ -46,13 +46,8 @@ bool parts_have_met_growth(const struct plan *p, const struct stack_saving *savi
 NODISCARD int parts_await_end(const struct plan *p, const struct stack_saving *saving,
                               struct errmsg *why);
 
-/* Fails if the node's version is too old for a part. Accepts NULL. */
-NODISCARD int part_check_node(const struct node *n, struct errmsg *why);
-/* Checks that a volume's job may continue on node `n`. Fails if:
- * - the backup or restore of the whole stack has ended; or
- * - `n` was downgraded to a version without stack backups. */
-NODISCARD int part_check(const struct plan *p, const struct backup_job *job, const struct node *n,
-                         struct errmsg *why);
+/* Fails if the backup or restore of the whole stack, to which the job belongs, has ended. */
+NODISCARD int part_check(const struct plan *p, const struct backup_job *job, struct errmsg *why);
 
 /* --- Fetching: stack_fetch.c */
 

@@ -79,12 +79,12 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
-    if (check_set(p, v, &job->set, &job->node_id, why) < 0)
+    if (check_set(p, v, &job->set, why) < 0)
         return ERR_CONFLICT;
     /* A result that has arrived is valid whatever has happened to the node since. */
     if (job->is_done)
         return TRIAL_ENDED;
-    if (check_copies(n, why) < 0 || check_protection(p, n, why) < 0)
+    if (check_copies(n, why) < 0)
         return ERR_CONFLICT;
     if (n->spec.availability == AVAILABILITY_DRAIN)
         return errmsg_set(why, ERR_CONFLICT, "node %s was drained", node_name(n));
@@ -190,7 +190,7 @@ static const struct node *choose_node(struct plan *p, const struct volume *v, st
             best == NULL || id_equal(&best->id, &v->node_id) ||
             (id_equal(&best->id, &v->backup.trial.node_id) && !id_equal(&n->id, &v->node_id));
 
-        if (is_better && check_protection(p, n, why) == 0 && check_target(p, &g, n, why) == 0)
+        if (is_better && check_target(p, &g, n, why) == 0)
             best = n;
     }
     return best;

@@ -129,8 +129,7 @@ void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, st
              * example from a failed failover, and the result of that command decides what becomes
              * of the copy. */
             return;
-    /* The deletion is sent as a command to receive from no peer, with `discards` set. A node that
-     * is too old to know `discards` then does nothing harmful. */
+    /* The deletion is sent as a command to receive from no peer, with `discards` set. */
     if (!id_is_none(&copy_id) &&
         (l = volume_add_leftover(p, v, copy_id, node, COPY_RECEIVE)) != NULL)
         l->discards = true;
@@ -198,14 +197,6 @@ static bool is_in_use(const struct plan *p, const struct volume *v)
     return false;
 }
 
-bool volume_changes_online(const struct plan *p, const struct volume *v)
-{
-    const struct node *holder = plan_get_node(p, &v->node_id);
-
-    return holder != NULL && node_has(&holder->description, CAPABILITY_ONLINE_MIRRORS) &&
-           manager_lacking(p->store, CAPABILITY_ONLINE_MIRRORS) == NULL;
-}
-
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
 {
     struct volume_mirror *m = v->mirror;
@@ -224,8 +215,7 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
         m->set = (struct mirror_set){ .size = m->size,
                                       .holder = { .id = fresh_id(p), .node_id = v->node_id } };
         m->phase = MIRROR_STOPPING;
-        m->is_precopying = volume_changes_online(p, v) &&
-                           (is_in_use(p, v) || MAX(v->size, v->clone.files) >= PRECOPY_SIZE_MIN);
+        m->is_precopying = is_in_use(p, v) || MAX(v->size, v->clone.files) >= PRECOPY_SIZE_MIN;
         m->compared_at = p->now.wall;
         v->state = VOLUME_BOUND;
     }
@@ -263,11 +253,6 @@ bool volume_may_be_claimed(const struct plan *p, const char *name)
 {
     struct store_iter it;
 
-    /* An older manager cannot store claims. Only the first claim needs this check: once a claim
-     * exists, no older node is admitted to Raft. */
-    if (store_count(p->store, OBJECT_VOLUME) == 0 &&
-        manager_lacking(p->store, CAPABILITY_VOLUMES) != NULL)
-        return false;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
         const struct node_volume *listed = node_volume_find(&n->description.volumes, name);
 
@@ -360,10 +345,7 @@ static void follow_label_of_thin(struct plan *p, const struct volume *seen,
 
 void volume_follow_label(struct plan *p, const struct wanted_volume *w, const struct node *n)
 {
-    const struct volume *seen =
-        w->mirror_size == 0 || !node_has(&n->description, CAPABILITY_MIRRORS)
-            ? NULL
-            : claim_on(p, w->name, n);
+    const struct volume *seen = w->mirror_size == 0 ? NULL : claim_on(p, w->name, n);
     struct volume *v;
 
     /* An earlier attempt to mirror the volume was given up, and the node still cannot convert the

@@ -36,9 +36,6 @@ bool volume_awaits_discard(const struct plan *p, const struct volume *v);
  * which stays for that moment without a holder, and holds tasks back. `v` may be freed. */
 void volume_release(struct plan *p, struct volume *v);
 
-/* Whether its holder and all managers have CAPABILITY_ONLINE_MIRRORS. */
-bool volume_changes_online(const struct plan *p, const struct volume *v);
-
 /* Returns the size of an image for which `size` is requested. */
 uint64_t mirror_whole_extents(uint64_t size);
 
@@ -55,8 +52,8 @@ void volume_end_mirror(struct plan *p, struct volume *v);
 struct node_step;
 const struct node_step *reboot_step_of(const struct store *s, const struct id *node);
 
-/* Refuses a node that has failed its test of mounting a mirrored volume. A node of 0.13 or older makes no
- * such test, and passes, as does NULL.  ERR_CONFLICT */
+/* Refuses a node that has failed its test of mounting a mirrored volume. A node that has reported no
+ * such test passes, as does NULL.  ERR_CONFLICT */
 NODISCARD int check_mounts_mirrors(const struct node *n, struct errmsg *why);
 /* The same for the holder of a plain volume, which must also copy the files into the first image. */
 NODISCARD int check_converts_to_mirror(const struct node *n, struct errmsg *why);

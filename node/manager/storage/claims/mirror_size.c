@@ -3,21 +3,13 @@
 #include "node/manager/storage/claims/mirror_size.h"
 
 #include "node/manager/storage/claims/claim.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
 #define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
 #define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
-/* These constants derive the size of a new volume from the free space of its node. Before rounding:
- *   - The volume starts at free / EMPTY_SHARE.
- *   - Once it is more than USED_AT_PERCENT full, it grows to free / USED_SHARE.
- *
- * Growing takes some seconds, and a bulk import could fill a small volume in that time. The
- * starting size is therefore raised to IMPORT_ROOM, but never above free / USED_SHARE. */
-#define USED_SHARE  16
-#define EMPTY_SHARE 64
-#define IMPORT_ROOM (512 * (uint64_t)MIB)
+/* A new volume that is not thin starts at this share of the free space of its node, before rounding. */
+#define USED_SHARE 16
 /* Once a new volume is fuller than this, it grows to about 1/USED_SHARE of the free disk space, up
  * to EMPTY_SIZE_MAX. The threshold is low, to leave room for writes during the resize. */
 #define USED_AT_PERCENT 15
@@ -55,9 +47,7 @@ static uint64_t size_within(uint64_t bytes)
     return size;
 }
 
-/* Returns whether the node must unmount a volume to grow it, which restarts the volume's tasks. On
- * such a node, new volumes start larger, because an early restart could interrupt a database's
- * initialization. */
+/* Returns whether the node must unmount a volume to grow it, which restarts the volume's tasks. */
 static bool grows_unmounted(const struct node *n)
 {
     return n != NULL && n->description.problems.grows_unmounted;
@@ -65,11 +55,7 @@ static bool grows_unmounted(const struct node *n)
 
 static uint64_t size_when_empty(const struct node *holder)
 {
-    const uint64_t room = room_of(holder);
-
-    return size_within(grows_unmounted(holder)
-                           ? room / USED_SHARE
-                           : MIN(MAX(room / EMPTY_SHARE, IMPORT_ROOM), room / USED_SHARE));
+    return size_within(room_of(holder) / USED_SHARE);
 }
 
 /* Returns the size for a volume that already has `files` bytes. Ideally the size is so large that
@@ -94,14 +80,8 @@ static uint64_t thin_size_for(uint64_t bytes)
     return MIN((bytes + step - 1) / step * step, MIRROR_SIZE_MAX);
 }
 
-/* Any node may get a copy. */
-static bool may_be_thin(const struct plan *p, const struct node *holder, uint64_t files)
+static bool may_be_thin(const struct node *holder, uint64_t files)
 {
-    struct store_iter it;
-
-    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
-        if (!node_has(&n->description, CAPABILITY_THIN))
-            return false;
     return room_of(holder) != UINT64_MAX && room_of(holder) + files >= THIN_ROOM_MIN;
 }
 
@@ -117,7 +97,7 @@ struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wan
             v != NULL && v->clone.files != 0 ? v->clone.files : w->first_bytes;
         const uint64_t files = MIN(MAX(copy == NULL ? 0 : copy->size, expected), MIRROR_SIZE_MAX);
 
-        if (may_be_thin(p, holder, files)) {
+        if (may_be_thin(holder, files)) {
             sized.is_thin = true;
             sized.first_bytes = files;
             sized.mirror_size =

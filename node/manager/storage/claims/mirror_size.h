@@ -1,7 +1,7 @@
 /* node/manager/storage/claims/mirror_size.h - Chooses the size of a mirrored volume for which no label gives
  * one, and decides when that volume grows. Pure.
  *
- * Its images are thin, and as large as its first disk's free space. If that is little, or a node is too old, both nodes
+ * Its images are thin, and as large as its first disk's free space. If that is little, both nodes
  * allocate the whole size, so the volume begins small and grows ahead of its files. It never shrinks. */
 #ifndef NODE_MANAGER_STORAGE_CLAIMS_MIRROR_SIZE_H
 #define NODE_MANAGER_STORAGE_CLAIMS_MIRROR_SIZE_H
@@ -11,7 +11,7 @@
 /* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */
 uint64_t mirror_size_next(const struct plan *p, const struct volume *v);
 
-/* Records the space that a thin holder reports. A leader before 0.16.0 forgets that the images are thin. */
+/* Records the space that a thin holder reports. */
 void mirror_size_follow_holder(struct volume_mirror *m, const struct mirror_status *s);
 
 /* Returns the new size for a mirrored volume that must grow to at least `needed` bytes for incoming

@@ -7,16 +7,7 @@
 
 #include "node/manager/plan/leave.h"
 #include "node/manager/plan/nodes.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
-
-/* Returns whether `n` is a worker that could continue alone as a new cluster. That requires Shoal
- * 0.15.0. CAPABILITY_STACK_BACKUPS came with the same release, and serves here only as a version
- * check. */
-static bool could_take_over(const struct node *n)
-{
-    return n->spec.role == ROLE_WORKER && node_has(&n->description, CAPABILITY_STACK_BACKUPS);
-}
 
 const struct node *two_machines_worker(const struct store *s, const struct volume *v)
 {
@@ -26,7 +17,7 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
         !mirror_copy_is_made(&v->mirror->set.mirror))
         return NULL;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (could_take_over(n) &&
+        if (n->spec.role == ROLE_WORKER &&
             (id_equal(&n->id, &v->node_id) || id_equal(&n->id, &v->mirror->set.mirror.node_id)))
             return n;
     return NULL;

@@ -31,8 +31,8 @@ static bool is_cache_at(const struct mount_list *mounts, const char *path)
 }
 
 /* Returns the mount path of one of the task's anonymous volumes, or NULL if there is none. Caches
- * and read-only mounts are ignored. The path is unknown for a sidecar's volume, and on a node with
- * an older Shoal. The result is then a description to print in place of the path. */
+ * and read-only mounts are ignored. The path is unknown for a sidecar's volume, and if the stored
+ * status lacks it. The result is then a description to print in place of the path. */
 static const char *unnamed_path(const struct task *t)
 {
     const struct container_status *status = t->status.container;

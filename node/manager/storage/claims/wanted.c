@@ -165,21 +165,13 @@ bool service_is_to_survive(const struct service_spec *spec)
     return label_is_true(&spec->labels, LABEL_SURVIVE);
 }
 
-/* Returns whether all managers have the capability. Any manager may become the leader, and an
- * older leader would place the tasks by other rules. */
-static bool managers_have(const struct plan *p, enum capability c)
-{
-    return manager_lacking(p->store, c) == NULL;
-}
-
 /* Applies the service's labels to a volume that has no size in a label of its own. */
-static void add_mirror(const struct plan *p, const struct service *s, struct wanted_volume *w)
+static void add_mirror(const struct service *s, struct wanted_volume *w)
 {
     const uint64_t size = (uint64_t)label_number(&s->spec.labels, LABEL_VOLUME_MIRROR);
 
     if (size != 0) {
-        if (managers_have(p, w->is_of_replicas ? CAPABILITY_ONLINE_MIRRORS : CAPABILITY_PROTECTION))
-            w->mirror_size = size;
+        w->mirror_size = size;
     } else if (w->is_to_survive) {
         w->mirror_size = MIRROR_SIZE_MIN;
         w->is_sized_by_shoal = true;
@@ -191,9 +183,8 @@ static void add_mirror(const struct plan *p, const struct service *s, struct wan
  * replicas therefore all run on its holder. */
 static bool is_one_directory(const struct plan *p, const struct wanted_volume *w)
 {
-    return (w->mirror_size != 0 ||
-            volume_is_mirrored(object_volume(plan_find_name(p, OBJECT_VOLUME, w->name)))) &&
-           managers_have(p, CAPABILITY_ONLINE_MIRRORS);
+    return w->mirror_size != 0 ||
+           volume_is_mirrored(object_volume(plan_find_name(p, OBJECT_VOLUME, w->name)));
 }
 
 static void add_mirrors(const struct plan *p, const struct service *s, struct wanted_volumes *all)
@@ -201,10 +192,9 @@ static void add_mirrors(const struct plan *p, const struct service *s, struct wa
     for (size_t i = 0; i < all->count; i++) {
         struct wanted_volume *w = &all->items[i];
 
-        w->is_to_survive = !w->is_cache && service_is_to_survive(&s->spec) &&
-                           managers_have(p, CAPABILITY_ONLINE_MIRRORS);
+        w->is_to_survive = !w->is_cache && service_is_to_survive(&s->spec);
         if (w->mirror_size == 0 && !w->is_cache)
-            add_mirror(p, s, w);
+            add_mirror(s, w);
         w->is_shared = w->is_of_replicas && !is_one_directory(p, w);
     }
 }

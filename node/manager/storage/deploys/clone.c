@@ -275,8 +275,6 @@ int admit_stack_clone(struct admit *a, const char *name, const struct clone_requ
      * back unchanged, because a transaction must not be empty. */
     if (repeated != NULL)
         return history_write(a, stored, stored);
-    if (check_managers_have(a, CAPABILITY_PINS, "clones of stacks") < 0)
-        return ERR_UNSUPPORTED;
     rc = check_stack_name(a, name);
     if (rc == 0)
         rc = check_stack_is_new(a, name);

@@ -22,7 +22,6 @@
 #include "node/manager/stacks/impl.h"
 #include "node/manager/storage/claims/wanted.h"
 #include "node/manager/storage/protection/protection.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -468,8 +467,6 @@ int past_keep(struct admit *a, const struct stack *st)
     struct states all = { 0 };
     int rc;
 
-    if (manager_lacking(a->store, CAPABILITY_PINS) != NULL)
-        return 0;
     rc = capture_present(a->store, st->name, st, &present);
     add_revisions(a->store, st, &all);
     add_state(&all, a->wall, &present);

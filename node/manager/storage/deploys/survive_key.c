@@ -1,10 +1,10 @@
-/* Keeps a stack from losing settings when an older client deploys it.
+/* Keeps a stack from losing settings when `docker stack deploy` deploys it.
  *
- * A current client turns `survive` and `backup` in the Compose file into labels on each service. An
- * older client ignores both, and sends specs without the labels. The user may still want those
+ * Shoal's client turns `survive` and `backup` in the Compose file into labels on each service.
+ * Docker's client ignores both, and sends specs without the labels. The user may still want those
  * settings, so the managers put the labels back.
  *
- * An older client also reads every Compose file by Swarm's rules. If the stack was deployed by
+ * Docker's client also reads every Compose file by Swarm's rules. If the stack was deployed by
  * Docker Compose's rules, the managers put back each service's default host name and restart
  * policy. They refuse the deploy if it adds a service, or if a service would lose a setting that
  * find_loss() checks, such as a mount. */
@@ -136,9 +136,9 @@ static bool has_compose_service(const struct store *s, const char *stack)
 }
 
 /* Keeps the restart policy `on-failure` if the current spec has it and `next` has no policy. Under
- * Compose's rules, a current client adds `on-failure` by default, but an older client does not.
+ * Compose's rules, Shoal's client adds `on-failure` by default, but Docker's does not.
  *
- * Any other policy was written in the Compose file, and an older client would send it too. If
+ * Any other policy was written in the Compose file, and Docker's client would send it too. If
  * `next` lacks such a policy, the user has removed it, so it is not kept. */
 static int keep_restart(const struct task_spec *now, struct task_spec *next)
 {
@@ -168,7 +168,7 @@ static int keep_reading(const struct store *s, const struct service *live,
         return errmsg_set(why, ERR_INVALID,
                           "stack %s was deployed using Docker Compose's rules for Compose files, "
                           "but this client follows Swarm's rules. As a result, service %s would "
-                          "lose %.250s; deploy with shoal 0.15.0 or later",
+                          "lose %.250s; deploy with `shoal stack deploy`",
                           stack_of(spec), spec->name, loss.text);
     rc = str_map_set(&spec->labels, LABEL_STACK_READING,
                      str_map_get(&live->spec.labels, LABEL_STACK_READING));
@@ -190,7 +190,7 @@ static int keep_key(const struct store *s, const struct service *live, struct se
         !(live != NULL ? service_is_to_survive(&live->spec) : seems_to_have_key(s, stack)))
         return 0;
     /* `stack import` may have replaced bind mounts with volumes, in an override file that also sets
-     * `survive`. An older client does not read that file, so its spec has the bind mounts again.
+     * `survive`. Docker's client does not read that file, so its spec has the bind mounts again.
      * Refuse such a spec. */
     replaced =
         live == NULL ? NULL : find_replaced_volume(live->spec.task.container, spec->task.container);
@@ -198,7 +198,7 @@ static int keep_key(const struct store *s, const struct service *live, struct se
         return errmsg_set(why, ERR_INVALID,
                           "service %s would use a directory of the host instead of volume %.200s. "
                           "This client may have ignored the override file that `shoal stack "
-                          "import` wrote; deploy with shoal 0.15.0 or later",
+                          "import` wrote; deploy with `shoal stack deploy`",
                           spec->name, str_or_empty(replaced->source));
     rc = str_map_set(&spec->labels, LABEL_SURVIVE, "true");
     return rc < 0
@@ -206,8 +206,9 @@ static int keep_key(const struct store *s, const struct service *live, struct se
                : str_list_append(
                      warnings, "the stack keeps `survive: true` although this deploy did not "
                                "include that setting. Your client may have ignored the setting in "
-                               "the Compose file. To turn `survive` off, deploy with shoal 0.15.0 "
-                               "or later, or give each service the label " LABEL_SURVIVE "=false");
+                               "the Compose file. To turn `survive` off, deploy with "
+                               "`shoal stack deploy`, or give each service the label " LABEL_SURVIVE
+                               "=false");
 }
 
 /* Adds the stack's backup labels to `spec` if they are missing. The labels are copied from `live`,
@@ -232,8 +233,8 @@ static int keep_backups(const struct store *s, const struct service *live,
     }
     return str_list_append(
         warnings, "backups of the stack stay enabled although your client sent no `backup` "
-                  "setting, because older clients ignore that setting. To disable backups, remove "
-                  "the setting from the Compose file and deploy with shoal 0.15.0 or later");
+                  "setting, which `docker stack deploy` ignores. To disable backups, remove "
+                  "the setting from the Compose file and deploy with `shoal stack deploy`");
 }
 
 int stack_keep_key(const struct store *s, struct service_spec *spec, struct str_list *warnings,

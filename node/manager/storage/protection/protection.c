@@ -389,7 +389,6 @@ static void begin_mirror(struct plan *p, struct volume *v, struct wish *w)
         volume_follow_label(p, &w->mirror, holder);
     if (w->mirror.is_mirrored_by_service && is_at_rest(p, v) &&
         volume_may_begin(p->store, v, ACTIVITY_MIRRORING) &&
-        check_mirrors(holder, &w->problem) == 0 &&
         (volume_is_mirrored(v) || check_converts_to_mirror(holder, &w->problem) == 0))
         follow_mirror_label(p, v, &w->mirror, holder);
 }
@@ -455,12 +454,8 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         errmsg_set(&w->problem, 0,
                    "only a mirrored volume can go back in time; add the label " LABEL_VOLUME_MIRROR
                    ", or remove " LABEL_VOLUME_REWIND);
-    /* Leave the time and space limits for rewind points unchanged in two cases:
-     * - A rewind or a deploy needs the points.
-     * - A manager is too old to support rewind points. As the leader, it would forget the limits,
-     *   and the nodes would then keep no points. */
-    if (points == NULL || !volume_may_begin(p->store, v, ACTIVITY_POINTS_CHANGE) ||
-        manager_lacking(p->store, CAPABILITY_POINTS) != NULL)
+    /* The limits of time and space stay as they are while a rewind or a deploy needs the points. */
+    if (points == NULL || !volume_may_begin(p->store, v, ACTIVITY_POINTS_CHANGE))
         return;
     if (w->is_mounted)
         points_set_limits(points, is_to_be_plain ? 0 : points_wish_keep(w->points), w->points.space,
@@ -470,26 +465,12 @@ static void follow_points(struct plan *p, struct volume *v, struct wish *w)
         points->aside = (struct points_aside){ 0 };
 }
 
-/* Returns a node that is too old to support a write delay for this volume, or NULL. Checks the
- * holder, the managers, and also the mirror's node, which may become the holder at any time. */
-static const struct node *node_without_write_delay(const struct plan *p, const struct volume *v)
-{
-    const struct node *nodes[] = { plan_get_node(p, &v->node_id),
-                                   plan_get_node(p, &v->mirror->set.mirror.node_id) };
-
-    for (size_t i = 0; i < ARRAY_LEN(nodes); i++)
-        if (nodes[i] != NULL && !node_has(&nodes[i]->description, CAPABILITY_WRITE_DELAY))
-            return nodes[i];
-    return manager_lacking(p->store, CAPABILITY_WRITE_DELAY);
-}
-
 /* Applies the label that sets the volume's write delay. This is the time within which a write
  * should reach both copies if the application does not call fsync(). The delay is rounded down to
  * whole seconds. */
-static void follow_write_delay(const struct plan *p, struct volume *v, struct wish *w)
+static void follow_write_delay(struct volume *v, struct wish *w)
 {
     const uint32_t delay_s = (uint32_t)(w->write_delay / (int64_t)NS_PER_S);
-    const struct node *old;
 
     if (!volume_is_mirrored(v)) {
         if (delay_s != 0 && w->mirror.mirror_size == 0)
@@ -500,13 +481,6 @@ static void follow_write_delay(const struct plan *p, struct volume *v, struct wi
         return;
     }
     v->mirror->write_delay_s = delay_s > 1 ? delay_s : 0;
-    old = delay_s > 1 ? node_without_write_delay(p, v) : NULL;
-    v->mirror->cannot_delay_writes = old != NULL;
-    if (old != NULL)
-        errmsg_set(&w->problem, 0,
-                   "node %s needs Shoal 0.15.0 or later for the label " LABEL_VOLUME_WRITE_DELAY
-                   ". Until you upgrade that node, the write delay stays at 1 s",
-                   node_name(old));
 }
 
 static bool asks_for_protection(const struct service *s)
@@ -540,10 +514,6 @@ void protection_reconcile(struct plan *p)
         return;
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
         is_any_asking = is_any_asking || asks_for_protection(s);
-    /* An older manager does not know the origins. As the leader, it could not tell whether labels
-     * or a command have made a setting. */
-    if (is_any_asking && manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
-        return;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         struct volume *v =
             is_concerned(p, stored, is_any_asking) ? plan_edit_volume(p, &stored->id) : NULL;
@@ -558,7 +528,7 @@ void protection_reconcile(struct plan *p)
         follow_standby(p, v, &w);
         begin_mirror(p, v, &w);
         follow_points(p, v, &w);
-        follow_write_delay(p, v, &w);
+        follow_write_delay(v, &w);
         end_mirror(p, v, &w);
         /* Only one problem is stored. An unreadable repository is the most serious, so it wins. */
         if (!str_is_empty(v->protection.listing_error))
@@ -616,8 +586,7 @@ int protection_request(struct plan *p, const struct volume *seen, struct errmsg 
         return errmsg_set(why, ERR_CONFLICT,
                           "no service that mounts it has the label " LABEL_BACKUP_REPOSITORY
                           " or " LABEL_STANDBY_EVERY "; deploy one first");
-    if (w.backups.is_unclear || w.standby.is_unclear ||
-        manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
+    if (w.backups.is_unclear || w.standby.is_unclear)
         return errmsg_set(why, ERR_CONFLICT,
                           "the labels cannot be applied; `shoal doctor` says why");
     if ((v = plan_edit_volume(p, &seen->id)) == NULL)

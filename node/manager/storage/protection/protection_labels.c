@@ -17,7 +17,7 @@ static char *text_of(const struct service_spec *spec, const char *key)
 
 bool protection_is_asked(const struct service_spec *spec)
 {
-    return (labels_need(&spec->labels, LABEL_ON_SERVICE) >> CAPABILITY_PROTECTION & 1) != 0;
+    return labels_have_topic(&spec->labels, LABEL_ON_SERVICE, TOPIC_PROTECTION);
 }
 
 bool protection_is_of_stack(const struct service_spec *spec)
@@ -166,15 +166,6 @@ static bool needs_volumes(const struct service_spec *spec)
 
 int protection_check(struct plan *p, const struct service *s, struct errmsg *why)
 {
-    const struct node *old = manager_lacking(p->store, CAPABILITY_PROTECTION);
-
-    /* Any manager may become the leader, and an older leader would ignore the labels. */
-    if (old != NULL)
-        return errmsg_set(
-            why, ERR_INVALID,
-            "manager %s runs a version that does not support labels for backups, standby "
-            "copies and mirrors; upgrade all managers first",
-            node_name(old));
     if (check_values(p->store, &s->spec, LABEL_PREFIX, why) < 0 ||
         (labels_first_of(&s->spec.labels, LABEL_BACKUP_PREFIX) != NULL &&
          protection_read_backups(p, s, &(struct backup_settings){ 0 }, why) < 0))

@@ -36,12 +36,10 @@ static int begin_empty(struct plan *p, const char *name, const struct node *hold
             return errmsg_set(why, ERR_CONFLICT, "node %s has a volume of that name", node_name(n));
     if (check_converts_to_mirror(holder, why) < 0)
         return ERR_CONFLICT;
-    /* An older leader would end the mirror at the first deploy, and nothing grows an image without a service. */
-    if (manager_lacking(p->store, CAPABILITY_DIRECT_FILL) != NULL || !w.is_thin ||
-        node_is_down(holder))
+    /* Nothing grows an image that has no service, so the image must be thin. */
+    if (!w.is_thin || node_is_down(holder))
         return errmsg_set(why, ERR_CONFLICT,
-                          "Holder needs version 0.16.0 on all nodes, and a node that is up and has "
-                          "room for a thin volume");
+                          "Holder needs a node that is up and has room for a thin volume");
     volume_follow_label(p, &w, holder);
     made = volume_named(p, name);
     if (made == NULL || (v = plan_edit_volume(p, &made->id)) == NULL)
@@ -103,12 +101,7 @@ int check_mirror_labels(struct admit *a, const struct service_spec *spec)
         alone.spec.task.container =
             &(struct task_container){ .mounts = { &c->mounts.items[i], 1 } };
         w = volumes_of_slot(&p, &alone, 1);
-        if (w.count > 0 && !w.items[0].is_cache && w.items[0].is_of_replicas)
-            rc = check_managers_have(a, CAPABILITY_ONLINE_MIRRORS,
-                                     "mirrored volumes with several replicas");
-        else if (w.count > 0 && !w.items[0].is_cache)
-            rc = check_managers_have(a, CAPABILITY_MIRRORS, "mirrored volumes");
-        else
+        if (w.count == 0 || w.items[0].is_cache)
             rc = p.err < 0 ? p.err
                            : refuse(a, ERR_INVALID,
                                     "ContainerSpec.Mounts: %.100s: " LABEL_VOLUME_MIRROR

@@ -17,8 +17,8 @@
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/manager/storage/replication/rebalance.h"
+#include "node/manager/storage/storage.h"
 #include "node/manager/storage/volumes/findings.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/points_wish.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -135,7 +135,7 @@ static void check_promises(const struct store *s, const struct volume *v,
                          v->name, v->node_name);
 }
 
-/* A holder of 0.13.1 reports no percentage, only the size of the files. */
+/* A holder of the first protocol reports no percentage, only the size of the files. */
 static void check_space(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct volume_mirror *m = v->mirror;
@@ -169,23 +169,6 @@ static void check_quorum(const struct store *s, const struct volume *v, struct c
                          "volume %s takes no writes while %s is down: that node has its mirror, "
                          "and the managers have no quorum without it",
                          v->name, node_name(n));
-}
-
-/* A new mount helps only once both nodes are upgraded. CAPABILITY_WRITE_DELAY came with the same
- * release as the processes that end such a deadlock. */
-static void check_mount(const struct store *s, const struct volume *v, struct cluster_health *out)
-{
-    const struct node *holder = store_node(s, &v->node_id),
-                      *other = store_node(s, &v->mirror->set.mirror.node_id);
-
-    if (v->mirror->of_holder.has_old_mount && holder != NULL && other != NULL &&
-        node_has(&holder->description, CAPABILITY_WRITE_DELAY) &&
-        node_has(&other->description, CAPABILITY_WRITE_DELAY))
-        finding_add_with(out, FINDING_MIRROR_OLD_MOUNT, &v->id,
-                         PARTICULARS(v->name, node_name(other)),
-                         "volume %s has not been remounted since Shoal was upgraded on %s, so a "
-                         "hypervisor's snapshot of that machine can deadlock it",
-                         v->name, v->node_name);
 }
 
 static void check_points_aside(const struct volume *v, struct cluster_health *out)
@@ -244,26 +227,16 @@ static bool has_drained_node_only_points(const struct store *s, const struct vol
 
 static void check_points(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
-    const struct node *holder = store_node(s, &v->node_id),
-                      *other = store_node(s, &v->mirror->set.mirror.node_id),
+    const struct node *other = store_node(s, &v->mirror->set.mirror.node_id),
                       *former = store_node(s, &v->mirror->set.spare.node_id);
     const struct volume_points *points = &v->mirror->points;
     char oldest[TIME_TEXT_MAX], asked[DURATION_TEXT_MAX];
 
     time_format(points->oldest, oldest);
     duration_format(points->keep, asked);
-    if (points->keep != 0 && holder != NULL && !node_has(&holder->description, CAPABILITY_POINTS))
-        finding_add_with(out, FINDING_POINTS_NEED_UPGRADE, &v->id, PARTICULARS(v->node_name),
-                         "volume %s has no points and cannot go back in time, because node %s runs "
-                         "a version of Shoal older than 0.14.0",
-                         v->name, v->node_name);
-    else if (points->keep != 0 && mirror_has_old_process(v->mirror))
-        finding_add_with(out, FINDING_POINTS_NEED_MOUNT, &v->id,
-                         PARTICULARS(v->name, other == NULL ? "NODE" : node_name(other)),
-                         "volume %s has no points and cannot go back in time, because the volume "
-                         "has not been remounted since Shoal was upgraded on %s",
-                         v->name, v->node_name);
-    else if (has_drained_node_only_points(s, v->mirror, other))
+    if (points->keep != 0 && mirror_has_old_process(v->mirror))
+        return; /* check_mount() reports that */
+    if (has_drained_node_only_points(s, v->mirror, other))
         finding_add_with(
             out, FINDING_POINTS_KEEP_MIRROR, &v->id, PARTICULARS(v->node_name, v->name),
             "the mirror of volume %s stays on the drained node %s, because no other "
@@ -279,6 +252,33 @@ static void check_points(const struct store *s, const struct volume *v, struct c
                          "volume %s is set to keep points for %s, but %s%s", v->name, asked,
                          points->oldest == 0 ? "has no points" : "can go back only to ",
                          points->oldest == 0 ? "" : oldest);
+}
+
+/* A check of the file system unmounts the volume, and the daemon then replaces its process. Unlike a move,
+ * that needs no other node. It is refused only while writes wait for a mirror. */
+static void check_mount(const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+    const char *harm = mirror_has_old_process(m) ? ". It also has no checksums and no points, and "
+                                                   "a hypervisor's snapshot can deadlock it"
+                       : m->of_holder.has_old_mount
+                           ? ". A hypervisor's snapshot of that machine can also deadlock it"
+                           : "";
+    struct errmsg commands;
+
+    if (!volume_has_old_mount(v))
+        return;
+    if (m->set.needs_both && !m->set.is_in_sync)
+        errmsg_set(&commands, 0,
+                   "`shoal volume mirror %s --min-copies 1` (set it to 2 again afterwards), then "
+                   "`shoal volume fsck %s`",
+                   v->name, v->name);
+    else
+        errmsg_set(&commands, 0, "`shoal volume fsck %s`", v->name);
+    finding_add_with(out, FINDING_MIRROR_OLD_MOUNT, &v->id, PARTICULARS(commands.text),
+                     "volume %s has not been remounted since Shoal was upgraded on %s, which keeps "
+                     "the cluster's version from rising%s",
+                     v->name, v->node_name, harm);
 }
 
 /* Such a mirror still takes over, until its successor is filled. */
@@ -307,7 +307,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
     check_points(s, v, out);
     check_points_aside(v, out);
     check_quorum(s, v, out);
-    check_mount(s, v, out);
+    check_mount(v, out);
     check_damage(s, v, out);
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),

@@ -14,26 +14,11 @@
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/mirror.h"
 
-int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why)
-{
-    const struct node *n = plan_get_node(p, node);
-
-    if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
-        n = manager_lacking(p->store, CAPABILITY_UNDO);
-    return n == NULL ? 0
-                     : errmsg_set(why, ERR_CONFLICT,
-                                  "the volume's data is already being replaced, and the version of "
-                                  "Shoal on node %s is too old to undo that. To cancel the "
-                                  "operation, first upgrade that node to 0.15.0 or later",
-                                  node_name(n));
-}
-
 struct installation installation_begin(struct plan *p, const struct volume *v,
                                        const struct id *node)
 {
     return (struct installation){ .may_grow = volume_is_mirrored(v) &&
                                               id_equal(node, &v->node_id) &&
-                                              check_undoes(p, node, &(struct errmsg){ "" }) == 0 &&
                                               protection_chooses_size(p, v) };
 }
 
@@ -84,8 +69,7 @@ bool installation_may_remount(const struct plan *p, const struct volume *v)
 {
     return (volume_is_adopting(v) ||
             (volume_is_restored(v) && v->backup.job->step >= BACKUP_STOPPING)) &&
-           volume_may_begin(p->store, v, ACTIVITY_GROWTH) &&
-           check_undoes(p, &v->node_id, &(struct errmsg){ "" }) == 0;
+           volume_may_begin(p->store, v, ACTIVITY_GROWTH);
 }
 
 /* Clears the volume's "too small" error. If volumes that are restored together with it show the
@@ -109,36 +93,15 @@ static void forget_obstacle(struct plan *p, struct volume *v)
     str_clear(&v->backup.job->obstacle);
 }
 
-/* Withdraws the cancellation of a restore or `shoal volume adopt` if the node has since been
- * downgraded. Its older Shoal cannot put the previous files back, so the operation must run to its
- * end instead. */
-static void follow_version(const struct plan *p, struct volume *v)
-{
-    const bool adopts = volume_is_adopting(v);
-    const struct node *n =
-        plan_get_node(p, adopts ? &v->move->copy.node_id : &v->backup.job->node_id);
-
-    if (n == NULL || node_has(&n->description, CAPABILITY_UNDO))
-        return;
-    if (adopts)
-        v->move->installation.is_cancelled = v->move->copy.is_done = false;
-    else
-        v->backup.job->installation.is_cancelled = v->backup.job->is_done = false;
-}
-
 void installation_reconcile(struct plan *p, const struct volume *seen)
 {
     const struct installation *i = volume_installation(seen);
-    struct volume *v = i != NULL && (i->is_cancelled || i->needed_size != 0)
-                           ? plan_edit_volume(p, &seen->id)
-                           : NULL;
+    struct volume *v = i != NULL && i->needed_size != 0 ? plan_edit_volume(p, &seen->id) : NULL;
     uint64_t needed;
 
     if (v == NULL)
         return;
     needed = i->needed_size;
-    if (i->is_cancelled)
-        follow_version(p, v);
     if (!installation_gets_room(v))
         return;
     forget_obstacle(p, v);

@@ -129,10 +129,7 @@ static int check_request(const struct plan *p, const struct volume *v,
                           enum_text(&volume_state_names, (int)v->state));
     if (volume_check_begin(p->store, v, activity_of(v, r), why) < 0)
         return ERR_CONFLICT;
-    /* Any manager may become the leader, so all managers must understand mirrors, as must the
-     * holder. */
-    if (check_mirrors(manager_lacking(p->store, CAPABILITY_MIRRORS), why) < 0 ||
-        check_mirrors(holder, why) < 0 || check_copies(holder, why) < 0)
+    if (check_copies(holder, why) < 0)
         return ERR_CONFLICT;
     if (!volume_is_mirrored(v) && check_converts_to_mirror(holder, why) < 0)
         return ERR_CONFLICT;
@@ -158,30 +155,16 @@ static bool changes_mirror(const struct mirror_request *r)
            r->writes != WRITES_UNCHANGED;
 }
 
-/* Fails unless the volume can use the write mode `mode`, both now and after a failover. `on` is the
- * node that is to get the mirror, or NULL. */
-static int check_write_mode(struct plan *p, const struct volume *v, const struct node *on,
-                            enum write_mode mode, struct errmsg *why)
+/* Fails if a label asks for another write mode than `mode`. */
+static int check_write_mode(struct plan *p, const struct volume *v, enum write_mode mode,
+                            struct errmsg *why)
 {
     const enum write_mode labelled = protection_write_mode(p, v);
-    const struct node *nodes[] = { manager_lacking(p->store, CAPABILITY_ONLINE_MIRRORS),
-                                   plan_get_node(p, &v->node_id),
-                                   on != NULL ? on
-                                              : plan_get_node(p, &v->mirror->set.mirror.node_id) };
 
     if (mode != WRITES_UNCHANGED && labelled != WRITES_UNCHANGED && mode != labelled)
         return errmsg_set(why, ERR_CONFLICT,
                           "a service sets the write mode with the label " LABEL_VOLUME_MIRROR_WRITES
                           "; change or remove the label");
-    if (mode == WRITES_ASYNC ||
-        (mode == WRITES_UNCHANGED && (on == NULL || !v->mirror->syncs_writes)))
-        return 0;
-    for (size_t i = 0; i < ARRAY_LEN(nodes); i++)
-        if (nodes[i] != NULL && !node_has(&nodes[i]->description, CAPABILITY_ONLINE_MIRRORS))
-            return errmsg_set(
-                why, ERR_CONFLICT,
-                "node %s needs version 0.14.0 for synchronous writes; upgrade it first",
-                node_name(nodes[i]));
     return 0;
 }
 
@@ -201,10 +184,6 @@ static int request_fsck(const struct plan *p, struct volume *v, const struct mir
                           "it is not mirrored, so it has no file system of its own");
     if (check_request(p, v, r, why) < 0)
         return ERR_CONFLICT;
-    if (!volume_changes_online(p, v))
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "its holder and all managers need version 0.14.0 for this; upgrade them first");
     /* The check needs an unmount. If writes need both copies and no mirror is in sync, the
      * unmount's flush would block, and the tasks would stay stopped. */
     if (m->set.needs_both && !m->set.is_in_sync)
@@ -237,8 +216,8 @@ static int request_verification(struct volume *v, const struct mirror_request *r
             "its mirror is not in sync; try again when `shoal volume status` says so");
     if (!m->of_holder.has_checksums || !m->of_mirror.has_checksums)
         return errmsg_set(why, ERR_CONFLICT,
-                          "its %s runs a version without checksums; upgrade that node, and move "
-                          "the volume if it is the holder",
+                          "its %s has not reported checksums; `shoal doctor` says if the volume "
+                          "must be mounted again",
                           m->of_holder.has_checksums ? "mirror" : "holder");
     /* A weekly comparison may be half done, but the user expects all blocks to be read from now on.
      * `compared_at` identifies the comparison, so changing the value makes the holder start
@@ -352,7 +331,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
      * than after the tasks were stopped for the conversion. */
     if (on == NULL && v->mirror->set.epoch == 0 && (on = mirror_choose_node(p, &g, v, why)) == NULL)
         return errmsg_prefix(why, ERR_CONFLICT, "no node can take its mirror");
-    if (check_write_mode(p, v, on, r->writes, why) < 0)
+    if (check_write_mode(p, v, r->writes, why) < 0)
         return ERR_CONFLICT;
     if (r->writes != WRITES_UNCHANGED)
         v->mirror->syncs_writes = r->writes == WRITES_SYNC;
@@ -422,17 +401,6 @@ static bool can_grow(const struct volume_mirror *m)
            (m->of_mirror.room >= m->size || !mirror_copy_is_made(&m->set.mirror));
 }
 
-/* Returns whether the volume can grow while it stays mounted. Both nodes must support that. A
- * holder that reports no checksums still runs the mirroring process of 0.13.1, which does not
- * support it. */
-static bool grows_in_service(const struct plan *p, const struct volume *v)
-{
-    const struct node *n = plan_get_node(p, &v->mirror->set.mirror.node_id);
-
-    return volume_changes_online(p, v) && v->mirror->of_holder.has_checksums &&
-           (n == NULL || node_has(&n->description, CAPABILITY_ONLINE_MIRRORS));
-}
-
 static void step_growth(const struct plan *p, struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
@@ -441,7 +409,8 @@ static void step_growth(const struct plan *p, struct volume *v)
      * That node allocates the space when it returns. */
     const bool is_mirror_away = !m->set.is_in_sync && (n == NULL || node_is_down(n));
 
-    if (grows_in_service(p, v) && m->size > m->set.size && m->of_holder.room >= m->size &&
+    /* A process that keeps no checksums cannot grow a mounted volume either. */
+    if (m->of_holder.has_checksums && m->size > m->set.size && m->of_holder.room >= m->size &&
         (can_grow(m) || is_mirror_away)) {
         mirror_set_grow(&m->set, m->size);
         m->growth = GROWTH_ANNOUNCED;
@@ -482,7 +451,7 @@ static void after_unmounting(struct volume_mirror *m)
          * list. */
         mirror_set_begin_epoch(&m->set);
     } else if (can_grow(m)) {
-        /* A node that runs 0.13.1 cannot grow a mounted volume, and learns the new size only from a
+        /* A process that cannot grow a mounted volume learns the new size only from a
          * new epoch. */
         m->phase = MIRROR_ON;
         m->set.size = m->size;
@@ -523,13 +492,6 @@ static void copy_addresses(struct plan *p, const struct node *n, struct str_list
             p->err = -ENOMEM;
 }
 
-static bool lacks_thin(const struct plan *p, const struct mirror_copy *c)
-{
-    const struct node *n = plan_get_node(p, &c->node_id);
-
-    return n != NULL && !node_has(&n->description, CAPABILITY_THIN);
-}
-
 /* Updates the fields that depend on the stored node objects of the holder and the mirror, and not
  * on their reports. These include the addresses at which the holder dials the mirror. */
 static void follow_nodes(struct plan *p, struct volume *v)
@@ -545,20 +507,9 @@ static void follow_nodes(struct plan *p, struct volume *v)
         m->of_mirror.is_in_doubt = false;
     else if (node_is_down(n) && check_copies(n, &why) < 0)
         copy_set_error(p, &m->of_mirror.error, why.text); /* stays until the node's next report */
-    m->cannot_be_thin =
-        mirror_is_thin(m) && (lacks_thin(p, &m->set.holder) || lacks_thin(p, &m->set.mirror) ||
-                              lacks_thin(p, &m->set.spare));
-    m->is_mirror_thin = m->cannot_be_thin && !lacks_thin(p, &m->set.mirror);
-    m->is_spare_thin = m->cannot_be_thin && !lacks_thin(p, &m->set.spare);
     copy_addresses(p, n, &m->addresses);
     copy_addresses(p, plan_get_node(p, &m->set.spare.node_id), &m->spare.addresses);
     copy_addresses(p, plan_get_node(p, &v->node_id), &m->holder_addresses);
-    if (check_mirrors(plan_get_node(p, &v->node_id), &why) == 0)
-        return;
-    /* The holder was downgraded to a version without mirrors. If the volume still counted as
-     * mounted, the holder would start tasks on an empty directory. */
-    m->is_mounted = false;
-    copy_set_error(p, &m->of_holder.error, why.text);
 }
 
 /* Applies the service's label for the write mode. If the label is removed, the mode stays as it
@@ -569,7 +520,6 @@ static void follow_write_mode(struct plan *p, struct volume *v)
 
     if (labelled != WRITES_UNCHANGED)
         v->mirror->syncs_writes = labelled == WRITES_SYNC;
-    v->mirror->cannot_sync_writes = v->mirror->syncs_writes && !volume_changes_online(p, v);
 }
 
 /* Whether both copies are being read, for a comparison or to fill the mirror. */
@@ -620,11 +570,8 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         mirror_give_up(p, v, "its data was abandoned or replaced");
         return;
     }
-    /* The holder or a manager was downgraded to a version that cannot change a mounted volume. So a
-     * conversion continues with the tasks stopped, a growth is left to the next mount, and a
-     * requested check of the file system is dropped. */
-    if ((m->is_precopying || m->growth != GROWTH_NONE || m->fsck_due != 0) &&
-        !volume_changes_online(p, v)) {
+    /* A holder that was removed ends no copy, growth or check of the file system. */
+    if (plan_get_node(p, &v->node_id) == NULL) {
         m->is_precopying = false;
         m->growth = GROWTH_NONE;
         m->fsck_due = 0;

@@ -25,6 +25,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/previous/mirror_protocols.h"
 #include "node/manager/plan/invariants.h"
 #include "node/manager/plan/reach.h"
 #include "node/manager/storage/claims/claim.h"
@@ -567,7 +568,7 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
         USED_PERCENT_STEP)
         return;
     /* The volume has become fuller, so let the labels retry a growth that the nodes have refused:
-     * their disks may have room by now. There is no retry if a copy runs 0.13.1 (it has no
+     * their disks may have room by now. There is no retry if a copy has an earlier protocol (it has no
      * checksums), because the attempt might stop the tasks. */
     if (s->used_percent > m->used_percent && m->of_holder.has_checksums &&
         m->of_mirror.has_checksums)
@@ -755,7 +756,7 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
  *
  * The conversion was requested by setting the mirror's `size` to 0. If `size` is nonzero again, a
  * user has cancelled the conversion in order to keep the mirror. The holder finishes the conversion
- * anyway if it has already deleted the disk image, or runs a version before 0.15.0. This function
+ * anyway if it has already deleted the disk image. This function
  * then requests a new mirror. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
@@ -792,8 +793,8 @@ void mirror_follow_view(const struct volume_mirror *m, struct mirror_view *view,
     view->cannot_mount = s->cannot_mount;
     view->lacks_reservation = s->lacks_reservation;
     view->lacks_limit = s->lacks_limit;
-    view->has_checksums = s->protocol >= 2;
-    view->has_old_mount = s->is_mounted && s->protocol < 4;
+    view->has_checksums = !previous_mirror_lacks_checksums(s->protocol);
+    view->has_old_mount = s->is_mounted && previous_mirror_may_deadlock(s->protocol);
     view->lacks_points_before =
         s->points.oldest > m->points.aside.since ? m->points.aside.since : 0;
     if (view != &m->of_holder || s->is_serving)
@@ -834,7 +835,7 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
      * the counter only now and then. So the mirror's own report counts too: that copy may have
      * learned of the reset from its peer, while it was still the holder. */
     view->went_back = view->went_back || (!holds && s->went_back);
-    /* Record the reset for a warning. A mirror that was downgraded reports no generation, and so
+    /* Record the reset for a warning. A mirror of the first protocol reports no generation, and so
      * only looks reset. It causes no warning, and is compared in full. */
     if (view->went_back && (holds || view->has_checksums))
         m->went_back_on = holds ? m->set.holder.node_id : m->set.mirror.node_id;

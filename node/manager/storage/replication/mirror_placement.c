@@ -7,7 +7,7 @@
  *     hindered if the tasks would not start there now, for example because the disk is full.
  *   - A node is cramped if a volume is due to grow, and the node's disk has no room for that.
  *   - A spare is a copy that is filled beside the mirror, and then takes its place: spare.c.
- *   - A mirror is replaced at once if it is missing, or a node is too old for a spare. The former mirror is
+ *   - A mirror is replaced at once if it is missing, or the holder's process takes no spare. The former mirror is
  *     such a copy that is kept while its successor catches up.
  *
  * Invariants:

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/previous/mirror_protocols.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/replication/mirror.h"
 
@@ -23,8 +24,7 @@ bool spare_is_possible(const struct plan *p, const struct volume *v)
     const struct volume_mirror *m = v->mirror;
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    return holder != NULL && node_has(&holder->description, CAPABILITY_SPARES) &&
-           !m->of_holder.refuses_spare && manager_lacking(p->store, CAPABILITY_SPARES) == NULL &&
+    return holder != NULL && !m->of_holder.refuses_spare &&
            (mirror_has_spare(m) || (mirror_copy_is_made(&m->set.mirror) &&
                                     plan_get_node(p, &m->set.mirror.node_id) != NULL));
 }
@@ -329,7 +329,7 @@ void spare_reported(struct plan *p, struct volume *v, const struct mirror_status
     } else {
         mirror_follow_view(m, &m->spare.view, s);
         m->spare.lacks_past = s->points.lacks_past;
-        if (s->protocol < 5) /* it would not say so */
+        if (previous_mirror_hides_shortage(s->protocol))
             m->spare.view.points_shortage = SHORT_OF_DISK;
         if (m->set.is_spare_in_sync && (s->is_behind || m->spare.view.went_back))
             mirror_set_replace_spare(&m->set, &m->set.spare);

@@ -20,21 +20,15 @@ int admit_volume_with_points(const struct store *s, const char *name, const stru
 }
 
 /* Implements --no-undo. A rewind normally saves the data that it overwrites, and this option turns
- * that off. The holder and the managers must support the option. The mirror's node need not: an
- * older Shoal there just saves the overwritten data as usual. */
-static int forgo_undo(struct admit *a, struct plan *p, const struct volume *seen)
+ * that off. */
+static int forgo_undo(struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
 
     if (v == NULL)
         return -ENOMEM;
-    if (!node_has(&store_node(a->store, &v->node_id)->description, CAPABILITY_LEAN_POINTS))
-        return refuse(a, ERR_CONFLICT,
-                      "volume %.100s: the version of Shoal on node %s is too old to rewind with "
-                      "--no-undo; upgrade that node",
-                      v->name, v->node_name);
     v->mirror->points.rewind.has_no_undo = true;
-    return check_managers_have(a, CAPABILITY_LEAN_POINTS, "rewinds without an undo");
+    return 0;
 }
 
 int admit_volume_rewind(struct admit *a, const struct rewind_request *r, struct id *out_id)
@@ -53,7 +47,7 @@ int admit_volume_rewind(struct admit *a, const struct rewind_request *r, struct 
                                             (uint32_t)r->targets.count, a->err)) < 0)
             errmsg_prefix(a->err, rc, "volume %.100s", t->volume);
         if (rc == 0 && r->has_no_undo)
-            rc = forgo_undo(a, &p, v);
+            rc = forgo_undo(&p, v);
     }
     return admit_plan_end(a, &p, rc);
 }

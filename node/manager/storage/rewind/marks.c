@@ -104,7 +104,7 @@ static void begin_replacing(struct plan *p, struct volume *v)
     int rc = 0;
 
     if (is_installing(v)) {
-        /* The holder was down, or an older leader has begun this. It is too late for a point. */
+        /* The holder was down. It is too late for a point. */
         mark.state = MARK_MISSED;
         rc = marks_add(points, &mark);
     } else if (last != NULL && last->time == mark.time && last->cause == MARK_RESTORE &&

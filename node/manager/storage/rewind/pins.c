@@ -105,12 +105,6 @@ int pin_await_check(struct plan *p, const char *volume, const struct id *owner, 
         return errmsg_set(why, ERR_CONFLICT, "%s", seen->error);
     if (id_equal(&seen->node_id, &v->node_id))
         return id_is_none(&seen->check);
-    if (!node_has(&plan_get_node(p, &v->node_id)->description, CAPABILITY_PINS))
-        return errmsg_set(why, ERR_UNSUPPORTED,
-                          "the version of Shoal on node %s is too old to confirm that it has the "
-                          "point; upgrade that node, or roll back without --with-data and then run "
-                          "`shoal stack rewind`",
-                          v->node_name);
     if ((pin = edit_pin(p, v, seen)) == NULL)
         return -ENOMEM;
     pin->node_id = v->node_id;
@@ -189,11 +183,6 @@ int clone_await_copy(struct plan *p, const struct rewind_target *point,
         id_equal(&seen->node_id, &source->node_id))
         return await_action(seen, why);
     holder = plan_get_node(p, &source->node_id);
-    if (!node_has(&holder->description, CAPABILITY_PINS))
-        return errmsg_set(why, ERR_UNSUPPORTED,
-                          "the version of Shoal on node %s is too old to copy the volume for this "
-                          "clone; upgrade that node",
-                          node_name(holder));
     if (seen != NULL && !clone_has_left(p->store, seen, to->stack))
         return errmsg_set(
             why, ERR_CONFLICT,

@@ -30,8 +30,7 @@ bool clone_has_left(const struct store *s, const struct volume *v, const char *s
  *   ERR_UNAVAILABLE   something is in its way that may pass
  *   other errors      it has failed */
 
-/* Waits for the holder to confirm that the rewind point passed to pin_request() exists. Fails if
- * the holder's version of Shoal is too old for this check. */
+/* Waits for the holder to confirm that the rewind point passed to pin_request() exists. */
 NODISCARD int pin_await_check(struct plan *p, const char *volume, const struct id *owner,
                               struct errmsg *why);
 

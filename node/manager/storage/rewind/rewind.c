@@ -53,8 +53,7 @@ static bool cannot_return(const struct volume_rewind *r)
 
 int volume_check_points(const struct store *s, const struct volume *v, struct errmsg *why)
 {
-    const struct node *holder = store_node(s, &v->node_id),
-                      *old = manager_lacking(s, CAPABILITY_POINTS);
+    const struct node *holder = store_node(s, &v->node_id);
 
     if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points))
         return errmsg_set(why, ERR_CONFLICT,
@@ -62,19 +61,12 @@ int volume_check_points(const struct store *s, const struct volume *v, struct er
                           "a mirror and the label " LABEL_VOLUME_REWIND);
     if (check_copies(holder, why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "its holder");
-    if (old == NULL && !node_has(&holder->description, CAPABILITY_POINTS))
-        old = holder;
-    if (old != NULL)
-        return errmsg_set(why, ERR_CONFLICT,
-                          "the version of Shoal on %s is too old to keep past states of volumes; "
-                          "upgrade that node first",
-                          node_name(old));
     if (mirror_has_old_process(v->mirror))
         return errmsg_set(
             why, ERR_CONFLICT,
             "the volume has no points, because it has not been remounted since Shoal was upgraded "
-            "on node %s. To remount the volume, run `shoal volume move %s NODE`",
-            v->node_name, v->name);
+            "on node %s. `shoal doctor` names the command that remounts it",
+            v->node_name);
     return 0;
 }
 
@@ -145,14 +137,11 @@ static const struct point_mark *find_point_before(const struct volume_points *po
     return NULL;
 }
 
-bool rewind_may_take_back(const struct plan *p, const struct volume *v)
+bool rewind_may_take_back(const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
 
-    return volume_mirror_works(v) && !mirror_is_rewound(m) &&
-           find_point_before(&m->points) != NULL &&
-           manager_lacking(p->store, CAPABILITY_SPARES) == NULL &&
-           live_node_lacking(p->store, CAPABILITY_LEAN_POINTS) == NULL;
+    return volume_mirror_works(v) && !mirror_is_rewound(m) && find_point_before(&m->points) != NULL;
 }
 
 /* A holder takes a point newer than `undo_point` as proof that it has written the target. */
@@ -431,22 +420,6 @@ static void forget_expired_present(const struct plan *p, struct volume_points *p
         points->present = 0;
 }
 
-/* Enables the compression of new rewind points once all live nodes support it.
- *
- * Compression also waits until the points from before the upgrade have expired, so that a downgrade
- * to 0.14.0 does not lose them. That version cannot read compressed points. An old point A is
- * stored as differences from a later point B. If B were compressed, 0.14.0 could not read A
- * either. */
-static void allow_packing(const struct plan *p, struct volume_points *points)
-{
-    if (points->packs || points->keep == 0 ||
-        live_node_lacking(p->store, CAPABILITY_LEAN_POINTS) != NULL)
-        return;
-    if (points->oldest != 0 && points->upgraded_at == 0)
-        points->upgraded_at = p->now.wall;
-    points->packs = points->upgraded_at == 0 || p->now.wall - points->upgraded_at >= points->keep;
-}
-
 void rewind_reconcile(struct plan *p, struct volume *v)
 {
     /* Only the numbers and IDs of this copy are read; enter() may free its `error`. */
@@ -456,7 +429,7 @@ void rewind_reconcile(struct plan *p, struct volume *v)
     struct group g;
 
     marks_reconcile(p, v);
-    allow_packing(p, &v->mirror->points);
+    v->mirror->points.packs |= v->mirror->points.keep != 0;
     if (r.step == REWIND_NONE) {
         forget_expired_present(p, &v->mirror->points);
         v->mirror->points.is_mirror_mixed =

@@ -105,19 +105,13 @@ static int admit_on_trial(const struct admit *real, const struct service *live,
     return rc;
 }
 
-/* An older leader would end the deploy without the new labels. */
-static bool all_managers_relabel(const struct store *s)
-{
-    return manager_lacking(s, CAPABILITY_RELABELLING) == NULL;
-}
-
 int relabel_suffices(const struct admit *a, const struct service *live,
                      const struct service_spec *wanted)
 {
     struct service next = { 0 };
     int rc;
 
-    if (agree(&live->spec, wanted, ALL_BACKUP_LABELS) || !all_managers_relabel(a->store))
+    if (agree(&live->spec, wanted, ALL_BACKUP_LABELS))
         return 0;
     rc = admit_on_trial(a, live, wanted, &next);
     if (rc == 0)

@@ -134,7 +134,7 @@ static const struct backup_settings *own_settings(const struct admit *a, const s
 int restore_begin_replacing(struct admit *a, struct restore *r)
 {
     struct plan p;
-    int rc = check_managers_have(a, CAPABILITY_STACK_BACKUPS, "restores of stacks");
+    int rc = 0;
 
     r->answer->time = r->manifest->taken_at;
     for (size_t i = 0; rc == 0 && i < r->manifest->omissions.count; i++)

@@ -606,9 +606,8 @@ int admit_restore_begin(struct admit *a, struct restore *r)
                    : 0;
     }
     r->answer->time = r->manifest->taken_at;
-    rc = check_managers_have(a, CAPABILITY_STACK_BACKUPS, "restores of stacks");
-    if (rc == 0 && (rc = check_stack_is_new(a, r->answer->stack)) == ERR_CONFLICT &&
-        str_is_empty(r->request->as) && !is_deploying(a, r->answer->stack))
+    rc = check_stack_is_new(a, r->answer->stack);
+    if (rc == ERR_CONFLICT && str_is_empty(r->request->as) && !is_deploying(a, r->answer->stack))
         return refuse(a, rc,
                       "stack %s exists; --replace puts the backup's data into its volumes, and "
                       "--as restores a copy under another name",

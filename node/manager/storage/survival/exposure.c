@@ -127,7 +127,7 @@ static bool has_anonymous_mount(const struct task_container *c, const char *path
 
 /* Returns whether the task's image declares a VOLUME at a path where the spec mounts nothing. If
  * so, fills in `reason` and `remedy`. `reason` omits the path if the volume belongs to a sidecar,
- * or if the node's version is too old to report paths. Always returns false for a job. */
+ * or if the stored status lacks the path. Always returns false for a job. */
 static bool describe_declared_volume(const struct service *s, const struct task *t,
                                      struct errmsg *reason, struct errmsg *remedy)
 {

@@ -368,8 +368,7 @@ static void draw_verdict(struct plan *p, struct stack_survival *stack)
     stack->verdict = depends                    ? VERDICT_DEPENDS
                      : stack->unknown.count > 0 ? VERDICT_NOT_KNOWN
                                                 : VERDICT_SURVIVES;
-    /* Version 0.14.0 of the client ignores VERDICT_NOT_KNOWN and the `unknown` list, but shows
-     * `caveat`. Copy the list's first message to `caveat`, so that such clients warn too. */
+    /* `shoal doctor` shows `caveat`, so it gets the first message of the `unknown` list. */
     if (stack->verdict == VERDICT_NOT_KNOWN && str_is_empty(stack->caveat) &&
         str_set(&stack->caveat, stack->unknown.items[0]) < 0)
         p->err = -ENOMEM;

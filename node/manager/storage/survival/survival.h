@@ -69,7 +69,7 @@ FIELDS_ENUM(survival_verdict, SURVIVAL_VERDICT_LIST);
     X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */         \
     X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */ \
     X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */      \
-    /* One message from the `unknown` list, for `shoal doctor` and 0.14.0 clients to show. */     \
+    /* One message from the `unknown` list, for `shoal doctor` to show. */                        \
     /* A warning about an unreachable port or host name takes priority. */                        \
     X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL)                                                 \
     /* one message for each thing that could not be determined, with advice for the user */       \

@@ -132,7 +132,7 @@ static struct verdict waits_for_new_mirror(const struct volume *v)
  * label. */
 static uint32_t long_delay_s(const struct volume *v)
 {
-    return volume_is_mirrored(v) && !v->mirror->cannot_delay_writes ? v->mirror->write_delay_s : 0;
+    return volume_is_mirrored(v) ? v->mirror->write_delay_s : 0;
 }
 
 /* Judges the loss of the node that holds volume `v`. `v` is the volume's real state, and `planned`

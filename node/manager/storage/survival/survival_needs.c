@@ -108,7 +108,7 @@ static void judge_on_node(void *judgement, const struct source *source)
                                  j->s->spec.name, source->name, node_name(j->to)));
     else if (here == NULL || there == NULL)
         add(j, verdict_not_known("node %s has not reported whether it can access %.300s; try again "
-                                 "in a moment, or upgrade the nodes that run an older Shoal",
+                                 "in a moment",
                                  node_name(there == NULL ? j->to : from), shown_name(source)));
     else if (source->kind == SOURCE_IS_BIND)
         add(j, judge_path(j, source, here, there));
@@ -252,7 +252,7 @@ static void judge_server(void *judgement, const struct source *source)
             verdict_not_known(
                 "service %s mounts a share from the file server %.255s. Shoal cannot tell whether "
                 "that server is one of the nodes, because no node has reported the server's "
-                "address. Try again in a moment, or upgrade the nodes that run an older Shoal",
+                "address. Try again in a moment",
                 j->s->spec.name, shown_name(source)));
 }
 

@@ -81,17 +81,9 @@ static int check_unused(struct plan *p, const char *source, const struct node *n
 static int check_adoption(struct plan *p, const char *name, const struct node *n,
                           struct errmsg *why)
 {
-    const struct node *old = node_has(&n->description, CAPABILITY_ADOPTION)
-                                 ? manager_lacking(p->store, CAPABILITY_ADOPTION)
-                                 : n;
     const struct volume *v = volume_named(p, name);
     const struct group g = v == NULL ? (struct group){ 0 } : group_by_tasks(p, v);
 
-    if (old != NULL)
-        return errmsg_set(
-            why, ERR_CONFLICT,
-            "the version of Shoal on %s cannot adopt volumes; upgrade that node first",
-            node_name(old));
     if (v == NULL && !volume_may_be_claimed(p, name))
         return errmsg_set(
             why, ERR_CONFLICT,

@@ -70,15 +70,14 @@ static void change_node(struct plan *p, struct volume *v, const struct id *node)
     start_over(p, v, node);
 }
 
-/* Returns `v`, followed by the other volumes of its tasks that have the same standby node. If the
- * holder or a manager is too old for sets, the group is `v` alone. */
+/* Returns `v`, followed by the other volumes of its tasks that have the same standby node. */
 static struct group group_by_standby(struct plan *p, const struct volume *v)
 {
     struct group g = group_by_tasks(p, v);
     size_t all = g.count;
 
     g.count = MIN(all, 1u);
-    for (size_t i = 1; i < all && node_takes_sets(p, &v->node_id); i++) {
+    for (size_t i = 1; i < all; i++) {
         const struct volume_standby *s = plan_get_volume(p, &g.volumes[i])->standby;
 
         if (s != NULL && id_equal(&s->copy.node_id, &v->standby->copy.node_id))
@@ -376,7 +375,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     /* A refresh in progress is cancelled if it must yield to another operation, or if its set has
      * lost a member. Neither is a fault of the copy, so the error of the last attempt is stored
      * again unchanged. */
-    if (gives_way(p, v) || check_set(p, v, &c->set, &v->node_id, why) < 0)
+    if (gives_way(p, v) || check_set(p, v, &c->set, why) < 0)
         return c->phase == PHASE_IDLE ? wait_for(p, v, v, why)
                                       : errmsg_set(why, ERR_CONFLICT, "%s", str_or_empty(c->error));
     if (c->phase != PHASE_IDLE)

@@ -38,53 +38,6 @@ int admit_volume_unbind(struct admit *a, const char *name)
     return rc;
 }
 
-/* Refuses a size written like "20 GB" or "20Gi" if the nodes run different versions. A node older
- * than 0.15 cannot parse such a size, and would ignore the setting `key`. If all versions are
- * equal, every node runs this code and can parse the size. */
-static int check_spelling(struct admit *a, const struct str_map *map, const char *key)
-{
-    const char *size = str_or_empty(str_map_get(map, key)), *version = NULL;
-    const bool is_new = strchr(size, ' ') != NULL ||
-                        (*size != '\0' && strchr("iI", size[strlen(size) - 1]) != NULL);
-    struct store_iter it;
-
-    if (!is_new)
-        return 0;
-    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n) {
-        const char *own = n->description.engine.version;
-
-        if (version != NULL && !str_is_empty(own) && strcmp(own, version) != 0)
-            return refuse(a, ERR_CONFLICT,
-                          "%s=%.32s: the nodes have different versions of Shoal, and the older "
-                          "ones may not understand this size. Write it in a form such as 20G, or "
-                          "upgrade all nodes with `shoal upgrade`",
-                          key, size);
-        version = str_or(own, version);
-    }
-    return 0;
-}
-
-static int check_spelling_of_mount(void *admit, const struct mount *m)
-{
-    return m->volume_options == NULL
-               ? 0
-               : check_spelling(admit, &m->volume_options->labels, LABEL_VOLUME_MIRROR);
-}
-
-int check_size_spellings(struct admit *a, const struct service_spec *spec)
-{
-    const struct driver *log = spec->task.log_driver;
-    int rc = check_spelling(a, &spec->labels, LABEL_VOLUME_MIRROR);
-
-    if (rc == 0)
-        rc = check_spelling(a, &spec->labels, LABEL_VOLUME_REWIND_SPACE);
-    if (rc == 0 && log != NULL)
-        rc = check_spelling(a, &log->options, "max-size");
-    if (rc == 0 && log != NULL)
-        rc = check_spelling(a, &log->options, "max-buffer-size");
-    return rc < 0 ? rc : volumes_each_mount(&spec->task, check_spelling_of_mount, a);
-}
-
 /* A stack that shares such a volume already keeps it, and gets a warning. */
 int check_volume_owners(struct admit *a, const struct service_spec *spec)
 {

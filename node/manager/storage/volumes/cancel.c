@@ -14,7 +14,7 @@
 #include "node/manager/storage/claims/obstacle.h"
 #include "node/manager/storage/replication/mirror.h"
 
-static int cancel_move(struct plan *p, struct volume *v, struct errmsg *why)
+static int cancel_move(struct plan *p, struct volume *v)
 {
     const struct group g = group_by_move(p, &v->move->id);
     struct volume_move *m = v->move;
@@ -24,8 +24,6 @@ static int cancel_move(struct plan *p, struct volume *v, struct errmsg *why)
             move_machine.fail(p, v, WAS_CANCELLED);
         return 0;
     }
-    if (check_undoes(p, &m->copy.node_id, why) < 0)
-        return ERR_CONFLICT;
     if (!m->installation.is_cancelled) {
         m->installation =
             (struct installation){ .may_grow = m->installation.may_grow, .is_cancelled = true };
@@ -36,13 +34,11 @@ static int cancel_move(struct plan *p, struct volume *v, struct errmsg *why)
     return 1;
 }
 
-static int cancel_job(struct plan *p, struct volume *v, struct errmsg *why)
+static int cancel_job(struct plan *p, struct volume *v)
 {
     const struct group g = group_by_set(p, v, &v->backup.job->set);
     const bool installs = v->backup.job->step == BACKUP_INSTALLING;
 
-    if (installs && check_undoes(p, &v->backup.job->node_id, why) < 0)
-        return ERR_CONFLICT;
     for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
         struct backup_job *job = v->backup.job;
 
@@ -120,9 +116,9 @@ int activity_cancel(struct plan *p, const struct volume *seen, enum activity a, 
     if (v == NULL)
         return -ENOMEM;
     if (a <= ACTIVITY_ADOPTION)
-        return cancel_move(p, v, why);
+        return cancel_move(p, v);
     if (a <= ACTIVITY_TRIAL)
-        return cancel_job(p, v, why);
+        return cancel_job(p, v);
     if (a == ACTIVITY_REWIND)
         return rewind_cancel(p, v, why) < 0 ? ERR_CONFLICT : 1;
     if (a != ACTIVITY_REFRESH)

@@ -53,7 +53,7 @@ bool copies_may_give_up_install(struct plan *p, const struct volume *v, const st
 {
     const struct node *n = plan_get_node(p, node);
 
-    return id_equal(node, &v->node_id) && rewind_may_take_back(p, v) &&
+    return id_equal(node, &v->node_id) && rewind_may_take_back(v) &&
            (n == NULL ||
             (node_is_down(n) && (volume_installation(v)->is_cancelled ||
                                  plan_is_due(p, n->status.since + INSTALLER_WAIT_NS))));
@@ -66,8 +66,7 @@ bool copies_may_give_up_install(struct plan *p, const struct volume *v, const st
  * replaced only some of the files, so the volume is marked as missing. The removed node stays the
  * holder, which makes the tasks wait. `made_at` is cleared, or the same machine would inherit the
  * claim when it joins again. The mirror's node keeps its copy as a volume of another name, because
- * that copy has all the former data if installing had not begun. Only fields that older managers
- * know are changed, so an older leader keeps the tasks waiting too. */
+ * that copy has all the former data if installing had not begun. */
 void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node)
 {
     if (!volume_is_rewritten(v))
@@ -132,50 +131,12 @@ struct match {
 };
 
 /* Sets `is_found` if `command`, which the node has now, equals the command that the node's report
- * repeats. An older node drops the fields that it does not know, so each such field is compared
- * only if the report has the field. */
+ * repeats. */
 static void match_command(void *ctx, const struct id *node, const struct copy_command *command)
 {
     struct match *m = ctx;
-    struct copy_command as_read = *command; /* borrows */
-    struct backup_command backup;
-    struct mirror_command mirror;
 
-    if (command->mirror != NULL && m->command->mirror != NULL) {
-        mirror = *command->mirror;
-        if (m->command->mirror->points.keep == 0) /* nodes before 0.14 drop it */
-            mirror.points = m->command->mirror->points;
-        if (m->command->mirror->chosen_in == 0) /* nodes before 0.16 drop it */
-            mirror.chosen_in = 0;
-        if (id_is_none(&m->command->mirror->set.spare.id)) { /* and these */
-            mirror.set.spare = (struct mirror_copy){ 0 };
-            mirror.set.is_spare_in_sync = false;
-            mirror.spare_addresses.count = 0;
-        }
-        as_read.mirror = &mirror;
-    }
-    if (command->backup != NULL && m->command->backup != NULL) {
-        backup = *command->backup;
-        if (m->command->backup->hook_services.count == 0) /* nodes before 0.14 drop it */
-            backup.hook_services.count = 0;
-        backup.lineage = m->command->backup->lineage;             /* nodes before 0.16 drop it */
-        backup.skips_damaged = m->command->backup->skips_damaged; /* and this */
-        if (m->command->backup->image.size == 0)                  /* and this */
-            backup.image = (struct fetched_image){ 0 };
-        as_read.backup = &backup;
-    }
-    as_read.discards = command->discards && m->command->discards; /* nodes before 0.6 drop it */
-    /* Nodes before 0.15 drop this field. */
-    as_read.may_grow = command->may_grow && m->command->may_grow;
-    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch; /* nodes before 0.7 drop it */
-    /* For COPY_INSTALL, ignore `set` and `backup` when matching a node's report to its command. A
-     * report repeats the command, but an older node omits the fields that it does not know. After a
-     * downgrade, an exact match would always fail, and the command would never finish. */
-    if (command->action == COPY_INSTALL)
-        as_read.set = m->command->set;
-    if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
-        as_read.backup = m->command->backup;
-    if (id_equal(node, m->node) && fields_equal(&copy_command_type, &as_read, m->command))
+    if (id_equal(node, m->node) && fields_equal(&copy_command_type, command, m->command))
         m->is_found = true;
 }
 
@@ -335,9 +296,7 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         const struct volume_leftover *l = &seen->leftovers.items[i];
 
         if (id_equal(&l->copy_id, &r->command.copy_id) && id_equal(&l->node_id, node)) {
-            /* The command to delete a copy has the action COPY_RECEIVE. A node before 0.6 does not
-             * know the deletion, tries to receive, and may report an error. The leftover ends in
-             * that case too. */
+            /* The command to delete a copy has the action COPY_RECEIVE. It ends even with an error. */
             if (r->has_ended && (str_is_empty(r->error) || l->action == COPY_RECEIVE))
                 end_leftover(p, seen, i);
             else if (!str_is_empty(r->obstacle))

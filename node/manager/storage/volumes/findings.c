@@ -306,6 +306,23 @@ static void check_kept_copies(const struct store *s, const struct node *n, wall_
     }
 }
 
+static void check_standby(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_copy *copy = &v->standby->copy;
+    struct finding *f = NULL;
+
+    if (store_node(s, &copy->node_id) == NULL)
+        finding_add_with(out, FINDING_STANDBY_LOST, &v->id, PARTICULARS(v->name),
+                         "the standby copy of volume %s is not refreshed: the node was removed",
+                         v->name);
+    else if (!str_is_empty(copy->error))
+        f = finding_add_with(out, FINDING_VOLUME_STANDBY, &copy->node_id, PARTICULARS(v->name),
+                             "the standby copy of volume %s is not refreshed: %.600s", v->name,
+                             copy->error);
+    if (f != NULL)
+        f->volume_id = v->id;
+}
+
 /* Only the first protected volume by name reports, so that all advice for a set names one node. */
 static void check_standby_set(const struct store *s, const struct volume *v,
                               struct cluster_health *out)
@@ -353,15 +370,8 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         health_check_activities(s, v, now, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (v->standby != NULL && store_node(s, &v->standby->copy.node_id) == NULL)
-            finding_add_with(out, FINDING_STANDBY_LOST, &v->id, PARTICULARS(v->name),
-                             "the standby copy of volume %s is not refreshed: the node was removed",
-                             v->name);
-        else if (v->standby != NULL && !str_is_empty(v->standby->copy.error))
-            finding_add_with(out, FINDING_VOLUME_STANDBY, &v->standby->copy.node_id,
-                             PARTICULARS(v->name),
-                             "the standby copy of volume %s is not refreshed: %.600s", v->name,
-                             v->standby->copy.error);
+        if (v->standby != NULL)
+            check_standby(s, v, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->standby != NULL && v->state == VOLUME_BOUND && !volume_is_lost(s, v))
             check_standby_set(s, v, out);

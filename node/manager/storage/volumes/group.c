@@ -50,20 +50,9 @@ struct volume_set set_for(struct plan *p, const struct group *g)
                         : (struct volume_set){ fresh_id(p), (uint32_t)g->count };
 }
 
-bool node_takes_sets(const struct plan *p, const struct id *node)
-{
-    const struct node *n = plan_get_node(p, node);
-
-    return n != NULL && node_has(&n->description, CAPABILITY_VOLUME_SETS) &&
-           manager_lacking(p->store, CAPABILITY_VOLUME_SETS) == NULL;
-}
-
 int check_set(struct plan *p, const struct volume *v, const struct volume_set *set,
-              const struct id *node, struct errmsg *why)
+              struct errmsg *why)
 {
-    /* A downgraded node would ignore the set, and copy each volume at a different moment. */
-    if (set->size > 0 && !node_takes_sets(p, node))
-        return errmsg_set(why, ERR_CONFLICT, "a node has gone back to an older version; try again");
     return set->size > 0 && group_by_set(p, v, set).count != set->size
                ? errmsg_set(why, ERR_CONFLICT, SET_IS_BROKEN)
                : 0;
@@ -123,35 +112,9 @@ int check_copies(const struct node *n, struct errmsg *why)
 {
     if (n == NULL)
         return errmsg_set(why, ERR_CONFLICT, "the node was removed");
-    if (!node_has(&n->description, CAPABILITY_VOLUMES))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "the version of Shoal on %s cannot copy volumes; upgrade that node first",
-                          node_name(n));
     if (n->status.state != NODE_READY || n->description.stopped || n->description.is_departing)
         return errmsg_set(why, ERR_CONFLICT, "node %s is down or stopping", node_name(n));
     return 0;
-}
-
-int check_mirrors(const struct node *n, struct errmsg *why)
-{
-    return n == NULL || node_has(&n->description, CAPABILITY_MIRRORS)
-               ? 0
-               : errmsg_set(
-                     why, ERR_CONFLICT,
-                     "the version of Shoal on %s cannot mirror volumes; upgrade that node first",
-                     node_name(n));
-}
-
-int check_protection(const struct plan *p, const struct node *n, struct errmsg *why)
-{
-    if (n == NULL || node_has(&n->description, CAPABILITY_PROTECTION))
-        n = manager_lacking(p->store, CAPABILITY_PROTECTION);
-    return n == NULL
-               ? 0
-               : errmsg_set(
-                     why, ERR_CONFLICT,
-                     "the version of Shoal on %s is too old for this; upgrade that node first",
-                     node_name(n));
 }
 
 /* Returns what node `n` lacks for a task of the service, as text that completes "cannot run there,
@@ -164,8 +127,6 @@ static const char *unmet_need(const struct service_spec *s, const struct node *n
         return constraints_refusing(&s->task.placement->constraints, n);
     case FILTER_PLATFORM:
         return "the platform of its image";
-    case FILTER_VERSION:
-        return str_or(service_capability_missing(s, &n->description), "the version of that node");
     case FILTER_ACCESS:
         return "devices or privileges that the node does not allow";
     case FILTER_RESOURCES:
@@ -232,8 +193,6 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
         const struct task *user = user_of_copy(p, v, n);
 
-        if (volume_is_mirrored(v) && check_mirrors(n, why) < 0)
-            return ERR_CONFLICT;
         if (user != NULL)
             return errmsg_set(why, ERR_CONFLICT,
                               "service %s has its own volume %s on %s; choose another node",

@@ -62,7 +62,7 @@ void copies_note_lost_install(struct plan *p, struct volume *v, const struct id 
 bool copies_may_give_up_install(struct plan *p, const struct volume *v, const struct id *node);
 
 /* Returns a volume to its point from before an installation that was not completed. No task runs until then. */
-bool rewind_may_take_back(const struct plan *p, const struct volume *v);
+bool rewind_may_take_back(const struct volume *v);
 void rewind_take_back(struct plan *p, struct volume *v);
 void copy_set_error(struct plan *p, char **error, const char *text);
 
@@ -74,10 +74,9 @@ bool claim_is_cache(const struct store *s, const struct volume *v);
 struct group group_by_set(struct plan *p, const struct volume *v, const struct volume_set *set);
 /* A new set for the group; none for a single volume. */
 struct volume_set set_for(struct plan *p, const struct group *g);
-bool node_takes_sets(const struct plan *p, const struct id *node); /* and so do all managers */
-/* Fails if a volume has left the set, or the node has gone back to a version without sets. */
+/* Fails if a volume has left the set. */
 NODISCARD int check_set(struct plan *p, const struct volume *v, const struct volume_set *set,
-                        const struct id *node, struct errmsg *why);
+                        struct errmsg *why);
 struct group group_by_move(struct plan *p, const struct id *move_id);
 /* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
@@ -88,10 +87,6 @@ NODISCARD int group_check_begin(const struct plan *p, const struct group *g, enu
 int64_t group_max_pause(const struct plan *p, const struct group *g);
 /* Fails unless the node is up and can take part in a copy. Accepts NULL, for a removed node. */
 NODISCARD int check_copies(const struct node *n, struct errmsg *why);
-NODISCARD int check_mirrors(const struct node *n,
-                            struct errmsg *why); /* its version; NULL passes */
-/* Fails unless all managers, and `n` if it is not NULL, have CAPABILITY_PROTECTION. */
-NODISCARD int check_protection(const struct plan *p, const struct node *n, struct errmsg *why);
 /* Fails unless the scheduler's filters let the group's tasks onto the node. */
 NODISCARD int check_fit(struct plan *p, const struct group *g, const struct node *n,
                         enum fit_question question, struct errmsg *why);
@@ -119,9 +114,6 @@ int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg 
 void adoption_failed(struct plan *p, struct volume *v);
 
 /* installation.c */
-/* Fails unless the node and all managers are new enough to undo a cancelled activity
- * (CAPABILITY_UNDO). */
-NODISCARD int check_undoes(const struct plan *p, const struct id *node, struct errmsg *why);
 struct installation installation_begin(struct plan *p, const struct volume *v,
                                        const struct id *node);
 void installation_note_need(struct plan *p, const struct volume *v, const struct copy_report *r);
@@ -173,8 +165,7 @@ void backup_keys_forget(struct volume *v);
 /* Whether the volume's data has been lost or replaced since its backups were made. */
 bool backup_has_other_data(const struct volume *v);
 /* Returns the volumes to back up together, starting with `v`. Another volume is included if it
- * shares tasks with `v` and can be backed up. If the holder or a manager is too old for that,
- * the result is `v` alone. */
+ * shares tasks with `v` and can be backed up. */
 struct group group_by_backups(struct plan *p, const struct volume *v);
 /* Copies `like`, and adds the ids of the secrets and what the volume knows. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,

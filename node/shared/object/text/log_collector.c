@@ -337,19 +337,3 @@ struct log_collector log_collector_of_json_file(const struct str_map *options)
                                        str_or_empty(str_map_get(options, "labels-regex")),
                                    .env_pattern = str_or_empty(str_map_get(options, "env-regex")) };
 }
-
-bool log_collector_has_new_option(const char *driver, const struct str_map *options)
-{
-    static const char *const names[] = { "labels-regex", "env-regex", "gelf-compression-level",
-                                         "fluentd-write-timeout" };
-    const char *address = str_or_empty(str_map_get(options, "fluentd-address"));
-
-    if (str_is_empty(driver) || strcmp(driver, "json-file") == 0 || strcmp(driver, "local") == 0 ||
-        strcmp(driver, "none") == 0)
-        return false;
-    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-        if (str_map_get(options, names[i]) != NULL)
-            return true;
-    }
-    return is_only_port(address) || strncmp(address, "tcp://:", 7) == 0;
-}

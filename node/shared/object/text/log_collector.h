@@ -43,7 +43,4 @@ NODISCARD int log_collector_read(const char *driver, const struct str_map *optio
 /* Reads what json-file adds to a line. Its options were never checked, so no value is an error. */
 struct log_collector log_collector_of_json_file(const struct str_map *options);
 
-/* Whether 0.2.0 refuses one of these options. */
-bool log_collector_has_new_option(const char *driver, const struct str_map *options);
-
 #endif /* NODE_SHARED_OBJECT_TEXT_LOG_COLLECTOR_H */

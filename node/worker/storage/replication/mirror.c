@@ -21,6 +21,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/previous/mirror_protocols.h"
 #include "base/sys/clock.h"
 #include "base/version.h"
 #include "mirror/control.h"
@@ -95,7 +96,6 @@ static const char *present_error(const struct watch *w, struct errmsg *text)
             w->dir.text, w->copy->report.command.volume);
         return text->text;
     }
-    /* A manager of an older release does not read `is_behind`, but promotes no mirror with an error. */
     if (w->status.is_behind && holds(w))
         return "this node's copy may lack the latest writes; bring the former holder back, or "
                "accept the loss with `shoal volume mirror VOLUME NODE`";
@@ -359,10 +359,11 @@ static int start_rewind(struct watch *w)
     const struct points_command *points = &w->command->points;
     const uint64_t room = reserve_room(w->dir.text, &w->copy->copier->cfg.min_free);
     /* A rewind saves the data that it overwrites, so that it can be undone. Normally only the free
-     * disk space limits that data. But a process of Shoal 0.14.0 (protocol below 4) may still serve
-     * the volume. For that version, the data must also fit into the budget for rewind points. */
-    const uint64_t budget =
-        w->status.protocol < 4 ? mirror_points_budget(w->copy, points) : UINT64_MAX;
+     * disk space limits that data. But for a process of an earlier protocol, the
+ * data must also fit into the budget for rewind points. */
+    const uint64_t budget = previous_mirror_limits_undo(w->status.protocol)
+                                ? mirror_points_budget(w->copy, points)
+                                : UINT64_MAX;
 
     return process_child_start(
         &w->copy->mounter,

@@ -11,6 +11,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/previous/mirror_protocols.h"
 #include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "mirror/point_files.h"
@@ -416,7 +417,8 @@ bool copy_serves_points(const struct copy *c)
     const struct mirror_command *m = c != NULL && c->is_wanted ? c->wanted.mirror : NULL;
 
     /* A process of an older release writes without records, so the files that it finds are outdated. */
-    return m != NULL && id_equal(&m->set.holder.id, &c->id) && c->protocol >= 3;
+    return m != NULL && id_equal(&m->set.holder.id, &c->id) &&
+           !previous_mirror_lacks_points(c->protocol);
 }
 
 int copier_read_points(struct copier *copier, const struct id *copy_id,

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "node/manager/orchestrator/replace.h"
-#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_cluster.h"
 
@@ -112,21 +111,6 @@ void world_deinit(struct world *w)
 {
     control_free(w->control);
     store_free(w->store);
-}
-
-void world_upgrade(struct world *w)
-{
-    struct node_description d;
-
-    assert_int_equal(
-        fields_copy(&node_description_type, &store_node(w->store, &w->nodes[0])->description, &d),
-        0);
-    assert_int_equal(capabilities_announce(&d), 0);
-    assert_int_equal(
-        control_reported(w->control, &w->nodes[0], &(struct report){ .description = &d }, w->now),
-        0);
-    fields_deinit(&node_description_type, &d);
-    (void)world_settle(w);
 }
 
 void world_plan(struct world *w, struct control_output *out)

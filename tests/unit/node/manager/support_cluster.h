@@ -29,7 +29,6 @@ struct world {
 void world_init(struct world *w, size_t nodes);
 void world_init_with(struct world *w, size_t nodes, uint64_t partial_from_replicas);
 void world_deinit(struct world *w);
-void world_upgrade(struct world *w); /* its manager announces all capabilities */
 
 /* Admits one request and applies it; the result is admit's. */
 struct admit *world_admit(struct world *w);

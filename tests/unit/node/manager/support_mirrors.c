@@ -5,7 +5,6 @@
 
 #include "base/unconst.h"
 #include "node/manager/storage/volumes/findings.h"
-#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 
 struct mirror_lab t;
@@ -47,7 +46,6 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
     struct copy_report r = { .command = *command,
                              .mirror = &s,
                              .pace = t.paces[number_of(lab, node)] };
-    struct mirror_command as_read;
 
     if (c == NULL && !(t.never_installs && command->action == COPY_INSTALL))
         obey(lab, node, command);
@@ -75,9 +73,6 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
         s.wish = s.is_connected ? WISH_ADD : WISH_DROP;
     if (id_equal(&command->copy_id, &t.left_in[t.l.volume].mirror.id))
         stay_behind(c, &s);
-    as_read = *c;
-    as_read.chosen_in = t.drops_choice ? 0 : c->chosen_in;
-    r.command.mirror = &as_read;
     assert_int_equal(
         control_reported(t.l.w.control, node, &(struct report){ .copies = { &r, 1 } }, t.l.w.now),
         0);
@@ -199,25 +194,6 @@ void make_all_managers(void)
 {
     for (size_t i = 0; i < NODES; i++)
         set_role(i, ROLE_MANAGER);
-}
-
-void remove_capability(size_t node, enum capability c)
-{
-    struct node_description d = description_of(node);
-    struct engine_plugin kept[CAPABILITY_COUNT];
-    const struct engine_plugin_list all = d.engine.plugins;
-
-    d.engine.version = (char[]){ "0.13.1" };
-    d.engine.plugins = (struct engine_plugin_list){ .items = kept };
-    for (size_t i = 0; i < all.count; i++)
-        if (strcmp(all.items[i].name, capability_name(c)) != 0)
-            kept[d.engine.plugins.count++] = all.items[i];
-    describe_as(node, &d);
-}
-
-void make_release_old(size_t node)
-{
-    remove_capability(node, CAPABILITY_ONLINE_MIRRORS);
 }
 
 struct id db_task(void)

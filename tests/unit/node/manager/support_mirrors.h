@@ -3,7 +3,6 @@
 #ifndef TESTS_UNIT_NODE_MANAGER_SUPPORT_MIRRORS_H
 #define TESTS_UNIT_NODE_MANAGER_SUPPORT_MIRRORS_H
 
-#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/unit/node/manager/support_moves.h"
 
@@ -15,7 +14,6 @@ extern struct mirror_lab {
     struct lab l;
     size_t holder, mirror, third; /* at first */
     bool is_silent[NODES], is_cut[2], is_unmounted[2];
-    bool drops_choice;            /* from the command, as nodes before 0.16.0 do */
     struct mirror_set left_in[2]; /* if set, the mirror of this list has left, and kept the list */
     bool never_installs, never_unmounts;
     enum fsck_outcome finds; /* a check that is asked for; FSCK_NONE: it does not end */
@@ -40,8 +38,6 @@ void describe_as(size_t node, struct node_description *d);
 void store_as(unsigned kind, const struct object *o);
 void set_role(size_t node, enum node_role role);
 void make_all_managers(void);
-void remove_capability(size_t node, enum capability c);
-void make_release_old(size_t node); /* as if it ran 0.13.1 */
 void remove_node(size_t node);
 
 const struct volume_mirror *mirror_of(const char *name);

@@ -29,7 +29,6 @@ void obey(void *ctx, const struct id *node, const struct copy_command *command)
     for (size_t i = 1; i + 2 < sizeof(error); i += 2) /* the managers cut it inside a character */
         memcpy(error + i, "\xc3\xa4", 3);
     r.progress.pause = l->pause;
-    r.command.discards = command->discards && !l->is_old;
     own->discards += r.command.discards;
     if (at == l->failing)
         r.error = error;
@@ -103,7 +102,7 @@ void lab_init(struct lab *l)
 {
     memset(l, 0, sizeof(*l));
     l->failing = NODES;
-    world_init_current(&l->w, NODES);
+    world_init(&l->w, NODES);
     assert_int_equal(create_from(&l->w,
                                  "'Name':'db','TaskTemplate':{'ContainerSpec':{'Mounts':[" MOUNT(
                                      "a") "," MOUNT("b") "]}}",

@@ -24,7 +24,6 @@ struct lab {
     size_t volume;  /* whose commands are visited */
     size_t failing; /* a node; NODES: none */
     bool is_down[NODES];
-    bool is_old; /* the nodes skip the tag that discards */
 };
 
 size_t number_of(const struct lab *l, const struct id *node);

@@ -36,7 +36,6 @@
 #define BACKUPS         " v1.settings.repository=/r .password=word "
 #define JOB             " v1.job.command.password_id=x3 .repository=/r .password=word v1.job.id=x3 .node_id=h1 "
 #define LEFTOVER        " v1.leftovers.0.copy_id=x4 .node_id=h2 .action=retire "
-#define OLD_MANAGER     " h9.spec.role=manager h9.plugins= "
 #define SIDECAR_OF(s, members)                                                                  \
     " " #s ".container.labels[" LABEL_SIDECARS "]=[{\"Name\":\"a\",\"ContainerSpec\":{" members \
     "}}] "

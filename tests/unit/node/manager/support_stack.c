@@ -11,7 +11,7 @@ void stack_begin(void)
 {
     memset(&t, 0, sizeof(t));
     t.l.failing = NODES;
-    world_init_current(&t.l.w, NODES);
+    world_init(&t.l.w, NODES);
     make_all_managers();
 }
 

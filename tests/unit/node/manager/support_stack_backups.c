@@ -189,7 +189,7 @@ int site_set_up(UNUSED void **state)
 
     memset(&site, 0, sizeof(site));
     buf_init(&site.manifest, MANIFEST_LEN_MAX);
-    world_init_current(&site.w, 2);
+    world_init(&site.w, 2);
     site_add_secret("word", "x", NULL);
     site_add_secret("other", "y", NULL);
     assert_int_equal(
@@ -209,7 +209,7 @@ int site_set_up(UNUSED void **state)
 void site_replace_cluster(size_t nodes)
 {
     world_deinit(&site.w);
-    world_init_current(&site.w, nodes);
+    world_init(&site.w, nodes);
 }
 
 int site_tear_down(UNUSED void **state)

@@ -41,7 +41,7 @@ static inline void state_add(struct store *s, unsigned kind, const struct object
     fields_deinit(&transaction_type, &t);
 }
 
-/* Returns an owned node hNUMBER that is ready and has this version. */
+/* Returns an owned node hNUMBER that is ready. */
 static inline struct node state_node(unsigned number)
 {
     struct node n = { .id = state_id(number),
@@ -50,7 +50,6 @@ static inline struct node state_node(unsigned number)
 
     (void)snprintf(name, sizeof(name), "h%u", number);
     assert_int_equal(str_set(&n.description.hostname, name), 0);
-    assert_int_equal(capabilities_announce(&n.description), 0);
     return n;
 }
 

@@ -15,7 +15,6 @@
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/volumes/copies.h"
-#include "node/shared/object/capability.h"
 #include "tests/support/oom.h"
 
 /* --- The objects */
@@ -92,20 +91,6 @@ struct rig {
     bool has_command;
 };
 
-static void remove_capability(struct node *n, const char *name)
-{
-    struct engine_plugin_list *all = &n->description.engine.plugins;
-
-    for (size_t i = 0; i < all->count; i++) {
-        if (strcmp(all->items[i].name, name) == 0) {
-            fields_deinit(&engine_plugin_type, &all->items[i]);
-            all->items[i] = all->items[--all->count];
-            return;
-        }
-    }
-    give_up("there is no capability %s", name);
-}
-
 static void set_in_object(void *ctx, const char *name, const char *path, const char *value)
 {
     struct rig *r = ctx;
@@ -122,8 +107,6 @@ static void set_in_object(void *ctx, const char *name, const char *path, const c
 
         r->objects[i] = object_new(cast[i].kind);
         CHECK(r->objects[i] != NULL);
-        if (cast[i].kind == OBJECT_NODE)
-            CHECK(capabilities_announce(&((struct node *)(void *)r->objects[i])->description) == 0);
         (void)snprintf(settings, sizeof(settings), "%s{id=$ %s}", name,
                        kinds[cast[i].kind].settings);
         settings_read(settings, set_in_object, r);
@@ -133,8 +116,6 @@ static void set_in_object(void *ctx, const char *name, const char *path, const c
         r->objects[i] = NULL;
     } else if (strcmp(path, "leaving") == 0) {
         r->is_leaving[i] = true;
-    } else if (strcmp(path, "lacks") == 0 && value != NULL) {
-        remove_capability((struct node *)(void *)r->objects[i], value);
     } else if (*path != '\0') {
         member_set(kinds[cast[i].kind].type, r->objects[i], path, value);
     }

@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "node/daemon/api/http/upgraded.h"
-#include "node/shared/object/capability.h"
 
 /* A call that comes back at the next turn of the loop. */
 struct pending_call {
@@ -342,18 +341,6 @@ void world_open_member(struct world *w)
 
     world_open(w);
     world_make_cluster(w, &spec);
-}
-
-void world_upgrade(struct world *w)
-{
-    struct transaction t = { 0 };
-    struct node n;
-
-    assert_int_equal(fields_copy(&node_type, store_node(w->store, &w->node_id), &n), 0);
-    assert_int_equal(capabilities_announce(&n.description), 0);
-    assert_int_equal(transaction_update(&t, OBJECT_NODE, node_object(&n)), 0);
-    assert_int_equal(world_apply(w, &t), 0);
-    fields_deinit(&node_type, &n);
 }
 
 /* --- Closing */

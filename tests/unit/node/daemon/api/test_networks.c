@@ -103,7 +103,7 @@ TEST(test_a_network_without_a_driver_takes_containers_and_services)
     world_close(&w);
 }
 
-TEST(test_a_range_lies_in_its_subnet_and_needs_managers_that_know_it)
+TEST(test_a_range_lies_in_its_subnet)
 {
     struct world w;
 
@@ -115,9 +115,6 @@ TEST(test_a_range_lies_in_its_subnet_and_needs_managers_that_know_it)
     expect_refusal(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"x\"")), 400, "range x");
     expect_refusal(&w, OVERLAY("a", ",\"IPAM\":{\"Config\":[{\"IPRange\":\"10.8.0.0/24\"}]}"), 400,
                    "range 10.8.0.0/24");
-    expect_refusal(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.7.5.0/24\"")), 400,
-                   "upgrade all managers");
-    world_upgrade(&w);
     create(&w, OVERLAY("a", SUBNET(",\"IPRange\":\"10.7.5.0/24\"")));
     world_close(&w);
 }
@@ -165,7 +162,7 @@ int main(void)
         cmocka_unit_test(test_names_that_are_taken),
         cmocka_unit_test(test_a_cluster_has_one_ingress_network),
         cmocka_unit_test(test_a_network_without_a_driver_takes_containers_and_services),
-        cmocka_unit_test(test_a_range_lies_in_its_subnet_and_needs_managers_that_know_it),
+        cmocka_unit_test(test_a_range_lies_in_its_subnet),
         cmocka_unit_test(test_options_without_effect_give_a_warning),
         cmocka_unit_test(test_a_verbose_inspection_has_services_and_their_tasks),
     };

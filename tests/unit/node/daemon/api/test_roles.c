@@ -120,7 +120,6 @@ TEST(test_only_an_admin_changes_things_or_gets_files_and_keys)
 static void open_cluster(struct world *w)
 {
     world_open_member(w);
-    world_upgrade(w);
 }
 
 static struct id grant_token(struct world *w, enum access_role role)
@@ -170,31 +169,10 @@ TEST(test_a_bad_grant_is_refused_with_its_cause)
     struct world w;
 
     world_open_member(&w);
-    assert_refused(&w, "POST", "/access/grants", first, 400,
-                   "host1 runs a version that does not support grants");
-    world_upgrade(&w);
     json_decref(ask_json(&w, "POST", "/access/grants", first, 201));
     for (size_t i = 0; i < ARRAY_LEN(rows); i++)
         assert_refused(&w, "POST", "/access/grants", rows[i].body, rows[i].status, rows[i].message);
     assert_refused(&w, "DELETE", "/access/grants/b", NULL, 404, "shoal access ls");
-    world_close(&w);
-}
-
-TEST(test_an_older_node_cannot_join_as_a_manager_while_there_are_grants)
-{
-    struct node old = { .id = id_from_random((const uint8_t[ID_RANDOM_LEN]){ 9 }),
-                        .spec.role = ROLE_MANAGER };
-    struct transaction t = { 0 };
-    struct errmsg err = { "" };
-    struct world w;
-
-    open_cluster(&w);
-    (void)grant_token(&w, ACCESS_READ);
-    assert_int_equal(
-        admit_node_join(&(struct admit){ .store = w.store, .ids = &w.prng, .out = &t, .err = &err },
-                        &old),
-        ERR_CONFLICT);
-    assert_non_null(strstr(err.text, "cannot store grants"));
     world_close(&w);
 }
 
@@ -340,7 +318,6 @@ int main(void)
         cmocka_unit_test(test_every_route_serves_its_role_and_those_above),
         cmocka_unit_test(test_only_an_admin_changes_things_or_gets_files_and_keys),
         cmocka_unit_test(test_a_bad_grant_is_refused_with_its_cause),
-        cmocka_unit_test(test_an_older_node_cannot_join_as_a_manager_while_there_are_grants),
         cmocka_unit_test(test_the_log_refuses_a_change_whose_grant_is_gone_or_lesser),
         cmocka_unit_test(test_a_revocation_overtakes_a_request_that_was_let_in),
         cmocka_unit_test(test_a_token_counts_for_one_request_and_raises_no_role),

@@ -165,7 +165,6 @@ static void check_kind(const struct kind *k)
     struct world w;
 
     world_open_member(&w);
-    world_upgrade(&w);
     random = prng_fork(&w.prng, "members");
     for (unsigned round = 0; round < ROUNDS; round++) {
         json_auto_t *request = choose(k, &random, round);

@@ -231,7 +231,6 @@ TEST(test_a_new_service_is_told_that_it_will_stop_first)
     struct world w;
 
     world_open_member(&w);
-    world_upgrade(&w);
     assert_false(warns_of_writers(&w, "/services/create", DATABASE("db", "stop-first")));
     assert_true(warns_of_writers(&w, "/services/create", DATABASE("other", "start-first")));
     assert_true(warns_of_writers(&w, "/stacks/shop/deploy", SHOP("start-first")));

@@ -113,28 +113,6 @@ TEST(test_the_proxy_has_not_converged_while_it_lacks_a_name)
     world_deinit(&w);
 }
 
-TEST(test_the_proxy_needs_managers_that_can_configure_it)
-{
-    json_t *json = https_proxy_spec();
-    struct service_spec spec;
-    struct world w;
-    struct id id = enable(&w);
-    struct node *old = unconst(store_node(w.store, &w.nodes[0]));
-
-    old->spec.role = ROLE_MANAGER;
-    old->description.has_policies = false;
-    assert_int_equal(str_set(&old->description.engine.version, "0.1.0"), 0);
-    assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &id)), 0);
-    assert_int_equal(
-        fields_from_json(&service_spec_type, json, FIELDS_JSON_STRICT, &spec, &world_error), 0);
-    assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)),
-                     ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "upgrade all managers"));
-    fields_deinit(&service_spec_type, &spec);
-    json_decref(json);
-    world_deinit(&w);
-}
-
 #define PEM_LEN_MAX 2048
 
 static EVP_PKEY *key_of(uint8_t seed)
@@ -197,31 +175,13 @@ TEST(test_a_renewed_certificate_needs_its_key)
     world_deinit(&w);
 }
 
-TEST(test_an_older_worker_is_not_promoted_while_there_is_a_proxy)
-{
-    struct node *old;
-    struct world w;
-
-    (void)enable(&w);
-    old = unconst(store_node(w.store, &w.nodes[0]));
-    old->spec.role = ROLE_WORKER;
-    assert_int_equal(str_set(&old->description.engine.version, "0.1.0"), 0);
-    assert_int_equal(admit_node_update(world_admit(&w), &old->id, old->version.index,
-                                       &(struct node_spec){ .role = ROLE_MANAGER }),
-                     ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "HTTPS proxy"));
-    world_deinit(&w);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_free_and_plain_host_names_are_accepted),
         cmocka_unit_test(test_the_most_and_longest_names_cost_one_update_of_the_proxy),
         cmocka_unit_test(test_the_proxy_has_not_converged_while_it_lacks_a_name),
-        cmocka_unit_test(test_the_proxy_needs_managers_that_can_configure_it),
         cmocka_unit_test(test_a_renewed_certificate_needs_its_key),
-        cmocka_unit_test(test_an_older_worker_is_not_promoted_while_there_is_a_proxy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,6 @@ static int open_world(UNUSED void **state)
     struct id id;
 
     world_init(&w, 1);
-    world_upgrade(&w);
     return world_apply(
         &w, admit_network_create(world_admit(&w), &(struct network_spec){ .name = name }, &id));
 }

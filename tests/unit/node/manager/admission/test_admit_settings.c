@@ -123,32 +123,12 @@ TEST(test_a_policy_must_be_possible_for_its_service)
     check_answers("h1 z1", cases, ask_service);
 }
 
-TEST(test_a_size_is_spelt_so_that_every_node_reads_it)
-{
-#define MIXED          " h2.engine.version=0.14.0 "
-#define IN_DOUBT(size) size ": the nodes have different versions of Shoal"
-    static const struct sketch_case cases[] = {
-        { "one version", "| s1.log_driver.name=local .options[max-size]='20 MB'", "yes" },
-        { "the old spelling", MIXED "| s1.log_driver.name=local .options[max-size]=20MiB", "yes" },
-        { "a log option", MIXED "| s1.log_driver.name=local .options[max-size]='20 MB'",
-          IN_DOUBT("max-size=20 MB") },
-        { "a label of a mount",
-          MIXED "|" MOUNTS(s1, 0, v1) ".target=/d .labels[" LABEL_VOLUME_MIRROR "]=20Gi",
-          IN_DOUBT(LABEL_VOLUME_MIRROR "=20Gi") },
-        { "a label of the service", MIXED "|" LABEL(VOLUME_MIRROR, 20Gi),
-          IN_DOUBT(LABEL_VOLUME_MIRROR "=20Gi") },
-    };
-
-    check_answers("h1.engine.version=0.15.0 h2.engine.version=0.15.0 z1", cases, ask_service);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_floating_address_must_be_free),
         cmocka_unit_test(test_a_receiver_needs_a_url_of_its_kind),
         cmocka_unit_test(test_a_policy_must_be_possible_for_its_service),
-        cmocka_unit_test(test_a_size_is_spelt_so_that_every_node_reads_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,5 @@
 /* Settings of the cluster: what is kept, and what is refused. */
 #include "base/err.h"
-#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_cluster.h"
 
@@ -47,8 +46,6 @@ TEST(test_settings_are_kept_until_they_are_given_again)
     struct world w;
 
     world_init(&w, 1);
-    assert_int_equal(update(&w, &first), ERR_INVALID); /* the manager is too old */
-    world_upgrade(&w);
     assert_int_equal(update(&w, &first), 0);
     assert_int_equal(update(&w, &second), 0);
     assert_int_equal(store_the_cluster(w.store)->spec.raft.snapshot_interval, 100);
@@ -107,17 +104,9 @@ TEST(test_settings_and_tokens_change_together)
 TEST(test_a_node_is_down_after_three_heartbeat_periods)
 {
     const struct cluster_spec spec = { .dispatcher = { .heartbeat_period = 20 * SECOND } };
-    struct node_description description = { 0 };
     struct world w;
 
     world_init(&w, 2);
-    assert_int_not_equal(update(&w, &spec), 0); /* the manager is too old */
-    assert_int_equal(capabilities_announce(&description), 0);
-    assert_int_equal(control_reported(w.control, &w.nodes[0],
-                                      &(struct report){ .description = &description }, w.now),
-                     0);
-    fields_deinit(&node_description_type, &description);
-    (void)world_settle(&w);
     assert_int_equal(update(&w, &spec), 0);
     assert_int_equal(update(&w, &(struct cluster_spec){ 0 }), 0);
     control_heard(w.control, &w.nodes[1], CONTROL_UNREACHABLE, w.now);

@@ -61,7 +61,6 @@ static int create(const char *stack, const char *audiences, const char *target)
 static void begin(void)
 {
     world_init(&w, 2);
-    world_upgrade(&w);
     assert_int_equal(enable(URL, 0), 0);
 }
 
@@ -157,19 +156,15 @@ TEST(test_wrong_settings_and_labels_are_refused)
     world_deinit(&w);
 }
 
-TEST(test_neither_an_older_manager_nor_a_user_drops_keys_that_are_in_use)
+TEST(test_no_user_drops_keys_that_are_in_use)
 {
     world_init(&w, 2);
-    assert_refused(enable(URL, 0), "upgrade all managers");
-    world_upgrade(&w);
     assert_refused(create("", "a=b", NULL), "shoal identity enable");
     assert_int_equal(enable(URL, 0), 0);
-    assert_non_null(node_cannot_store(w.store, store_node(w.store, &w.nodes[1])));
     assert_int_equal(create("", "a=b", NULL), 0);
     assert_refused(world_apply(&w, admit_issuer_disable(world_admit(&w))), "service app");
     assert_int_equal(ADMIT(admit_service_remove, &service), 0);
     assert_int_equal(world_apply(&w, admit_issuer_disable(world_admit(&w))), 0);
-    assert_null(node_cannot_store(w.store, store_node(w.store, &w.nodes[1])));
     world_deinit(&w);
 }
 
@@ -265,7 +260,7 @@ int main(void)
         cmocka_unit_test(test_claims_come_from_the_service_and_not_from_its_container),
         cmocka_unit_test(test_a_node_gets_tokens_only_for_its_own_tasks_that_ask_and_should_run),
         cmocka_unit_test(test_wrong_settings_and_labels_are_refused),
-        cmocka_unit_test(test_neither_an_older_manager_nor_a_user_drops_keys_that_are_in_use),
+        cmocka_unit_test(test_no_user_drops_keys_that_are_in_use),
         cmocka_unit_test(test_keys_outlast_an_update_and_no_rollback_needs_deleted_ones),
         cmocka_unit_test(test_the_published_keys_verify_every_valid_token_and_old_keys_leave),
     };

@@ -42,7 +42,6 @@ TEST(test_a_stop_is_stored_unless_the_task_stays_down_anyway)
         { "its successor would run on", "t2", "refused" },
         { "another slot does not matter", "t2.slot=2", "stored" },
         { "it is no longer its slot's task", "t1.desired_state=shutdown", "refused" },
-        { "a manager would drop the order", OLD_MANAGER, "refused" },
     };
 
     verb = ORDER_STOP;

@@ -4,8 +4,8 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/shared/object/api_access.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/generic.h"
+#include "node/shared/object/host_access.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_explain.h"
 
@@ -13,7 +13,7 @@
 #define NOTHING          ((const char *const[]){ NULL })
 #define SIDECAR(members) "[{\"Name\":\"a\",\"ContainerSpec\":{\"Image\":\"a\"" members "}}]"
 
-/* Node "i" gets this version and these generic resources. */
+/* Node "i" gets these generic resources. */
 static void upgrade(struct world *w, size_t i, const char *const *offered)
 {
     struct node_description d;
@@ -25,7 +25,6 @@ static void upgrade(struct world *w, size_t i, const char *const *offered)
     for (; *offered != NULL; offered++)
         assert_int_equal(str_list_append(&texts, *offered), 0);
     assert_int_equal(generic_parse(&texts, &d.resources.generic, &world_error), 0);
-    assert_int_equal(capabilities_announce(&d), 0);
     assert_int_equal(control_reported(w->control, &w->nodes[i],
                                       &(struct report){ .sequence = 1, .description = &d }, w->now),
                      0);
@@ -180,23 +179,6 @@ TEST(test_bad_labels_are_refused)
     world_deinit(&w);
 }
 
-TEST(test_older_versions_get_no_task_that_they_would_run_incompletely)
-{
-    struct world w;
-    struct id id;
-
-    world_init(&w, 2);
-    assert_error(create_labelled(&w, "shoal.readiness.cmd", "true", &id), "manager h1");
-    upgrade(&w, 0, NOTHING);
-    assert_int_equal(create_labelled(&w, "shoal.sidecars", SIDECAR(""), &id), 0);
-    world_agents(&w);
-    assert_why(&w, &id, WHY_NO_SUITABLE_NODE, "older node");
-    upgrade(&w, 1, NOTHING);
-    world_agents(&w);
-    assert_int_equal(world_count(&w, &id, TASK_RUNNING), 2);
-    world_deinit(&w);
-}
-
 /* --- Readiness */
 
 static void set_unready(struct world *w, const struct id *service, uint64_t slot)
@@ -248,25 +230,7 @@ TEST(test_scaling_down_keeps_the_ready_task)
     world_deinit(&w);
 }
 
-TEST(test_an_older_worker_is_not_promoted_while_tasks_need_a_feature)
-{
-    struct node *old;
-    struct world w;
-    struct id id;
-
-    world_init(&w, 2);
-    upgrade(&w, 0, NOTHING);
-    assert_int_equal(create_labelled(&w, "shoal.sidecars", SIDECAR(""), &id), 0);
-    old = unconst(store_node(w.store, &w.nodes[1]));
-    assert_int_equal(str_set(&old->description.engine.version, "0.1.0"), 0);
-    assert_int_equal(admit_node_update(world_admit(&w), &old->id, old->version.index,
-                                       &(struct node_spec){ .role = ROLE_MANAGER }),
-                     ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "sidecars"));
-    world_deinit(&w);
-}
-
-TEST(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it)
+TEST(test_a_privileged_sidecar_needs_a_node_that_allows_it)
 {
     struct world w;
     struct id id;
@@ -277,13 +241,13 @@ TEST(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it)
                                      SIDECAR(",\"Labels\":{\"shoal.privileged\":\"true\"}"), &id),
                      0);
     assert_int_equal(world_count(&w, &id, TASK_PENDING), 1);
-    assert_true(task_needs(&store_service(w.store, &id)->spec.task, CAPABILITY_HOST_ACCESS));
+    assert_true(host_access_is_used(&store_service(w.store, &id)->spec.task));
     world_deinit(&w);
 }
 
 /* --- The API */
 
-TEST(test_access_to_the_api_is_for_a_capable_node_while_its_task_should_run)
+TEST(test_access_to_the_api_is_for_its_node_while_its_task_should_run)
 {
     struct world w;
     struct task t; /* borrows */
@@ -292,7 +256,7 @@ TEST(test_access_to_the_api_is_for_a_capable_node_while_its_task_should_run)
     world_init(&w, 2);
     upgrade(&w, 0, NOTHING);
     assert_int_equal(create_labelled(&w, LABEL_API_ACCESS, "discover", &id), 0);
-    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 2);
     t = (struct task){ .node_id = w.nodes[0],
                        .spec = store_service(w.store, &id)->spec.task,
                        .desired_state = TASK_RUNNING,
@@ -422,14 +386,7 @@ TEST(test_scaling_down_keeps_the_primary)
     world_deinit(&w);
 }
 
-static void make_older(struct world *w, size_t i)
-{
-    struct node *n = unconst(store_node(w->store, &w->nodes[i]));
-
-    assert_int_equal(str_set(&n->description.engine.version, "0.7.0"), 0);
-}
-
-TEST(test_a_primary_check_needs_a_virtual_ip_and_all_nodes)
+TEST(test_a_primary_check_needs_a_virtual_ip)
 {
     struct world w;
     struct id id;
@@ -437,20 +394,6 @@ TEST(test_a_primary_check_needs_a_virtual_ip_and_all_nodes)
     world_init(&w, 2);
     upgrade(&w, 0, NOTHING);
     assert_error(create_database(&w, ENDPOINT_DNSRR, &id), "endpoint mode vip");
-    make_older(&w, 1);
-    assert_error(create_database(&w, ENDPOINT_VIP, &id), "node h2");
-    world_deinit(&w);
-}
-
-TEST(test_an_older_node_that_comes_later_is_named_and_blocks_no_change)
-{
-    struct world w;
-    struct id id = open_database(&w, 2);
-
-    set_primary(&w, &id, 1);
-    make_older(&w, 1);
-    assert_why(&w, &id, WHY_PRIMARY_UNSUPPORTED, "primary, older node");
-    world_change(&w, &id, 2, "db:1", NULL);
     world_deinit(&w);
 }
 
@@ -461,18 +404,15 @@ int main(void)
         cmocka_unit_test(test_a_waiting_task_gets_what_another_service_releases),
         cmocka_unit_test(test_bad_resources_of_a_node_are_refused),
         cmocka_unit_test(test_bad_labels_are_refused),
-        cmocka_unit_test(test_older_versions_get_no_task_that_they_would_run_incompletely),
         cmocka_unit_test(test_an_update_begins_with_unready_tasks_and_waits_for_readiness),
         cmocka_unit_test(test_scaling_down_keeps_the_ready_task),
-        cmocka_unit_test(test_an_older_worker_is_not_promoted_while_tasks_need_a_feature),
-        cmocka_unit_test(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it),
-        cmocka_unit_test(test_access_to_the_api_is_for_a_capable_node_while_its_task_should_run),
+        cmocka_unit_test(test_a_privileged_sidecar_needs_a_node_that_allows_it),
+        cmocka_unit_test(test_access_to_the_api_is_for_its_node_while_its_task_should_run),
         cmocka_unit_test(test_a_mount_in_the_place_of_the_task_s_socket_is_refused),
         cmocka_unit_test(test_no_primary_and_two_are_explained),
         cmocka_unit_test(test_an_update_takes_the_primary_last_and_alone),
         cmocka_unit_test(test_scaling_down_keeps_the_primary),
-        cmocka_unit_test(test_a_primary_check_needs_a_virtual_ip_and_all_nodes),
-        cmocka_unit_test(test_an_older_node_that_comes_later_is_named_and_blocks_no_change),
+        cmocka_unit_test(test_a_primary_check_needs_a_virtual_ip),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

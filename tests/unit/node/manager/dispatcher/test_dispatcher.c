@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/shared/object/capability.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_cluster.h"
@@ -496,25 +495,11 @@ TEST(test_a_port_on_one_address_is_hidden_from_older_nodes)
                                  .mode.global = &(struct global){ 0 },
                                  .endpoint = &(struct endpoint_spec){ .ports = { ports, 2 } } };
     const struct service_record *r;
-    struct node_description d;
     struct bench b;
     struct id id;
 
     open_bench(&b);
     assert_int_equal(str_map_set(&c.labels, "shoal.publish.1.tcp", "eth1"), 0);
-    assert_int_equal(world_apply(&b.w, admit_service_create(world_admit(&b.w), &spec, &id)),
-                     ERR_INVALID);
-    assert_non_null(strstr(world_error.text, "upgrade all managers"));
-    assert_int_equal(
-        fields_copy(&node_description_type, &store_node(b.w.store, &b.w.nodes[0])->description, &d),
-        0);
-    assert_int_equal(capabilities_announce(&d), 0);
-    assert_int_equal(control_reported(b.w.control, &b.w.nodes[0],
-                                      &(struct report){ .sequence = 1, .description = &d },
-                                      b.w.now),
-                     0);
-    (void)world_settle(&b.w);
-    fields_deinit(&node_description_type, &d);
     assert_int_equal(world_apply(&b.w, admit_service_create(world_admit(&b.w), &spec, &id)), 0);
     (void)world_settle(&b.w);
     hello(&b, 0);

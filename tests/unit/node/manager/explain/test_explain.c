@@ -237,19 +237,6 @@ TEST(test_a_missing_image)
     world_deinit(&w);
 }
 
-/* The first release reports no cause, only its own text. */
-TEST(test_an_old_node_reports_a_missing_image_in_words)
-{
-    struct world w;
-    struct id web;
-
-    world_init(&w, 1);
-    web = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
-    report(&w, world_task(&w, &web, 1), TASK_REJECTED, "No such image: web:1");
-    assert_why(&w, &web, WHY_IMAGE_MISSING, "no image, old node");
-    world_deinit(&w);
-}
-
 TEST(test_a_download_says_how_far_it_is)
 {
     struct task_status status = { .state = TASK_PREPARING,
@@ -470,7 +457,6 @@ int main(void)
         cmocka_unit_test(test_many_slots_are_counted),
         cmocka_unit_test(test_a_failed_task_waits),
         cmocka_unit_test(test_a_missing_image),
-        cmocka_unit_test(test_an_old_node_reports_a_missing_image_in_words),
         cmocka_unit_test(test_a_download_says_how_far_it_is),
         cmocka_unit_test(test_a_node_that_retries_reports_the_error),
         cmocka_unit_test(test_what_is_given_up),

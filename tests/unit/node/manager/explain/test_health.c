@@ -161,7 +161,6 @@ TEST(test_a_service_is_unreachable_only_after_its_start)
     struct id id;
 
     world_init(&w, 1);
-    world_upgrade(&w);
     id = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
     report_ready(&w, &id, false);
     assert_false(is_unreachable(&w));
@@ -179,7 +178,6 @@ TEST(test_a_service_is_unreachable_while_no_task_can_start)
     struct id id;
 
     world_init(&w, 2);
-    world_upgrade(&w);
     id = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
     report_ready(&w, &id, true);
     world_advance(&w, 10 * SECOND);
@@ -307,7 +305,7 @@ TEST(test_a_label_without_effect_is_a_warning_and_the_cluster_stays_healthy)
     assert_int_equal(str_map_set(&spec.labels, "shoal.canry", "1"), 0);
     assert_int_equal(str_map_set(&spec.labels, "com.example.canry", "1"), 0);
     assert_int_equal(change_submit(&w, &web, &spec), 0);
-    set_node(&w, "shoal.schedule", "1");
+    set_node(&w, "shoal.schedule", "9.1.0");
     health = check(&w);
     assert_true(health.is_healthy);
     assert_int_equal(health.findings.count, 2);
@@ -330,7 +328,7 @@ TEST(test_many_labels_are_counted_and_leave_room_for_other_findings)
     world_init(&w, 1);
     for (int i = 0; i < 20; i++) {
         (void)snprintf(key, sizeof(key), "shoal.wrong%d", i);
-        set_node(&w, key, "1");
+        set_node(&w, key, "9.1.0");
     }
     health = check(&w);
     assert_int_equal(health.findings.count, 16);
@@ -350,21 +348,21 @@ TEST(test_a_stopped_run_is_a_warning_while_it_needs_a_person)
         int64_t days;
         size_t count;
     } rows[] = {
-        { MAINTENANCE_REBOOT, MAINTENANCE_STOPPED, "0.10.0", 6, 1 },
-        { MAINTENANCE_REBOOT, MAINTENANCE_STOPPED, "0.10.0", 8, 0 },
-        { MAINTENANCE_REBOOT, MAINTENANCE_INCOMPLETE, "0.10.0", 0, 1 },
-        { MAINTENANCE_REBOOT, MAINTENANCE_REFUSED, "0.10.0", 0, 0 },
-        { MAINTENANCE_REBOOT, MAINTENANCE_RUNNING, "0.10.0", 0, 0 },
-        { MAINTENANCE_REBOOT, MAINTENANCE_DONE, "0.10.0", 0, 0 },
-        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "0.9.0", 0, 1 },
-        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "0.10.0", 0, 0 },
-        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "0.11.0", 0, 0 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_STOPPED, "9.10.0", 6, 1 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_STOPPED, "9.10.0", 8, 0 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_INCOMPLETE, "9.10.0", 0, 1 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_REFUSED, "9.10.0", 0, 0 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_RUNNING, "9.10.0", 0, 0 },
+        { MAINTENANCE_REBOOT, MAINTENANCE_DONE, "9.10.0", 0, 0 },
+        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "9.9.0", 0, 1 },
+        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "9.10.0", 0, 0 },
+        { MAINTENANCE_UPGRADE, MAINTENANCE_STOPPED, "9.11.0", 0, 0 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct maintenance m = { .action = rows[i].action,
                                  .state = rows[i].state,
-                                 .target = (char[]){ "0.10.0" },
+                                 .target = (char[]){ "9.10.0" },
                                  .message = (char[]){ "for admins" } };
         struct cluster_health health;
         struct world w;

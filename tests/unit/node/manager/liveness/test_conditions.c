@@ -253,7 +253,6 @@ TEST(test_a_change_is_neither_done_nor_overdue_until_the_nodes_have_reported)
 {
     struct id service;
 
-    world_upgrade(&w);
     assert_int_equal(create_from(&w, THREE ",'UpdateConfig':{'Monitor':60000000000}", &service), 0);
     change_run(&w, 3);
     control_stop(w.control);

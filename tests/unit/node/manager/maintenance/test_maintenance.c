@@ -3,17 +3,18 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/previous/previous.h"
 #include "base/unconst.h"
+#include "base/version.h"
 #include "node/manager/maintenance/coordinator.h"
 #include "node/manager/maintenance/request.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 #include "node/shared/release/release.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_cluster.h"
 
-#define OLD       "0.4.0"
-#define NEW       "0.10.0"
+#define OLD       "9.4.0"
+#define NEW       "9.10.0"
 #define DIGEST    "sha256:0000000000000000000000000000000000000000000000000000000000000000"
 #define NODES_MAX 16
 #define TICK      (500 * MS)
@@ -23,9 +24,9 @@ enum job { JOB_NONE, JOB_INSTALLING, JOB_ON_TRIAL, JOB_UNDOING, JOB_DONE, JOB_UN
 
 struct machine {
     const char *version, *system;
-    bool is_off, is_declining, is_too_old, fails, hangs; /* the last two: with the new version */
-    unsigned away;                                       /* ticks until its daemon is back */
-    unsigned trial;                                      /* ticks until it goes back */
+    bool is_off, is_declining, fails, hangs; /* the last two: with the new version */
+    unsigned away;                           /* ticks until its daemon is back */
+    unsigned trial;                          /* ticks until it goes back */
     unsigned boots, installs;
     enum job job;
     enum availability availability; /* at the start */
@@ -92,8 +93,6 @@ static void report(size_t i)
     assert_int_equal(fields_copy(&node_description_type, &node_at(i)->description, &d), 0);
     fields_deinit(&engine_type, &d.engine);
     assert_int_equal(str_set(&d.engine.version, s.machines[i].version), 0);
-    if (!s.machines[i].is_too_old)
-        assert_int_equal(capabilities_announce(&d), 0);
     assert_int_equal(control_reported(s.w.control, &s.w.nodes[i],
                                       &(struct report){ .description = &d }, s.w.now),
                      0);
@@ -567,19 +566,12 @@ TEST(test_a_restored_run_gives_no_commands)
 TEST(test_refusals_change_nothing)
 {
     cluster(3, 5);
-    assert_int_equal(upgrade_with("shoal_0.3.9~debian12_amd64.deb", NULL), ERR_CONFLICT);
-    expect_text(world_error.text, "older than 0.4.0");
+    assert_int_equal(upgrade_with("shoal_9.3.9~debian12_amd64.deb", NULL), ERR_CONFLICT);
+    expect_text(world_error.text, "older than 9.4.0");
     assert_int_equal(
-        upgrade_with("shoal_0.5.0~debian12_amd64.deb", "shoal-0.6.0-linux-x86_64.tar.gz"),
+        upgrade_with("shoal_9.5.0~debian12_amd64.deb", "shoal-9.6.0-linux-x86_64.tar.gz"),
         ERR_INVALID);
-    assert_int_equal(upgrade_with("../shoal_0.5.0~debian12_amd64.deb", NULL), ERR_INVALID);
-    s.machines[3].is_too_old = true;
-    report(3);
-    assert_int_equal(upgrade(), ERR_CONFLICT);
-    expect_text(world_error.text, "cannot take part: h4. Upgrade each once by hand");
-    assert_null(stored());
-    s.machines[3].is_too_old = false;
-    report(3);
+    assert_int_equal(upgrade_with("../shoal_9.5.0~debian12_amd64.deb", NULL), ERR_INVALID);
 
     s.machines[2].system = "debian11";
     assert_int_equal(upgrade(), 0);
@@ -713,19 +705,6 @@ TEST(test_a_reboot_takes_the_holder_of_a_volume_after_the_nodes_that_can_receive
     }
 }
 
-TEST(test_a_node_that_cannot_store_the_run_is_not_promoted)
-{
-    cluster(1, 2);
-    assert_int_equal(upgrade(), 0);
-    s.machines[1].is_too_old = true;
-    report(1);
-    assert_int_equal(
-        world_apply(&s.w,
-                    admit_node_update(world_admit(&s.w), &s.w.nodes[1], node_at(1)->version.index,
-                                      &(struct node_spec){ .role = ROLE_MANAGER })),
-        ERR_CONFLICT);
-}
-
 #define RUN "aaaaaaaaaaaaaaaaaaaaaaaaa"
 #define EXPECT_BYTES(type, object, bytes) \
     expect_bytes(type, object, slice_of(bytes, sizeof(bytes) - 1))
@@ -767,8 +746,8 @@ TEST(test_messages_keep_their_bytes)
 
 TEST(test_order_of_versions)
 {
-    static const char *const rising[] = { "",           "0.4",   "0.4.0~rc2", "0.4.0~rc10", "0.4.0",
-                                          "0.4.0+fix1", "0.4.1", "0.10.0",    "1.0.0" };
+    static const char *const rising[] = { "",           "9.4",   "9.4.0~rc2", "9.4.0~rc10", "9.4.0",
+                                          "9.4.0+fix1", "9.4.1", "9.10.0",    "10.0.0" };
 
     for (size_t i = 0; i < ARRAY_LEN(rising); i++)
         for (size_t k = 0; k < ARRAY_LEN(rising); k++) {
@@ -776,6 +755,48 @@ TEST(test_order_of_versions)
 
             assert_int_equal((command > 0) - (command < 0), (i > k) - (i < k));
         }
+}
+
+static int upgrade_to(release_number release)
+{
+    char file[64];
+
+    (void)snprintf(file, sizeof(file), "shoal_%s.0~debian12_amd64.deb", release_name(release).text);
+    return upgrade_with(file, NULL);
+}
+
+static void run_this_release(void)
+{
+    cluster(1, 2);
+    for (size_t i = 0; i < 2; i++) {
+        s.machines[i].version = shoal_version;
+        report(i);
+    }
+}
+
+TEST(test_an_upgrade_skips_no_release)
+{
+    run_this_release();
+    assert_int_equal(upgrade_to(release_current() + 2), ERR_CONFLICT);
+    expect_text(world_error.text, "would skip a release");
+    expect_text(world_error.text, release_name(release_current() + 1).text);
+    assert_null(stored());
+    assert_int_equal(upgrade_to(release_current() + 1), 0);
+}
+
+TEST(test_the_next_upgrade_waits_until_the_version_has_risen)
+{
+    struct cluster *c;
+    char own[64];
+
+    run_this_release();
+    (void)snprintf(own, sizeof(own), "shoal_%s~debian12_amd64.deb", shoal_version);
+    c = unconst(store_the_cluster(s.w.store));
+    assert_int_equal(str_set(&c->oldest_release, release_name(RELEASE_PREVIOUS).text), 0);
+    assert_int_equal(upgrade_to(release_current() + 1), ERR_CONFLICT);
+    expect_text(world_error.text, "is not complete");
+    assert_null(stored());
+    assert_int_equal(upgrade_with(own, NULL), 0);
 }
 
 int main(void)
@@ -792,7 +813,6 @@ int main(void)
         cmocka_unit_test_teardown(test_a_restored_run_gives_no_commands, tear_down),
         cmocka_unit_test_teardown(test_refusals_change_nothing, tear_down),
         cmocka_unit_test_teardown(test_a_reboot_costs_the_majority_only_by_force, tear_down),
-        cmocka_unit_test_teardown(test_a_node_that_cannot_store_the_run_is_not_promoted, tear_down),
         cmocka_unit_test_teardown(test_a_task_that_cannot_leave_stops_only_by_force, tear_down),
         cmocka_unit_test_teardown(test_a_reboot_waits_for_the_services_that_it_has_displaced,
                                   tear_down),
@@ -803,6 +823,8 @@ int main(void)
             test_a_reboot_takes_the_holder_of_a_volume_after_the_nodes_that_can_receive_it),
         cmocka_unit_test(test_messages_keep_their_bytes),
         cmocka_unit_test(test_order_of_versions),
+        cmocka_unit_test(test_an_upgrade_skips_no_release),
+        cmocka_unit_test(test_the_next_upgrade_waits_until_the_version_has_risen),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,7 @@ static struct operation op; /* the last that get() has returned */
 
 static int set_up(UNUSED void **state)
 {
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     return 0;
 }
 

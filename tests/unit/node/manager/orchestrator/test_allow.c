@@ -4,7 +4,6 @@
 #include "base/err.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/allow.h"
-#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_change.h"
 #include "tests/unit/node/manager/support_policy.h"
@@ -17,7 +16,6 @@ static void begin(struct world *w, size_t nodes)
     struct id id;
 
     world_init(w, nodes);
-    world_upgrade(w);
     for (size_t i = 0; i < 2; i++) {
         const struct network_spec network = { .name = i == 0 ? (char[]){ "back" }
                                                              : (char[]){ HTTPS_PROXY } };
@@ -51,35 +49,6 @@ static void confirm(struct world *w)
 {
     (void)control_routed(w->control, w->index);
     (void)world_settle(w);
-}
-
-static void describe(struct world *w, size_t node, bool is_new)
-{
-    struct node_description d;
-
-    assert_int_equal(fields_copy(&node_description_type,
-                                 &store_node(w->store, &w->nodes[node])->description, &d),
-                     0);
-    fields_deinit(&engine_type, &d.engine);
-    d.engine = (struct engine){ 0 };
-    assert_int_equal(str_set(&d.engine.version, "0.3.0"), 0);
-    d.has_policies = true;
-    assert_int_equal(is_new ? capabilities_announce(&d) : 0, 0);
-    assert_int_equal(control_reported(w->control, &w->nodes[node],
-                                      &(struct report){ .description = &d }, w->now),
-                     0);
-    fields_deinit(&node_description_type, &d);
-    (void)world_settle(w);
-}
-
-static size_t count_on(struct world *w, size_t node)
-{
-    struct store_iter it;
-    size_t count = 0;
-
-    STORE_EACH_OF_NODE (&it, w->store, &w->nodes[node], t)
-        count += task_is_live(t);
-    return count;
 }
 
 TEST(test_rules_that_would_have_no_effect_are_refused)
@@ -207,7 +176,6 @@ TEST(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it)
     struct id db;
 
     begin(&w, 2);
-    describe(&w, 1, /*is_new=*/true);
     db = create(&w, "'Mode':{'Replicated':{'Replicas':4}}," ON_BACK);
     pass(&w, 10);
     confirm(&w);
@@ -217,54 +185,6 @@ TEST(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it)
     pass(&w, 6);
     assert_outcome(&w, &db, "done");
     assert_non_null(strstr(change_outcome_of(&w, &db, 0).reason, "not confirmed by h2;"));
-    world_deinit(&w);
-}
-
-TEST(test_an_older_node_never_runs_a_task_with_rules)
-{
-    struct world w;
-    struct id open;
-
-    begin(&w, 2);
-    describe(&w, 1, /*is_new=*/false);
-    (void)create(&w, "'Labels':{'shoal.allow':''},'Mode':{'Replicated':{'Replicas':4}}");
-    assert_int_equal(count_on(&w, 1), 0);
-    open = create(&w, "'Name':'open'");
-    world_agents(&w);
-    assert_int_equal(count_on(&w, 1), 1);
-    assert_int_equal(update_from(&w, &open, "'Labels':{'shoal.allow':'web'}"), ERR_INVALID);
-    assert_non_null(strstr(world_error.text, "upgrade or drain that node"));
-
-    describe(&w, 1, /*is_new=*/true);
-    assert_int_equal(update_from(&w, &open, "'Labels':{'shoal.allow':'web'}"), 0);
-    describe(&w, 1, /*is_new=*/false);
-    pass(&w, 10);
-    assert_int_equal(count_on(&w, 1), 0);
-    assert_int_equal(world_count(&w, &open, TASK_RUNNING), 1);
-    world_deinit(&w);
-}
-
-TEST(test_rules_and_older_managers_exclude_each_other)
-{
-    const struct node *worker;
-    struct node_spec promoted;
-    struct world w;
-    struct id id;
-
-    begin(&w, 2);
-    describe(&w, 1, /*is_new=*/false);
-    describe(&w, 0, /*is_new=*/false);
-    assert_int_equal(create_from(&w, "'Labels':{'shoal.allow':'web'}", &id), ERR_INVALID);
-    assert_non_null(strstr(world_error.text, "does not support network rules"));
-    describe(&w, 0, /*is_new=*/true);
-    (void)create(&w, "'Labels':{'shoal.allow':'web'}");
-    worker = store_node(w.store, &w.nodes[1]);
-    promoted = worker->spec;
-    promoted.role = ROLE_MANAGER;
-    assert_int_equal(world_apply(&w, admit_node_update(world_admit(&w), &worker->id,
-                                                       worker->version.index, &promoted)),
-                     ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "network-rules"));
     world_deinit(&w);
 }
 
@@ -305,7 +225,6 @@ TEST(test_every_way_to_remove_all_rules_names_the_nodes_that_have_not_confirmed_
         struct id db;
 
         begin(&w, 2);
-        describe(&w, 1, /*is_new=*/true);
         db = create(&w, "'Mode':{'Replicated':{'Replicas':4}}," ON_BACK);
         pass(&w, 10);
         assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:80'}"), 0);
@@ -331,8 +250,6 @@ int main(void)
         cmocka_unit_test(test_a_task_starts_when_the_nodes_know_its_address),
         cmocka_unit_test(test_a_change_of_rules_is_done_when_the_nodes_have_confirmed_it),
         cmocka_unit_test(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it),
-        cmocka_unit_test(test_an_older_node_never_runs_a_task_with_rules),
-        cmocka_unit_test(test_rules_and_older_managers_exclude_each_other),
         cmocka_unit_test(
             test_every_way_to_remove_all_rules_names_the_nodes_that_have_not_confirmed_it),
     };

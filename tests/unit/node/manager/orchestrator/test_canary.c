@@ -43,7 +43,6 @@ static void deploy(struct trial *t, const char *image, const char *check)
 static void start(struct trial *t)
 {
     world_init(&t->w, 3);
-    world_upgrade(&t->w);
     t->web = world_service(&t->w, "web", 3);
     run(t, 10);
     for (uint64_t i = 0; i < 3; i++)
@@ -304,9 +303,6 @@ TEST(test_what_cannot_run_twice_is_refused)
 
     world_init(&t.w, 1);
     t.web = world_service(&t.w, "web", 1);
-    spec = canary_spec(&t, "web:2", NULL);
-    assert_refused(&t, &spec, "upgrade all managers");
-    world_upgrade(&t.w);
     spec = canary_spec(&t, "web:2", NULL);
     m = LIST_ADD(&spec.task.container->mounts);
     assert_non_null(m);

@@ -138,19 +138,17 @@ TEST(test_mistakes_are_refused)
         assert_int_equal(cron_parse(cases[i], &c, &why), ERR_INVALID);
 }
 
-TEST(test_forms_that_older_managers_cannot_read_are_marked)
+TEST(test_rare_forms_are_read)
 {
-    static const char *const old[] = { " 0 3 * * sat-sun ", "@daily", "@every 90m" };
-    static const char *const extended[] = { "0 3 ? * *",  "0 3 * * 5-1",     "0 0 3 * * *",
-                                            "@daily ",    "0 3 * * *\n",     "@every 1d",
-                                            "@every  1h", "TZ=UTC 0 3 * * *" };
+    static const char *const forms[] = { " 0 3 * * sat-sun ", "@daily",          "@every 90m",
+                                         "0 3 ? * *",         "0 3 * * 5-1",     "0 0 3 * * *",
+                                         "@daily ",           "0 3 * * *\n",     "@every 1d",
+                                         "@every  1h",        "TZ=UTC 0 3 * * *" };
     struct errmsg why;
     struct cron c;
 
-    for (size_t i = 0; i < ARRAY_LEN(old); i++)
-        assert_true(cron_parse(old[i], &c, &why) == 0 && !c.is_extended);
-    for (size_t i = 0; i < ARRAY_LEN(extended); i++)
-        assert_true(cron_parse(extended[i], &c, &why) == 0 && c.is_extended);
+    for (size_t i = 0; i < ARRAY_LEN(forms); i++)
+        assert_int_equal(cron_parse(forms[i], &c, &why), 0);
     assert_true(slice_equal(cron_zone(" CRON_TZ=Asia/Tokyo @daily"), slice_of_str("Asia/Tokyo")));
 }
 
@@ -161,7 +159,7 @@ int main(void)
         cmocka_unit_test(test_next_times_in_berlin),
         cmocka_unit_test(test_a_daily_job_runs_when_the_clock_first_reaches_its_time),
         cmocka_unit_test(test_mistakes_are_refused),
-        cmocka_unit_test(test_forms_that_older_managers_cannot_read_are_marked),
+        cmocka_unit_test(test_rare_forms_are_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

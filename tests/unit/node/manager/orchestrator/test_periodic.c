@@ -108,34 +108,6 @@ TEST(test_a_run_that_keeps_failing_gives_way_to_the_next)
     world_deinit(&w);
 }
 
-static void make_old(struct world *w, size_t node)
-{
-    char version[] = "0.1.0";
-    struct node_description old = { .engine.version = version };
-
-    assert_int_equal(control_reported(w->control, &w->nodes[node],
-                                      &(struct report){ .description = &old }, w->now),
-                     0);
-    (void)world_settle(w);
-}
-
-TEST(test_older_managers_and_schedules_exclude_each_other)
-{
-    const struct node_spec manager = { .role = ROLE_MANAGER };
-    struct world w;
-    struct id id;
-
-    world_init(&w, 2);
-    make_old(&w, 1);
-    assert_int_equal(create_from(&w, JOB, &id), 0);
-    assert_int_equal(admit_node_update(world_admit(&w), &w.nodes[1],
-                                       store_node(w.store, &w.nodes[1])->version.index, &manager),
-                     ERR_CONFLICT);
-    make_old(&w, 0);
-    assert_int_equal(create_from(&w, JOB, &id), ERR_CONFLICT);
-    world_deinit(&w);
-}
-
 TEST(test_the_last_success_outlasts_the_list_of_runs)
 {
     struct periodic_summary first, last;
@@ -166,7 +138,6 @@ int main(void)
         cmocka_unit_test(test_each_time_is_run_or_skipped_once_and_runs_never_overlap),
         cmocka_unit_test(test_missed_times_are_one_run_and_the_history_is_bounded),
         cmocka_unit_test(test_a_run_that_keeps_failing_gives_way_to_the_next),
-        cmocka_unit_test(test_older_managers_and_schedules_exclude_each_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

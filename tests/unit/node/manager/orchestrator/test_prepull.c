@@ -13,7 +13,7 @@ static struct id begin(struct world *w, size_t nodes, const char *json)
 {
     struct id web;
 
-    world_init_current(w, nodes);
+    world_init(w, nodes);
     w->fetches_slowly = true;
     assert_int_equal(create_from(w, json, &web), 0);
     pass(w, 10);
@@ -184,21 +184,6 @@ TEST(test_an_update_with_the_same_image_does_not_wait)
     update(&w, &web, "'TaskTemplate': {'ForceUpdate': 1}");
     assert_int_equal(count_commands(&w), 0);
     assert_int_equal(change_running(&w, &web, "web:1"), 0);
-    world_deinit(&w);
-}
-
-TEST(test_a_node_of_an_older_version_is_not_waited_for)
-{
-    struct world w;
-    struct id web;
-
-    world_init(&w, 1);
-    w.fetches_slowly = true;
-    web = world_service(&w, "web", 1);
-    pass(&w, 10);
-    update(&w, &web, IMAGE("web:2"));
-    pass(&w, 10);
-    assert_int_equal(change_running(&w, &web, "web:2"), 1);
     world_deinit(&w);
 }
 
@@ -444,7 +429,6 @@ int main(void)
         cmocka_unit_test(
             test_the_new_task_stays_with_its_image_although_another_node_has_less_to_do),
         cmocka_unit_test(test_an_update_with_the_same_image_does_not_wait),
-        cmocka_unit_test(test_a_node_of_an_older_version_is_not_waited_for),
         cmocka_unit_test(test_a_node_that_will_not_get_the_new_task_is_not_asked),
         cmocka_unit_test(test_a_task_that_serves_nobody_is_replaced_at_once),
         cmocka_unit_test(test_a_failed_fetch_pauses_the_update_and_all_old_tasks_continue),

@@ -30,7 +30,7 @@ static void open_scene(struct scene *s, const char *json)
 {
     struct store_iter it;
 
-    world_init_current(&s->w, 2);
+    world_init(&s->w, 2);
     set_node(&s->w, 0, AVAILABILITY_PAUSE);
     assert_int_equal(create_from(&s->w, json, &s->service), 0);
     s->old = store_first_of_node(s->w.store, &s->w.nodes[1], &it)->id;

@@ -188,7 +188,6 @@ TEST(test_the_old_tasks_beside_canaries_keep_their_secret)
     struct id web = with_secret(&w), key = store_find_name(w.store, OBJECT_SECRET, "key")->id;
     struct service_spec spec = change_spec(&w, &web);
 
-    world_upgrade(&w);
     fields_deinit(&secret_ref_type, &spec.task.container->secrets.items[0]);
     spec.task.container->secrets.count = 0;
     assert_int_equal(str_map_set(&spec.labels, LABEL_CANARY, "1"), 0);

@@ -19,7 +19,6 @@ static void start(size_t nodes, const char *task, const char *update)
     char json[512];
 
     world_init(&w, nodes);
-    world_upgrade(&w);
     (void)snprintf(json, sizeof(json),
                    "'Mode':{'Replicated':{'Replicas':3}},'TaskTemplate':{%s},"
                    "'UpdateConfig':{'Parallelism':1,%s}",

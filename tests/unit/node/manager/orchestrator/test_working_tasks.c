@@ -22,7 +22,6 @@ static struct id web;
 static void start(size_t nodes, const char *json)
 {
     world_init(&w, nodes);
-    world_upgrade(&w);
     assert_int_equal(create_from(&w, json, &web), 0);
     change_run(&w, 10);
 }
@@ -224,7 +223,6 @@ TEST(test_a_network_is_kept_for_the_repairs_of_a_held_update)
     struct id net;
 
     world_init(&w, 1);
-    world_upgrade(&w);
     assert_int_equal(world_apply(&w, admit_network_create(
                                          world_admit(&w),
                                          &(struct network_spec){ .name = (char[]){ "back" },

@@ -11,7 +11,6 @@ enum {
     FINE = 0,
     ABSENT = 1 << 0,
     DOWN = 1 << 1,
-    OLD = 1 << 2,
     DRAINED = 1 << 3,
     DEPARTING = 1 << 4,
     PAUSED = 1 << 5,
@@ -49,8 +48,6 @@ static void add_node(unsigned number, unsigned facts)
                                            : AVAILABILITY_ACTIVE;
     n.description.is_departing = facts & DEPARTING;
     n.description.stopped = facts & STOPPED;
-    if (facts & OLD)
-        fields_deinit(&engine_type, &n.description.engine);
     if (facts & NO_LINK)
         (void)state_condition(&n, CONDITION_LINK);
     if (facts & (NETWORK_FAULT | PAST_FAULT))
@@ -111,7 +108,6 @@ TEST(test_an_address_leaves_an_unfit_holder_for_the_best_other_node)
         { "it stays on a fit holder", { HOLDS }, 1 },
         { "it leaves a removed node", { ABSENT }, 2 },
         { "it leaves a node that is down", { DOWN }, 2 },
-        { "it leaves a version without addresses", { OLD }, 2 },
         { "it leaves a drained node", { DRAINED }, 2 },
         { "it leaves a node that shuts down", { DEPARTING }, 2 },
         { "it leaves a node outside its constraints", { EXCLUDED }, 2 },

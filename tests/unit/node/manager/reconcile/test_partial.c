@@ -72,8 +72,6 @@ static int set_up(UNUSED void **state)
 {
     for (size_t i = 0; i < ARRAY_LEN(both); i++) {
         world_init_with(&both[i]->w, NODES, both[i] == &full ? UINT64_MAX : 0);
-        for (size_t k = 0; k < NODES; k++)
-            upgrade_node(&both[i]->w, &both[i]->w.nodes[k]);
         both[i]->service = world_service(&both[i]->w, "web", REPLICAS);
         (void)world_settle(&both[i]->w);
     }

@@ -96,6 +96,8 @@ TEST(test_a_large_service_is_made_updated_moved_and_removed_in_small_plans)
 
     change(&web, MANY, "web:2");
     settle_in_small_plans();
+    world_fetch_all(&w);
+    settle_in_small_plans();
     assert_all_run(&web, MANY, "web:2");
 
     control_heard(w.control, &w.nodes[1], CONTROL_LEFT, w.now);

@@ -152,7 +152,6 @@ static void open_world(void)
     parse(&secret_spec_type, &s, "{'Name':'key','Data':'eA=='}");
     parse(&config_spec_type, &c, "{'Name':'conf','Data':'eA=='}");
     world_init(&w, 1);
-    world_upgrade(&w);
     assert_int_equal(world_apply(&w, admit_network_create(world_admit(&w), &n, &network)), 0);
     assert_int_equal(
         world_apply(&w, admit_data_create(world_admit(&w), OBJECT_SECRET, &s, &secret)), 0);
@@ -278,7 +277,6 @@ static void use_sidecar(const void *variant)
     struct id id;
 
     world_init(&w, 1);
-    world_upgrade(&w);
     parse(&service_spec_type, &spec, "{'TaskTemplate':{'ContainerSpec':{'Image':'web:1'}}}");
     if (sidecars_write(&(struct sidecar_list){ &sidecar, 1 }, &spec.task) == 0)
         (void)run(admit_service_create(world_admit(&w), &spec, &id));

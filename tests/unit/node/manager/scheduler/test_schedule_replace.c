@@ -92,7 +92,7 @@ TEST(test_an_update_leaves_each_slot_on_its_node)
         struct world w;
 
         print_message("  %s%s\n", rows[i].task, rows[i].rest);
-        world_init_current(&w, 3);
+        world_init(&w, 3);
         id = create(&w, rows[i].replicas, rows[i].task, rows[i].rest);
         for (unsigned k = 0; k < rows[i].replicas; k++)
             nodes[k] = node_of(&w, &id, k + 1);
@@ -114,7 +114,7 @@ TEST(test_a_replacement_moves_if_it_has_no_volume_or_its_cache_does_not_fit)
         struct id id, node;
         struct world w;
 
-        world_init_current(&w, 2);
+        world_init(&w, 2);
         id = create(&w, 1, has_volume ? CACHE : PLAIN, "");
         node = node_of(&w, &id, 1);
         load_node(&w, &node);
@@ -133,7 +133,7 @@ TEST(test_services_that_are_updated_in_one_pass_stay)
     struct id ids[2], nodes[2];
     struct world w;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     assert_int_equal(create_from(&w, "'Name':'a','TaskTemplate':{" OTHER RESERVES "}", &ids[0]), 0);
     ids[1] = create(&w, 1, VOLUME RESERVES, "");
     for (size_t i = 0; i < 2; i++) {
@@ -172,7 +172,8 @@ TEST(test_a_slot_that_never_ran_leaves_a_node_that_rejects_it)
         struct id id, node;
         struct world w;
 
-        world_init(&w, 2); /* without claims */
+        world_init(&w, 2);
+        withhold_claim(&w);
         assert_int_equal(create_from(&w, "'Name':'db','TaskTemplate':{" VOLUME "}", &id), 0);
         for (int i = 0; i < before; i++)
             (void)reject(&w, &id);
@@ -189,7 +190,7 @@ TEST(test_a_slot_that_ran_stays_on_a_node_that_rejects_it)
     struct id id, node;
     struct world w;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     id = create(&w, 1, VOLUME, "");
     node = node_of(&w, &id, 1);
     load_node(&w, &node);
@@ -217,7 +218,7 @@ TEST(test_a_waiting_replacement_keeps_its_room)
     struct id id, node, old;
     struct world w;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     id = create(&w, 1, VOLUME FITS_TWICE, "");
     node = node_of(&w, &id, 1);
     old = world_task(&w, &id, 1)->id;
@@ -239,7 +240,7 @@ TEST(test_a_waiting_replacement_says_why)
         struct world w;
         char text[128];
 
-        world_init_current(&w, nodes);
+        world_init(&w, nodes);
         id = create(&w, 1, VOLUME RESERVES, "");
         node = node_of(&w, &id, 1);
         (void)snprintf(text, sizeof(text), "waiting for a task to stop on %s",
@@ -263,7 +264,7 @@ TEST(test_a_replacement_does_not_wait_for_too_little_room)
     struct id id, node;
     struct world w;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     id = create(&w, 1, CACHE, "");
     node = node_of(&w, &id, 1);
     (void)create_on(&w, &node, "other", 4);
@@ -279,7 +280,7 @@ TEST(test_failures_and_the_way_back_stay_with_the_volume)
     struct id id, node;
     struct world w;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     id = create(&w, 1, VOLUME, "");
     node = node_of(&w, &id, 1);
     update(&w, &id, 1);
@@ -301,7 +302,7 @@ TEST(test_pending_tasks_that_are_placed_in_one_pass_do_not_share_a_host_port)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 1);
+    world_init(&w, 1);
     set_node(&w, 0, AVAILABILITY_PAUSE);
     id = create(&w, 2, PLAIN, HOST_PORT);
     assert_int_equal(world_count(&w, &id, TASK_PENDING), 2);
@@ -344,7 +345,7 @@ TEST(test_a_second_start_first_update_stays_with_the_volume)
         struct id id, node;
         struct world w;
 
-        world_init_current(&w, rows[i].nodes);
+        world_init(&w, rows[i].nodes);
         id = create(&w, 1, VOLUME RESERVES, START_FIRST);
         node = node_of(&w, &id, 1);
         update(&w, &id, 1);
@@ -370,7 +371,7 @@ TEST(test_a_predecessor_runs_on_if_a_stopping_task_frees_enough)
     struct id id, node, old, other;
     struct world w;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     id = create(&w, 1, VOLUME FITS_TWICE, START_FIRST);
     node = node_of(&w, &id, 1);
     old = world_task(&w, &id, 1)->id;
@@ -393,7 +394,7 @@ TEST(test_a_predecessor_does_not_run_on_in_the_room_of_another_slot)
         struct world w;
         struct id id;
 
-        world_init_current(&w, 2);
+        world_init(&w, 2);
         set_node(&w, 1, AVAILABILITY_PAUSE);
         id = create(&w, 2, VOLUME FITS_TWICE,
                     ",'UpdateConfig':{'Parallelism':0,'Order':'start-first'}");

@@ -110,7 +110,7 @@ static int set_up(UNUSED void **state)
     static char name[] = "ci";
     struct id id;
 
-    world_init_current(&w, 1);
+    world_init(&w, 1);
     ci = (struct grant){ .name = name, .role = ACCESS_DEPLOY };
     read_as(&scope_type,
             parse("'Stacks':['shop'],'Images':['a*','web','shop_x','r.test/acme/"

@@ -58,7 +58,7 @@ static void start_world(struct world *w)
     struct service_spec spec;
     struct id id;
 
-    world_init_current(w, 2);
+    world_init(w, 2);
     assert_int_equal(world_apply(w, admit_network_create(world_admit(w), &network, &id)), 0);
     assert_int_equal(fields_from_json(&service_spec_type, json, 0, &spec, &world_error), 0);
     assert_int_equal(world_apply(w, admit_service_create(world_admit(w), &spec, &id)), 0);
@@ -572,13 +572,9 @@ TEST(test_requests_that_cannot_work_are_refused_or_end)
 {
     static struct world w;
     struct stack_request request;
-    struct node old;
 
     world_init(&w, 2);
     request = prepare(&w, &(struct release){ .number = 1 });
-    assert_int_equal(ask(&w, &request), ERR_INVALID);
-    assert_non_null(strstr(world_error.text, "upgrade all managers"));
-    world_upgrade(&w);
     assert_int_equal(str_list_append(&request.services.items[DB].after, names[WEB]), 0);
     assert_int_equal(ask(&w, &request), 0);
     assert_int_equal(finish(&w), OUTCOME_FAILED);
@@ -590,9 +586,6 @@ TEST(test_requests_that_cannot_work_are_refused_or_end)
     assert_int_equal(str_set(&request.services.items[DB].name, "other"), 0);
     assert_int_equal(ask(&w, &request), ERR_INVALID);
     fields_deinit(&stack_request_type, &request);
-
-    old = (struct node){ .id = the_stack(&w)->id, .spec.role = ROLE_MANAGER };
-    assert_int_equal(world_apply(&w, admit_node_join(world_admit(&w), &old)), ERR_CONFLICT);
     world_deinit(&w);
 }
 
@@ -634,7 +627,7 @@ TEST(test_no_rollback_returns_to_the_first_step_of_an_import)
 {
     static struct world w;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     deploy_plain(&w, "web:1", /*is_step_of_import=*/true);
     deploy_plain(&w, "web:1", /*is_step_of_import=*/false);
     assert_int_equal(the_stack(&w)->good, 2);
@@ -654,7 +647,7 @@ TEST(test_a_large_stack_sends_its_specs_in_few_entries)
     for (size_t i = 0; i < request.services.count; i += 2)
         assert_int_equal(
             str_map_set(&request.services.items[i].spec->labels, LABEL_SURVIVE, "true"), 0);
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     assert_int_equal(ask(&w, &request), 0);
     fields_deinit(&stack_request_type, &request);
     for (size_t count = 0; count < 320; count = store_count(w.store, OBJECT_SERVICE)) {
@@ -686,7 +679,7 @@ TEST(test_specs_that_are_sent_together_are_admitted_as_if_one_by_one)
                         "nowhere"),
                 0);
         request.settings.keeps_failure = true;
-        world_init_current(&w, 2);
+        world_init(&w, 2);
         assert_int_equal(ask(&w, &request), 0);
         fields_deinit(&stack_request_type, &request);
         assert_int_equal(finish(&w), OUTCOME_FAILED);
@@ -702,7 +695,7 @@ TEST(test_a_stack_of_200_services_makes_small_entries)
     struct stack_request request = plain_services(200);
     struct transaction t = { 0 };
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     assert_int_equal(ask(&w, &request), 0);
     fields_deinit(&stack_request_type, &request);
     assert_int_equal(finish(&w), OUTCOME_DONE);

@@ -6,7 +6,6 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/utf8.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/service.h"
 #include "tests/support/generated.h"
@@ -42,11 +41,12 @@ TEST(test_an_absent_or_wrong_value_reads_as_the_default)
     assert_int_equal(label_number(&labels, LABEL_VOLUME_MAX_PAUSE), 30000000000);
     assert_int_equal(str_map_set(&labels, LABEL_HTTPS_ISOLATE, "yes"), 0);
     assert_false(label_is_true(&labels, LABEL_HTTPS_ISOLATE));
-    assert_int_equal(labels_need(&labels, LABEL_ANYWHERE), 0);
+    assert_false(labels_have_topic(&labels, LABEL_ANYWHERE, TOPIC_PROTECTION));
     assert_int_equal(str_map_set(&labels, LABEL_CANARY, "0"), 0);
     assert_int_equal(label_number(&labels, LABEL_CANARY), 0);
-    assert_int_equal(labels_need(&labels, LABEL_ON_SERVICE), 1u << CAPABILITY_CANARIES);
-    assert_int_equal(labels_need(&labels, LABEL_ON_CONTAINER), 0);
+    assert_int_equal(str_map_set(&labels, LABEL_PRIVILEGED, "true"), 0);
+    assert_true(labels_have_topic(&labels, LABEL_ON_CONTAINER, TOPIC_HOST_ACCESS));
+    assert_false(labels_have_topic(&labels, LABEL_ON_SERVICE, TOPIC_HOST_ACCESS));
     str_map_clear(&labels);
 }
 

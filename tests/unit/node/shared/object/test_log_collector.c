@@ -1,7 +1,6 @@
 /* Options of the log drivers that send to a collector. */
 #include "base/err.h"
 #include "base/units.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/task_spec.h"
 #include "node/shared/object/text/log_collector.h"
 #include "node/shared/object/text/log_options.h"
@@ -151,36 +150,11 @@ TEST(test_a_buffer_limit_without_a_unit_counts_lines)
     assert_true(to.lines_max == 0 && to.buffer_max == 8 * MIB);
 }
 
-TEST(test_only_options_that_older_nodes_refuse_need_a_capability)
-{
-    const struct {
-        const char *driver, *option, *value;
-        bool needs;
-    } rows[] = {
-        { "syslog", "env-regex", "a", true },
-        { "json-file", "env-regex", "a", false },
-        { "fluentd", "fluentd-address", ":1", true },
-        { "fluentd", "fluentd-address", "a:1", false },
-    };
-
-    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct driver d = { 0 };
-
-        assert_int_equal(str_set(&d.name, rows[i].driver), 0);
-        assert_int_equal(str_map_set(&d.options, rows[i].option, rows[i].value), 0);
-        assert_int_equal(
-            task_needs(&(struct task_spec){ .log_driver = &d }, CAPABILITY_LOG_OPTIONS),
-            rows[i].needs);
-        fields_deinit(&driver_type, &d);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_addresses), cmocka_unit_test(test_options),
         cmocka_unit_test(test_a_buffer_limit_without_a_unit_counts_lines),
-        cmocka_unit_test(test_only_options_that_older_nodes_refuse_need_a_capability),
         cmocka_unit_test(test_tags)
     };
 

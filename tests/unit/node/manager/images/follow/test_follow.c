@@ -32,7 +32,7 @@ static struct {
 static void start(void)
 {
     memset(&lab, 0, sizeof(lab));
-    world_init_current(&lab.w, 2);
+    world_init(&lab.w, 2);
     follower_init(&lab.f, 1);
     lab.version = 1;
 }

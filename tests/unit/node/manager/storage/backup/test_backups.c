@@ -80,7 +80,7 @@ static struct id begin(struct world *w)
     struct secret_spec word = { .name = unconst("word"), .data = { unconst("x"), 1 } };
     struct id id;
 
-    world_init_current(w, 2);
+    world_init(w, 2);
     assert_int_equal(world_apply(w, admit_data_create(world_admit(w), OBJECT_SECRET, &word, &id)),
                      0);
     list_volume(w, &w->nodes[1],

@@ -90,7 +90,6 @@ TEST(test_which_volumes_of_a_task_can_be_tied_to_a_node)
         { "the service's label skips a cache", FIRST AS_CACHE "s1" MIRROR(64m), "v1 cache" },
         { "the service's label makes one directory of a shared name", "s1.replicas=2" MIRROR(64m),
           "v1 64 MiB by service" },
-        { "the service's label waits for all managers", OLD_MANAGER "s1" MIRROR(64m), "v1" },
     };
 
     check_answers(ONE_TASK, cases, ask_wanted);
@@ -163,7 +162,6 @@ TEST(test_a_label_creates_or_grows_a_mirror)
         { "a plain volume is converted, in whole extents", "", BEGUN },
         { "a new volume is claimed first", "-v1", BEGUN "v1.id=*" },
         { "not without a label", "s1.mounts.0.volume_options=", "" },
-        { "not on a node that is too old", "h1.plugins=", "" },
         { "not during a move", MOVE, "" },
         { "a smaller mirror grows", MIRRORED(M32), GROWN },
         { "a mirror of that size stays", MIRRORED("66060288"), "" },

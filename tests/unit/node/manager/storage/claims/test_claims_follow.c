@@ -172,8 +172,6 @@ TEST(test_a_running_writer_claims_a_volume_without_a_claim)
         { "not a shared name beside one of its own",
           "s1.replicas=2" MOUNTS(s1, 1, v1) ".source=v{{.Task.Slot}} s1.mounts.0.source=all",
           CLAIMED_BY(t1, s1) },
-        { "not while a manager cannot store claims", OLD_MANAGER, "" },
-        { "a stored claim shows that all managers can", OLD_MANAGER "v0", CLAIMED_BY(t1, s1) },
         { "not if a node mounts that name from elsewhere", LISTS(h2, v1) ".has_options", "" },
         { "a writer with a larger copy comes first", RIVAL, BY_RIVAL },
         { "a writer with an equal copy does not", RIVAL LISTS(h1, v1), CLAIMED_BY(t1, s1) },

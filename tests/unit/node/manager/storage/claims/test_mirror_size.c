@@ -31,22 +31,18 @@ static void end(void)
     store_free(f.store);
 }
 
-TEST(test_beside_an_old_node_the_first_size_follows_the_files_and_the_free_space)
+TEST(test_without_thin_images_the_first_size_follows_the_files_and_the_free_space)
 {
     static const struct {
         const char *change;
         uint64_t room, files, size;
     } rows[] = {
         { "", 0, 0, 2048 },
-        { "", 65536, 0, 1024 },
-        { "", 65535, 0, 512 },
-        { "", 8192, 0, 512 },
-        { "", 8191, 0, 256 },
+        { "", 4095, 0, 128 },
         { "", 1, 0, 128 },
-        { "h1.grows_unmounted", 16384, 0, 1024 },
         { "", 0, 8192, 20480 + 64 },   /* 40 % full */
         { "", 0, 10240, 16384 + 64 },  /* a large one grows later */
-        { "", 4096, 1024, 2048 + 64 }, /* half of the room */
+        { "", 3000, 1024, 1472 + 64 }, /* half of the room */
         { "", 1, 1024, 1280 + 64 },    /* a quarter for the file system */
         { "", 0, LARGEST, LARGEST },
         { LISTS(h1, v1) ".size=1073741824", 1, 1, 1280 + 64 },
@@ -59,7 +55,7 @@ TEST(test_beside_an_old_node_the_first_size_follows_the_files_and_the_free_space
     struct wanted_volume w = { .name = "v1", .mirror_size = 32 * MIB };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        begin("h1 v1 h9.plugins=", rows[i].change, rows[i].room);
+        begin("h1 v1", rows[i].change, rows[i].room);
         w.first_bytes = rows[i].files * MIB;
         w.is_sized_by_shoal = false;
         assert_int_equal(mirror_size_at_first(&f.p, &w, f.holder).mirror_size, 32 * MIB);
@@ -83,7 +79,6 @@ TEST(test_a_volume_grows_ahead_of_its_files_as_far_as_both_disks_allow)
     } rows[] = {
         { "", 16384, 128, 15, 128, "" },
         { "", 16384, 128, 16, 1024, "" },
-        { "h1.grows_unmounted", 16384, 128, 16, 128, "" },
         { "", 0, 16384, 50, 16384, "" },
         { "", 0, 16384, 51, 32768, "" },
         { "", 0, 32768, 70, 32768, "" },
@@ -209,7 +204,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(
-            test_beside_an_old_node_the_first_size_follows_the_files_and_the_free_space),
+            test_without_thin_images_the_first_size_follows_the_files_and_the_free_space),
         cmocka_unit_test(test_a_volume_grows_ahead_of_its_files_as_far_as_both_disks_allow),
         cmocka_unit_test(
             test_a_new_volume_is_thin_and_as_large_as_the_free_space_if_all_nodes_know_that),

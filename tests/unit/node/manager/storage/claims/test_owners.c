@@ -37,7 +37,7 @@ PRINTF_LIKE(1, 2) static struct line line_of(const char *format, ...)
 
 static int set_up(UNUSED void **state)
 {
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     return 0;
 }
 
@@ -857,7 +857,7 @@ TEST(test_a_change_is_refused_if_it_raises_a_sum_above_its_limit)
                             : rc != ERR_FORBIDDEN || strstr(world_error.text, refusal) == NULL)
             fail_msg("%d: %s", rc, world_error.text);
         world_deinit(&w);
-        world_init_current(&w, 2);
+        world_init(&w, 2);
     }
 }
 

@@ -11,7 +11,7 @@ static struct world w;
 
 static int set_up(UNUSED void **state)
 {
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     return 0;
 }
 

@@ -147,11 +147,11 @@ static void remove_h2(struct world *w)
 static void create_on_two_copies(struct world *w, struct id *a, struct id *b)
 {
     world_init(w, 3);
+    withhold_claim(w);
     *a = create(w, "a", DATA ON("h1"), "");
     *b = create(w, "b", DATA ON("h2"), "");
-    list_volume(w, &w->nodes[0], LISTED(.size = 9));
     list_volume(w, &w->nodes[1], LISTED(.size = 7));
-    upgrade_node(w, &w->nodes[0]);
+    list_volume(w, &w->nodes[0], LISTED(.size = 9));
     assert_string_equal(claim_of(w, "data")->node_id.text, w->nodes[0].text);
 }
 
@@ -183,7 +183,7 @@ TEST(test_the_plan_that_places_a_task_claims_its_volumes)
         struct world w;
         struct id id;
 
-        world_init_current(&w, 3);
+        world_init(&w, 3);
         (void)snprintf(json, sizeof(json), "'Name':'db','TaskTemplate':{%s}%s", rows[i].task,
                        rows[i].rest);
         print_message("  %s\n", json);
@@ -209,7 +209,7 @@ TEST(test_a_claim_outlives_tasks_services_and_leaders)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     id = create_on_h2(&w, DATA);
     change(&w, &id, SCALE(0));
     change_leader(&w);
@@ -234,7 +234,7 @@ TEST(test_a_task_waits_for_a_holder_that_is_away)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     id = create_on_h2(&w, DATA);
     set_node(&w, 1, AVAILABILITY_DRAIN);
     change(&w, &id, "'TaskTemplate':{'ForceUpdate':1}");
@@ -263,7 +263,7 @@ TEST(test_a_service_that_waits_for_its_volume_is_an_error)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     id = create_on_h2(&w, DATA);
     lose_h2(&w);
     assert_int_equal(health_check(w.store, &(struct health_view){ .reachability = is_reachable },
@@ -280,7 +280,7 @@ TEST(test_a_task_that_may_have_started_keeps_its_claim)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     set_node(&w, 0, AVAILABILITY_PAUSE);
     assert_int_equal(create_from(&w, "'Name':'db','TaskTemplate':{" DATA "}", &id), 0);
     set_node(&w, 0, AVAILABILITY_ACTIVE);
@@ -295,7 +295,7 @@ TEST(test_a_rejected_first_task_gives_its_empty_volume_up)
         struct id id, node;
         struct world w;
 
-        world_init_current(&w, 2);
+        world_init(&w, 2);
         assert_int_equal(create_from(&w, "'Name':'db','TaskTemplate':{" DATA "}", &id), 0);
         node = world_task(&w, &id, 1)->node_id;
         list_volume(&w, &node, LISTED(.size = size));
@@ -313,7 +313,7 @@ TEST(test_a_constraint_does_not_part_a_task_from_its_volume)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     id = create_on_h2(&w, DATA);
     assert_int_equal(unbind(&w), ERR_IN_USE);
     change(&w, &id, "'TaskTemplate':{'ForceUpdate':1" ON("h3") "}");
@@ -328,7 +328,7 @@ TEST(test_volumes_on_two_nodes_start_nothing)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     (void)create_on_h2(&w, DATA);
     (void)create(&w, "other", MOUNTS(MOUNT("logs", "")) ON("h3"), "");
     id = create(&w, "both", MOUNTS(MOUNT("data", "") "," MOUNT("logs", "")), "");
@@ -341,7 +341,7 @@ TEST(test_services_that_share_a_volume_leave_an_abandoned_copy_together)
     struct id db, other;
     struct world w;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     db = create_on_h2(&w, DATA);
     other = create(&w, "other", DATA, "");
     set_node(&w, 1, AVAILABILITY_PAUSE);
@@ -359,7 +359,7 @@ TEST(test_a_cache_is_left_behind_unless_another_service_needs_it)
         struct world w;
         struct id id;
 
-        world_init_current(&w, 2);
+        world_init(&w, 2);
         id = create_on_h2(&w, CACHE);
         if (is_needed)
             (void)create(&w, "other", DATA, "," SCALE(0));
@@ -380,7 +380,7 @@ TEST(test_a_removed_volume_ends_its_claim_and_a_missing_one_does_not)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     id = create_on_h2(&w, DATA);
     list_volume(&w, &w.nodes[1], NULL); /* older than the task */
     assert_int_equal(claim_of(&w, "data")->state, VOLUME_BOUND);
@@ -410,12 +410,12 @@ TEST(test_an_upgrade_adopts_the_copy_that_is_in_use)
     struct id id;
 
     world_init(&w, 3);
+    withhold_claim(&w);
     id = create_on_h2(&w, DATA);
-    upgrade_node(&w, &w.nodes[1]);
     list_volume(&w, &w.nodes[1], LISTED(.size = 1));
     list_volume(&w, &w.nodes[2], LISTED(.size = 1000));
-    assert_null(claim_of(&w, "data")); /* the manager is old */
-    upgrade_node(&w, &w.nodes[0]);
+    assert_null(claim_of(&w, "data"));
+    list_volume(&w, &w.nodes[0], NULL);
     assert_string_equal(claim_of(&w, "data")->node_id.text, w.nodes[1].text);
     assert_int_equal(world_task(&w, &id, 1)->volumes.count, 1);
     assert_finding(&w, FINDING_VOLUME_COPY, 2, "volume_copy_finding");
@@ -428,9 +428,10 @@ TEST(test_services_that_ran_on_two_copies_keep_them)
     struct world w;
 
     world_init(&w, 3);
+    withhold_claim(&w);
     ids[0] = create(&w, "a", DATA ON("h2"), "");
     ids[1] = create(&w, "b", DATA ON("h3"), "");
-    upgrade_node(&w, &w.nodes[0]);
+    list_volume(&w, &w.nodes[0], NULL);
     for (size_t i = 0; i < 2; i++) {
         change(&w, &ids[i], ANY);
         change(&w, &ids[i], "'TaskTemplate':{'ForceUpdate':1}");
@@ -445,7 +446,7 @@ TEST(test_a_first_task_goes_to_the_largest_copy_unless_it_is_mounted)
         struct world w;
         struct id id;
 
-        world_init_current(&w, 3);
+        world_init(&w, 3);
         (void)create(&w, "busy", "'ContainerSpec':{}" ON("h3"), "");
         list_volume(&w, &w.nodes[1], LISTED(.has_options = is_mounted));
         list_volume(&w, &w.nodes[2], LISTED(.size = 9, .has_options = is_mounted));
@@ -458,34 +459,12 @@ TEST(test_a_first_task_goes_to_the_largest_copy_unless_it_is_mounted)
     }
 }
 
-TEST(test_no_old_node_becomes_a_manager_once_there_is_a_claim)
-{
-    struct node joining = { .id = { "aaaaaaaaaaaaaaaaaaaaaaaaa" }, .spec.role = ROLE_MANAGER };
-    struct node promoted;
-    struct world w;
-
-    world_init(&w, 2);
-    upgrade_node(&w, &w.nodes[0]);
-    (void)create(&w, "db", DATA, "");
-    assert_int_equal(world_apply(&w, admit_node_join(world_admit(&w), &joining)), ERR_CONFLICT);
-    promoted = *store_node(w.store, &w.nodes[1]); /* as if it was admitted before the claim */
-    promoted.spec.role = ROLE_MANAGER;
-    assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE,
-                                                        node_object(&promoted))),
-                     0);
-    (void)world_settle(&w);
-    assert_null(store_node(w.store, &w.nodes[1])->manager);
-    upgrade_node(&w, &w.nodes[1]);
-    assert_non_null(store_node(w.store, &w.nodes[1])->manager);
-    world_deinit(&w);
-}
-
 TEST(test_a_parallel_start_first_update_that_needs_more_room_stays)
 {
     struct world w;
     struct id id;
 
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     set_node(&w, 1, AVAILABILITY_PAUSE);
     id = create(&w, "db", SLOTS ",'Resources':{'Reservations':{'MemoryBytes':2000000000}}",
                 "," SCALE(3) ",'UpdateConfig':{'Parallelism':3,'Order':'start-first'}");
@@ -515,11 +494,12 @@ TEST(test_an_upgrade_prefers_a_writer_and_then_the_largest_copy)
         struct world w;
 
         world_init(&w, 3);
+        withhold_claim(&w);
         for (size_t k = 0; k < 2; k++) {
             (void)create(&w, k == 0 ? "a" : "b", rows[i].tasks[k], "");
             list_volume(&w, &w.nodes[k + 1], LISTED(.size = rows[i].sizes[k]));
         }
-        upgrade_node(&w, &w.nodes[0]);
+        list_volume(&w, &w.nodes[0], NULL);
         assert_string_equal(claim_of(&w, "data")->node_id.text, w.nodes[rows[i].holder].text);
         world_deinit(&w);
     }
@@ -530,7 +510,7 @@ TEST(test_a_reader_creates_no_claim_and_follows_one)
     struct id reader, db;
     struct world w;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     reader = create_on_h2(&w, READS);
     assert_null(claim_of(&w, "data"));
     db = create(&w, "writer", DATA, "");
@@ -586,7 +566,7 @@ TEST(test_new_services_that_are_pinned_apart_each_get_a_volume)
     struct id a, b, c;
     struct world w;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     a = create(&w, "a", DATA ON("h2"), "");
     b = create(&w, "b", DATA ON("h3"), "");
     c = create(&w, "c", DATA, "");
@@ -608,7 +588,7 @@ TEST(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     id = create_on_h2(&w, DATA);
     change(&w, &id, SCALE(0));
     list_volume(&w, &w.nodes[1], LISTED(.size = 7));
@@ -636,7 +616,7 @@ TEST(test_failover_and_restore_are_named_once_the_holder_is_lost)
     struct volume v;
     struct world w;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     (void)create_on_h2(&w, DATA);
     standby.copy.node_id = w.nodes[2];
     v = (struct volume){ .name = (char[]){ "data" },
@@ -665,7 +645,7 @@ TEST(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again)
         struct world w;
         struct id id;
 
-        world_init_current(&w, 3);
+        world_init(&w, 3);
         id = create_on_h2(&w, DATA);
         list_volume(&w, &w.nodes[1], LISTED(.size = 7));
         change(&w, &id, SCALE(2));
@@ -699,7 +679,7 @@ TEST(test_a_grown_service_keeps_its_claim_without_a_history)
     struct world w;
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     assert_int_equal(world_apply(&w, admit_cluster_change(
                                          world_admit(&w), store_the_cluster(w.store)->version.index,
                                          &(struct cluster_change){ .spec = &spec })),
@@ -714,22 +694,6 @@ TEST(test_a_grown_service_keeps_its_claim_without_a_history)
     assert_runs_on(&w, &id, 1);
     STORE_EACH_OF_SERVICE (&it, w.store, &id, t)
         assert_int_equal(t->status.state, TASK_RUNNING);
-    world_deinit(&w);
-}
-
-TEST(test_a_demoted_manager_counts_until_it_has_left_raft)
-{
-    struct node demoted;
-    struct world w;
-
-    world_init(&w, 2);
-    upgrade_node(&w, &w.nodes[0]);
-    demoted = *store_node(w.store, &w.nodes[1]); /* borrows */
-    demoted.manager = &(struct manager_status){ .raft_id = 2 };
-    assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE,
-                                                        node_object(&demoted))),
-                     0);
-    assert_non_null(manager_lacking(w.store, CAPABILITY_VOLUMES));
     world_deinit(&w);
 }
 
@@ -766,7 +730,6 @@ int main(void)
         cmocka_unit_test(test_an_upgrade_adopts_the_copy_that_is_in_use),
         cmocka_unit_test(test_services_that_ran_on_two_copies_keep_them),
         cmocka_unit_test(test_a_first_task_goes_to_the_largest_copy_unless_it_is_mounted),
-        cmocka_unit_test(test_no_old_node_becomes_a_manager_once_there_is_a_claim),
         cmocka_unit_test(test_a_parallel_start_first_update_that_needs_more_room_stays),
         cmocka_unit_test(test_an_upgrade_prefers_a_writer_and_then_the_largest_copy),
         cmocka_unit_test(test_a_reader_creates_no_claim_and_follows_one),
@@ -776,7 +739,6 @@ int main(void)
         cmocka_unit_test(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data),
         cmocka_unit_test(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again),
         cmocka_unit_test(test_a_grown_service_keeps_its_claim_without_a_history),
-        cmocka_unit_test(test_a_demoted_manager_counts_until_it_has_left_raft),
         cmocka_unit_test(test_a_new_size_alone_is_told_from_other_changes_of_a_node),
     };
 

@@ -47,7 +47,7 @@ static void deploy(const char *json)
 
 static int set_up(UNUSED void **state)
 {
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     create_secret("word");
     return 0;
 }
@@ -185,10 +185,6 @@ TEST(test_labels_that_cannot_work_are_refused)
         if (create_from(&w, cases[i][0], &db) != ERR_INVALID ||
             strstr(world_error.text, cases[i][1]) == NULL)
             fail_msg("%s: %s", cases[i][1], world_error.text);
-    world_deinit(&w);
-    world_init(&w, 1);
-    assert_int_equal(create_from(&w, DB(STANDBY), &db), ERR_INVALID);
-    assert_non_null(strstr(world_error.text, "upgrade all managers"));
 }
 
 TEST(test_a_stored_wrong_label_is_a_finding_that_changes_and_blocks_nothing)
@@ -397,25 +393,6 @@ TEST(test_the_hook_of_a_label_runs_only_in_the_services_that_have_it)
     assert_int_equal(data()->backup.job->command.hook_services.count, 0);
 }
 
-TEST(test_a_node_that_skips_the_services_of_a_hook_ends_its_backup)
-{
-    struct copy_report r = { .has_ended = true };
-    struct backup_command skipped;
-
-    deploy(DB(PLACE HOOK));
-    ask(BACKUP_SAVING, (struct backup_request){ 0 });
-    volume_each_command(data(), note_job, &r);
-    r.taken_at = w.now.wall;
-    skipped = *r.command.backup; /* borrows */
-    skipped.hook_services.count = 0;
-    r.command.backup = &skipped;
-    assert_int_equal(control_reported(w.control, &data()->backup.job->node_id,
-                                      &(struct report){ .copies = { &r, 1 } }, w.now),
-                     0);
-    pass(&w, 1);
-    assert_int_equal(data()->backup.good_at, r.taken_at);
-}
-
 /* Wrong labels change nothing, so the settings can outlast the label that they came from. */
 TEST(test_a_hook_that_no_service_has_any_more_runs_nowhere)
 {
@@ -550,7 +527,6 @@ int main(void)
         IN_WORLD(test_services_that_disagree_change_nothing),
         IN_WORLD(test_a_mirror_begins_and_ends_with_the_label_of_the_service),
         IN_WORLD(test_the_hook_of_a_label_runs_only_in_the_services_that_have_it),
-        IN_WORLD(test_a_node_that_skips_the_services_of_a_hook_ends_its_backup),
         IN_WORLD(test_a_hook_that_no_service_has_any_more_runs_nowhere),
         IN_WORLD(test_the_trial_command_of_a_label_runs_in_no_other_service),
         IN_WORLD(test_the_service_that_asks_for_trials_is_tried),

@@ -96,24 +96,6 @@ TEST(test_start_first_keeps_all_replicas_serving_on_the_holder)
     assert_string_equal(world_task(&t.l.w, &web, 3)->spec.container->image, "web:2");
 }
 
-TEST(test_an_older_manager_refuses_what_it_would_place_differently)
-{
-    static const struct part parts[] = {
-        { .name = "web", SURVIVES, MOUNTS(MOUNT("a")) },
-        { .name = "web", NULL, MOUNTS(VOLUME_WITH("a", SIZED("64M"))), 3 },
-        { .name = "web", "," SIZED("64M"), MOUNTS(MOUNT("a")), 3 },
-    };
-    char spec[1024];
-    struct id id;
-
-    stack_begin();
-    make_release_old(1);
-    for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
-        stack_spec(&parts[i], spec, sizeof(spec));
-        assert_true(create_from(&t.l.w, spec, &id) < 0);
-    }
-}
-
 static void list_directories(const uint64_t sizes[NODES])
 {
     for (size_t node = 0; node < NODES; node++) {
@@ -448,51 +430,13 @@ TEST(test_a_stack_stays_together_and_off_a_small_machine)
     stack_begin();
 }
 
-TEST(test_a_volume_begins_large_where_growing_would_restart_its_tasks)
-{
-    stack_begin();
-    set_rooms(40 * (uint64_t)GIB);
-    for (size_t node = 0; node < NODES; node++) {
-        struct node_description d = description_of(node);
-
-        d.problems.grows_unmounted = true;
-        describe_as(node, &d);
-    }
-    remove_capability(NODES - 1, CAPABILITY_THIN);
-    (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
-    assert_int_equal(mirror_of("a")->set.size, 2 * (uint64_t)GIB);
-}
-
-TEST(test_a_thin_volume_takes_only_its_margin_and_no_old_node_is_told_of_it)
+TEST(test_a_thin_volume_takes_only_its_margin)
 {
     stack_begin();
     set_rooms(40 * (uint64_t)GIB);
     (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
     assert_int_equal(mirror_of("a")->set.size, 40 * (uint64_t)GIB);
     assert_int_equal(mirror_space(mirror_of("a")), MIRROR_MARGIN);
-    assert_false(mirror_of("a")->cannot_be_thin);
-    remove_capability(mirror_node("a"), CAPABILITY_THIN);
-    assert_true(mirror_of("a")->cannot_be_thin);
-}
-
-static void note_reserved(void *sum, UNUSED const struct id *node, const struct copy_command *c)
-{
-    *(uint64_t *)sum += c->mirror->reserved;
-}
-
-TEST(test_the_mirror_of_an_old_holder_is_thin_unless_its_own_node_is_old)
-{
-    uint64_t reserved = 0;
-
-    stack_begin();
-    set_rooms(40 * (uint64_t)GIB);
-    (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
-    remove_capability(holder_of("a"), CAPABILITY_THIN);
-    volume_each_command(claim_of(&t.l.w, "a"), note_reserved, &reserved);
-    assert_int_equal(reserved, MIRROR_MARGIN);
-    remove_capability(mirror_node("a"), CAPABILITY_THIN);
-    volume_each_command(claim_of(&t.l.w, "a"), note_reserved, &reserved);
-    assert_int_equal(reserved, MIRROR_MARGIN);
 }
 
 static int ask_for_empty(const char *name)
@@ -533,7 +477,7 @@ TEST(test_a_command_gives_the_volume_of_an_unfinished_import_its_mirror)
     assert_true(works("a"));
 }
 
-TEST(test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty)
+TEST(test_only_a_new_name_on_a_roomy_node_begins_empty)
 {
     stack_begin();
     set_rooms(40 * (uint64_t)GIB);
@@ -546,9 +490,6 @@ TEST(test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty)
     set_rooms(GIB);
     assert_int_equal(ask("b", (struct mirror_request){ .holder = t.l.w.nodes[1].text }),
                      ERR_CONFLICT);
-    set_rooms(40 * (uint64_t)GIB);
-    remove_capability(0, CAPABILITY_DIRECT_FILL);
-    assert_int_equal(ask_for_empty("b"), ERR_CONFLICT);
 }
 
 TEST(test_the_first_size_follows_the_files_and_the_disk)
@@ -557,21 +498,16 @@ TEST(test_the_first_size_follows_the_files_and_the_disk)
         const char *rule;
         uint64_t files_mib, room_mib, size_mib;
     } rows[] = {
-        { "an empty volume gets 512 MiB", 0, 40000, 512 },
-        { "or 1/64 of a large disk", 0, 65536, 1024 },
-        { "up to 2 GiB", 0, 1000000, 2048 },
-        { "also if the free space is unknown", 0, 0, 2048 },
-        { "but at most a sixteenth of the free space", 0, 8191, 256 },
-        { "which it may reach", 0, 8192, 512 },
+        { "an empty volume gets 2 GiB if the free space is unknown", 0, 0, 2048 },
+        { "or a sixteenth of the free space", 0, 4095, 128 },
         { "and at least 128 MiB", 0, 500, 128 },
-        { "files fill less than half of it", 1000, 100000, 2560 },
-        { "and less than 70 % of a large one", 20000, 100000, 32064 },
-        { "it leaves half of the free space", 1000, 4000, 2048 },
+        { "files fill less than half of it", 1000, 0, 2560 },
+        { "and less than 70 % of a large one", 20000, 0, 32064 },
+        { "it leaves half of the free space", 1000, 3000, 1536 },
         { "but the files must fit", 1000, 1500, 1280 },
     };
 
     stack_begin();
-    remove_capability(NODES - 1, CAPABILITY_THIN);
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct node_volume files = { .name = (char[]){ "a" }, .size = rows[i].files_mib * MIB };
         const struct node n = { .description = { .disk_room = rows[i].room_mib * MIB,
@@ -676,8 +612,6 @@ int main(void)
         cmocka_unit_test_teardown(test_replicas_without_a_mirror_are_spread_as_before, end),
         cmocka_unit_test_teardown(test_new_replicas_join_a_volume_that_a_command_has_mirrored, end),
         cmocka_unit_test_teardown(test_start_first_keeps_all_replicas_serving_on_the_holder, end),
-        cmocka_unit_test_teardown(test_an_older_manager_refuses_what_it_would_place_differently,
-                                  end),
         cmocka_unit_test_teardown(test_the_label_brings_running_replicas_to_the_largest_directory,
                                   end),
         cmocka_unit_test_teardown(test_replicas_that_the_holder_cannot_run_keep_running, end),
@@ -704,17 +638,11 @@ int main(void)
         cmocka_unit_test_teardown(
             test_the_label_converts_a_running_volume_and_its_removal_converts_it_back, end),
         cmocka_unit_test_teardown(test_a_stack_stays_together_and_off_a_small_machine, end),
-        cmocka_unit_test_teardown(test_a_volume_begins_large_where_growing_would_restart_its_tasks,
-                                  end),
         cmocka_unit_test_teardown(test_the_first_size_follows_the_files_and_the_disk, end),
-        cmocka_unit_test_teardown(
-            test_a_thin_volume_takes_only_its_margin_and_no_old_node_is_told_of_it, end),
+        cmocka_unit_test_teardown(test_a_thin_volume_takes_only_its_margin, end),
         cmocka_unit_test_teardown(
             test_an_imported_volume_stays_an_image_and_gets_its_mirror_with_the_label, end),
-        cmocka_unit_test_teardown(
-            test_only_a_new_name_on_a_roomy_node_of_a_new_cluster_begins_empty, end),
-        cmocka_unit_test_teardown(
-            test_the_mirror_of_an_old_holder_is_thin_unless_its_own_node_is_old, end),
+        cmocka_unit_test_teardown(test_only_a_new_name_on_a_roomy_node_begins_empty, end),
         cmocka_unit_test_teardown(
             test_a_command_gives_the_volume_of_an_unfinished_import_its_mirror, end),
         cmocka_unit_test_teardown(test_a_volume_grows_ahead_of_its_files, end),

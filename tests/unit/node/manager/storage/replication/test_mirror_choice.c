@@ -54,20 +54,11 @@ TEST(test_a_user_can_accept_the_loss_whether_or_not_that_copy_was_kept)
     }
 }
 
-TEST(test_the_reports_of_an_older_holder_still_count)
-{
-    begin(2);
-    t.drops_choice = t.is_cut[0] = true;
-    run(2);
-    assert_false(mirror_of("a")->set.is_in_sync);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_the_replaced_copy_gets_its_role_back, end),
         cmocka_unit_test(test_a_user_can_accept_the_loss_whether_or_not_that_copy_was_kept),
-        cmocka_unit_test_teardown(test_the_reports_of_an_older_holder_still_count, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -307,6 +307,8 @@ TEST(test_a_mirror_on_a_node_that_the_quorum_needs_is_a_warning)
 {
     begin_with_managers();
     run_current_processes();
+    for (size_t i = 0; i < NODES; i++)
+        t.says[i].spare.is_supported = true;
     mirror_volumes(2);
     set_role(t.holder, ROLE_WORKER);
     run(2);

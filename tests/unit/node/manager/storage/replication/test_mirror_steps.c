@@ -70,10 +70,6 @@ TEST(test_a_pass_takes_the_next_step_and_no_other)
         { "the holder ends a precopy", UNMADE "v1.is_precopying", "" },
         { "a first image is filled, also in doubt", UNMADE IN_DOUBT "v1.mirror.phase=stopping",
           "v1.mirror.phase=filling" },
-        { "an old manager drops a check", OLD_MANAGER "v1.fsck_due=1", "v1.fsck_due=0" },
-        { "a growth", OLD_MANAGER "v1.growth=resizing", "v1.growth=none" },
-        { "and a precopy", OLD_MANAGER "v1.is_precopying", "v1.is_precopying=" },
-        { "and synchronous writes", OLD_MANAGER "v1.mirror.syncs_writes", "v1.cannot_sync_writes" },
 
         { "the former mirror stays", ALONE "v1.mirror.former.id=x5 .node_id=h3 h3", "" },
         { "unless the holder is lost", ALONE "v1.mirror.former.id=x5 .node_id=h3 h3 h1.state=down",
@@ -169,13 +165,10 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         DOES("v1.needs_both", "v1.set.needs_both= .version=2", .min_copies = 1),
         DOES("v1.needs_both", "v1.mirror.syncs_writes", .writes = WRITES_SYNC),
         DOES("v1.mirror.syncs_writes", "v1.mirror.syncs_writes=", .writes = WRITES_ASYNC),
-        DOES("v1.mirror.syncs_writes h2.plugins=", "", .min_copies = 1),
-        REFUSES("h2.plugins=", "node h2 needs version 0.", .writes = WRITES_SYNC),
+        DOES("v1.mirror.syncs_writes", "", .min_copies = 1),
 #define SYNCED IN_USE "v1.services.0=s1 s1.mounts.0.labels[" LABEL_VOLUME_MIRROR_WRITES "]=sync"
         DOES(SYNCED, "v1.mirror.syncs_writes", .writes = WRITES_SYNC),
         DOES(SYNCED, "", .min_copies = 1),
-        REFUSES("v1.mirror.syncs_writes h3.plugins=", "node h3 needs version 0.", .node = h3),
-        REFUSES(OLD_MANAGER, "the version of Shoal on ", .min_copies = 1),
         DOES("h1.lacks_rsync", "", .min_copies = 1),
         DOES(INSTALLS, "v1.mirror.size=" LARGER, .size = 128 * MIB),
         REFUSES(INSTALLS, BEING_RESTORED, .size = 0),
@@ -241,8 +234,8 @@ TEST(test_a_request_is_refused_with_its_reason_or_has_its_effect)
         REFUSES("", "a request with Verify ca", .verifies = true, .writes = WRITES_SYNC),
         REFUSES(PLAIN, "it is not mirrored, so i", .verifies = true),
         REFUSES(ALONE, "its mirror is not in syn", .verifies = true),
-        REFUSES("v1.of_holder.has_checksums=", "its holder runs a versio", .verifies = true),
-        REFUSES("v1.of_mirror.has_checksums=", "its mirror runs a versio", .verifies = true),
+        REFUSES("v1.of_holder.has_checksums=", "its holder has not repor", .verifies = true),
+        REFUSES("v1.of_mirror.has_checksums=", "its mirror has not repor", .verifies = true),
 
         DOES("v1.aside.keep=1h .budget=1", "v1.aside=", .frees_points = true),
         DOES("v1.aside.keep=1h v1.points.pins.0.time=-1m", "v1.aside.until=+0s",
@@ -420,7 +413,6 @@ TEST(test_a_rewind_begins_only_at_rest)
         { "plain", PLAIN, "it keeps no points; to k" },
         { "no points", "v1.points.keep=0", "it keeps no points; to k" },
         { "the holder is down", "h1.state=down", "its holder: node h1 is d" },
-        { "an old manager", OLD_MANAGER, "the version of Shoal on " },
         { "a move", MOVE, MOVED },
         { "a restore", RESTORED, BEING_RESTORED },
         { "the mirror ends", "v1.mirror.size=0", ENDING },
@@ -517,10 +509,7 @@ TEST(test_a_rewind_goes_from_step_to_step)
           ENTERS("none") },
 
         { "a new volume packs its points", "v1.packs= .oldest=", "v1.packs" },
-        { "unless a node is old", "v1.packs= .oldest= h2.plugins= h2.engine.version=0.14.0", "" },
-        { "older points", "v1.packs=", "v1.upgraded_at=+0s" },
-        { "have yet to expire", "v1.packs= .upgraded_at=-23h", "" },
-        { "and have expired", "v1.packs= .upgraded_at=-24h", "v1.packs" },
+        { "and so does one that has points", "v1.packs=", "v1.packs" },
 
 #define ASKED(time) " v1.confirms_marks .mark_at=" time " v1.marks.0.time=" time " "
 #define MISSED      " v1.mark_at= v1.marks.0.state=missed "
@@ -592,10 +581,6 @@ TEST(test_a_holder_that_cannot_be_asked_for_the_point_fails_the_rollback)
     static const struct sketch_case cases[] = {
         { "it is asked", "", "" },
         { "it has answered", "v1.pins.0.node_id=h1", "confirmed" },
-        { "it is too old",
-          "h1.plugins= h1.plugins.0.type=Task .name=points h1.plugins.1.type=Task .name=mirrors "
-          "h1.plugins.2.type=Task .name=volumes",
-          "the version of Shoal on node h1 is too old to" },
     };
 
     check_answers(MIRRORED KEEPS "v1.pins.0.owner=x7 .time=-1h", cases, check_pin);

@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/mirror_writes.h"
 #include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
@@ -54,34 +53,6 @@ TEST(test_a_request_is_done_when_the_holder_has_followed_it_and_stops_no_task)
     assert_true(db_still_runs(task));
 }
 
-TEST(test_an_older_holder_mirror_or_manager_is_named_in_the_refusal)
-{
-    const size_t *nodes[] = { &t.holder, &t.mirror, &t.third };
-
-    for (size_t i = 0; i < ARRAY_LEN(nodes); i++) {
-        if (i > 0)
-            end(NULL);
-        begin(2);
-        if (nodes[i] == &t.third)
-            make_all_managers();
-        make_release_old(*nodes[i]);
-        assert_int_equal(ask_for(WRITES_SYNC), ERR_CONFLICT);
-        assert_non_null(strstr(world_error.text, "needs version 0.14.0"));
-        assert_int_equal(ask_for(WRITES_ASYNC), 0);
-    }
-}
-
-TEST(test_a_holder_that_goes_back_to_an_older_version_is_not_asked_and_that_is_said)
-{
-    begin(2);
-    assert_int_equal(ask_for(WRITES_SYNC), 0);
-    run(2);
-    make_release_old(t.holder);
-    run(2);
-    assert_false(mirror_of("a")->of_holder.syncs_writes);
-    expect_operation(OPERATION_MIRROR, OUTCOME_FAILED, "do not wait");
-}
-
 TEST(test_a_label_sets_only_its_own_volume_and_no_command_overrides_it)
 {
     struct id id;
@@ -97,18 +68,6 @@ TEST(test_a_label_sets_only_its_own_volume_and_no_command_overrides_it)
     assert_int_equal(update_from(&t.l.w, &id, SPEC("async")), 0);
     run(2);
     assert_false(mirror_of("c")->syncs_writes);
-}
-
-TEST(test_the_label_is_refused_while_a_manager_is_older)
-{
-    struct id id;
-
-    begin(2);
-    make_all_managers();
-    make_release_old(t.third);
-    assert_true(create_from(&t.l.w, SPEC("sync"), &id) < 0);
-    assert_non_null(strstr(world_error.text, "upgrade"));
-    assert_int_equal(create_from(&t.l.w, SPEC("async"), &id), 0);
 }
 
 static void note_delay(void *out, UNUSED const struct id *node, const struct copy_command *command)
@@ -131,19 +90,6 @@ static bool has_problem(const char *text)
     return strstr(str_or_empty(claim_of(&t.l.w, "a")->protection.problem), text) != NULL;
 }
 
-static void take_write_delay_from(size_t node)
-{
-    struct node_description d = description_of(node);
-    const struct engine_plugin_list all = d.engine.plugins;
-    struct engine_plugin kept[CAPABILITY_COUNT];
-
-    d.engine.plugins = (struct engine_plugin_list){ .items = kept };
-    for (size_t i = 0; i < all.count; i++)
-        if (strcmp(all.items[i].name, capability_name(CAPABILITY_WRITE_DELAY)) != 0)
-            kept[d.engine.plugins.count++] = all.items[i];
-    describe_as(node, &d);
-}
-
 TEST(test_the_shortest_write_delay_of_the_labels_reaches_the_holder_and_ends_with_them)
 {
     struct id task, x, y;
@@ -163,7 +109,7 @@ TEST(test_the_shortest_write_delay_of_the_labels_reaches_the_holder_and_ends_wit
     assert_true(db_still_runs(task));
 }
 
-TEST(test_a_write_delay_that_cannot_apply_is_refused_or_explained)
+TEST(test_a_write_delay_that_cannot_apply_is_explained)
 {
     struct id id;
 
@@ -171,18 +117,6 @@ TEST(test_a_write_delay_that_cannot_apply_is_refused_or_explained)
     assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("30s")), &id), 0);
     run(2);
     assert_true(has_problem("only a mirrored volume has a write delay"));
-    for (int is_holder = 0; is_holder <= 1; is_holder++) {
-        end(NULL);
-        begin(2);
-        assert_int_equal(create_from(&t.l.w, DELAYED("x", DELAY("30s")), &id), 0);
-        take_write_delay_from(is_holder ? t.holder : t.mirror);
-        assert_int_equal(commanded_delay(), 0);
-        assert_true(
-            has_problem("needs Shoal 0.15.0 or later for the label " LABEL_VOLUME_WRITE_DELAY));
-    }
-    take_write_delay_from(0);
-    assert_int_equal(create_from(&t.l.w, DELAYED("y", DELAY("30s")), &id), ERR_INVALID);
-    assert_non_null(strstr(world_error.text, "upgrade all managers"));
 }
 
 TEST(test_a_failover_says_what_may_be_missing)
@@ -243,17 +177,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(
             test_a_request_is_done_when_the_holder_has_followed_it_and_stops_no_task, end),
-        cmocka_unit_test_teardown(test_an_older_holder_mirror_or_manager_is_named_in_the_refusal,
-                                  end),
-        cmocka_unit_test_teardown(
-            test_a_holder_that_goes_back_to_an_older_version_is_not_asked_and_that_is_said, end),
         cmocka_unit_test_teardown(test_a_label_sets_only_its_own_volume_and_no_command_overrides_it,
                                   end),
-        cmocka_unit_test_teardown(test_the_label_is_refused_while_a_manager_is_older, end),
         cmocka_unit_test_teardown(
             test_the_shortest_write_delay_of_the_labels_reaches_the_holder_and_ends_with_them, end),
-        cmocka_unit_test_teardown(test_a_write_delay_that_cannot_apply_is_refused_or_explained,
-                                  end),
+        cmocka_unit_test_teardown(test_a_write_delay_that_cannot_apply_is_explained, end),
         cmocka_unit_test_teardown(test_a_failover_says_what_may_be_missing, end),
         cmocka_unit_test_teardown(test_nothing_is_missing_after_a_shutdown_that_has_unmounted, end),
         cmocka_unit_test(test_a_mirror_that_is_behind_risks_as_much_as_one_in_doubt),

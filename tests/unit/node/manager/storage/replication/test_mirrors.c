@@ -13,6 +13,8 @@ static void test_a_pair_in_sync_is_quiet_and_writes_nothing(UNUSED void **state)
     begin_plain();
     make_all_managers();
     run_current_processes();
+    for (size_t i = 0; i < NODES; i++)
+        t.says[i].spare.is_supported = true;
     mirror_volumes(2);
     applied = store_applied(t.l.w.store);
     run(100);

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_mirrors.h"
@@ -64,28 +65,6 @@ TEST(test_a_conversion_that_the_holder_refuses_stops_no_task)
     expect_operation("", OUTCOME_FAILED, "do not fit");
 }
 
-TEST(test_an_older_holder_or_manager_converts_with_the_task_stopped)
-{
-    for (size_t i = 0; i < 3; i++) {
-        struct id task;
-
-        if (i > 0)
-            end(NULL);
-        begin_plain();
-        make_all_managers();
-        task = db_task();
-        t.is_silent[t.holder] = true;
-        if (i < 2)
-            make_release_old(i == 0 ? t.holder : t.third);
-        assert_int_equal(ask("a", (struct mirror_request){ .size = 64 * MIB }), 0);
-        if (i == 2)
-            make_release_old(t.holder);
-        run(5);
-        assert_false(db_still_runs(task));
-        assert_int_equal(mirror_of("a")->phase, MIRROR_FILLING);
-    }
-}
-
 /* --- Growing */
 
 TEST(test_a_volume_grows_without_a_stop_and_stays_protected)
@@ -138,26 +117,19 @@ TEST(test_a_holder_that_cannot_grow_a_mount_restarts_the_task_but_stays_protecte
     expect_operation("", OUTCOME_DONE, "in sync");
 }
 
-TEST(test_growth_with_an_older_node_or_process_begins_an_epoch)
+TEST(test_growth_with_an_older_process_begins_an_epoch)
 {
-    for (size_t i = 0; i < 3; i++) {
-        uint64_t epoch;
+    uint64_t epoch;
 
-        if (i > 0)
-            end(NULL);
-        begin_current();
-        set_role(t.mirror, ROLE_WORKER);
-        if (i < 2)
-            make_release_old(i == 0 ? t.holder : t.mirror);
-        else
-            t.says[t.holder].protocol = 0;
-        run(1);
-        epoch = mirror_of("a")->set.epoch;
-        grow();
-        run(10);
-        assert_int_equal(mirror_of("a")->set.epoch, epoch + 1);
-        assert_int_equal(mirror_of("a")->set.size, 128 * MIB);
-    }
+    begin_current();
+    set_role(t.mirror, ROLE_WORKER);
+    t.says[t.holder].protocol = 0;
+    run(1);
+    epoch = mirror_of("a")->set.epoch;
+    grow();
+    run(10);
+    assert_int_equal(mirror_of("a")->set.epoch, epoch + 1);
+    assert_int_equal(mirror_of("a")->set.size, 128 * MIB);
 }
 
 TEST(test_growth_waits_for_each_node_that_is_up)
@@ -331,11 +303,6 @@ static void begin_move(void)
     assert_int_equal(request(&t.l, REQUEST_MOVE, "a", t.mirror), 0);
 }
 
-static void downgrade_holder(void)
-{
-    make_release_old(t.holder);
-}
-
 static void lose_holder_and_mirror(void)
 {
     set_down(&t.l, t.mirror, true);
@@ -417,13 +384,15 @@ TEST(test_each_request_is_refused_for_its_reason)
         { demand_two_of_one, { .is_off = true }, ERR_CONFLICT, "--min-copies 1" },
         { break_holder, { .size = GIB }, 0, "" },
         { make_plain, { .verifies = true }, ERR_CONFLICT, "not mirrored" },
-        { use_old_holder_process, { .verifies = true }, ERR_CONFLICT, "its holder runs a version" },
+        { use_old_holder_process,
+          { .verifies = true },
+          ERR_CONFLICT,
+          "its holder has not reported" },
         { keep_all, { .is_forced = true }, ERR_INVALID, "Force needs Fsck" },
         { keep_all, { .runs_fsck = true, .verifies = true }, ERR_INVALID, "two requests" },
         { keep_all, { .runs_fsck = true, .size = GIB }, ERR_INVALID, "two requests" },
         { make_plain, { .runs_fsck = true }, ERR_CONFLICT, "not mirrored" },
         { begin_move, { .runs_fsck = true }, ERR_CONFLICT, "being moved" },
-        { downgrade_holder, { .runs_fsck = true }, ERR_CONFLICT, "0.14.0" },
         { demand_two, { .runs_fsck = true }, 0, "" },
         { cut_mirror, { .runs_fsck = true }, 0, "" },
         { demand_two_of_one, { .runs_fsck = true }, ERR_CONFLICT, "--min-copies 1" },
@@ -473,19 +442,52 @@ TEST(test_only_a_change_of_the_least_copies_raises_the_version)
     }
 }
 
+static void expect_remount(void)
+{
+    assert_true(volume_has_old_mount(claim_of(&t.l.w, "a")));
+    assert_true(doctor_says("keeps the cluster's version from rising"));
+    assert_int_equal(ask("a", (struct mirror_request){ .runs_fsck = true }), 0);
+    run(5);
+    assert_false(mirror_of("a")->is_mounted);
+    /* The daemon replaces a process that has no mount. */
+    t.says[t.holder].protocol = 5;
+    t.says[t.holder].spare.is_supported = true;
+    t.finds = FSCK_CLEAN;
+    run(10);
+    assert_true(mirror_of("a")->is_mounted);
+    assert_false(volume_has_old_mount(claim_of(&t.l.w, "a")));
+    assert_false(doctor_says("keeps the cluster's version from rising"));
+}
+
+TEST(test_a_check_remounts_an_old_mount_that_has_no_other_node)
+{
+    begin(2);
+    assert_int_equal(t.holder, 0);
+    remove_node(t.third);
+    remove_node(t.mirror);
+    run(10);
+    expect_remount();
+}
+
+TEST(test_a_check_remounts_an_old_mount_whose_writes_wait_for_a_mirror)
+{
+    begin_current();
+    demand_two_of_one();
+    assert_int_equal(ask("a", (struct mirror_request){ .min_copies = 1 }), 0);
+    expect_remount();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_the_task_runs_until_most_files_are_in_the_image, end),
         cmocka_unit_test_teardown(test_a_conversion_that_the_holder_refuses_stops_no_task, end),
-        cmocka_unit_test_teardown(test_an_older_holder_or_manager_converts_with_the_task_stopped,
-                                  end),
         cmocka_unit_test_teardown(test_a_volume_grows_without_a_stop_and_stays_protected, end),
         cmocka_unit_test_teardown(test_the_file_system_grows_only_after_the_mirror_knows_the_size,
                                   end),
         cmocka_unit_test_teardown(
             test_a_holder_that_cannot_grow_a_mount_restarts_the_task_but_stays_protected, end),
-        cmocka_unit_test_teardown(test_growth_with_an_older_node_or_process_begins_an_epoch, end),
+        cmocka_unit_test_teardown(test_growth_with_an_older_process_begins_an_epoch, end),
         cmocka_unit_test_teardown(test_growth_waits_for_each_node_that_is_up, end),
         cmocka_unit_test_teardown(test_a_refused_growth_forgets_the_space_that_a_node_had_allocated,
                                   end),
@@ -499,6 +501,9 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_request_that_names_a_node_is_refused_where_the_mirror_cannot_go, end),
         cmocka_unit_test_teardown(test_only_a_change_of_the_least_copies_raises_the_version, end),
+        cmocka_unit_test_teardown(test_a_check_remounts_an_old_mount_that_has_no_other_node, end),
+        cmocka_unit_test_teardown(test_a_check_remounts_an_old_mount_whose_writes_wait_for_a_mirror,
+                                  end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

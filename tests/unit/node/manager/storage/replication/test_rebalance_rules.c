@@ -134,7 +134,6 @@ TEST(test_only_a_steady_service_is_rebalanced)
           "2s" },
         { "its image declares volumes", "t1.status.container.has_volumes", "rests" },
         { "its image declares none", "t1.status.container", MOVES },
-        { "its node is too old to tell", "h1.engine.version=old h1.has_policies=", "rests" },
     };
 
     check_answers(UNEVEN, cases, ask_move);

@@ -196,29 +196,6 @@ TEST(test_a_rewind_without_an_undo_never_returns)
     expect_end(OUTCOME_FAILED, "not all volumes were rewound: volume a");
 }
 
-TEST(test_points_from_before_an_upgrade_expire_before_any_is_packed)
-{
-    struct volume_mirror m;
-    struct volume v;
-
-    begin_with_points();
-    v = *claim_of(&t.l.w, "a"); /* borrows */
-    m = *v.mirror;
-    m.points.packs = false; /* as a leader of 0.14.0 stores it */
-    v.mirror = &m;
-    store_as(OBJECT_VOLUME, volume_object(&v));
-    run(5);
-    assert_false(mirror_of("a")->points.packs);
-
-    v = *claim_of(&t.l.w, "a");
-    m = *v.mirror;
-    m.points.upgraded_at -= m.points.keep;
-    v.mirror = &m;
-    store_as(OBJECT_VOLUME, volume_object(&v));
-    run(5);
-    assert_true(mirror_of("a")->points.packs);
-}
-
 TEST(test_naming_a_mirror_warns_of_the_points_of_all_volumes_that_go_with_it)
 {
     struct operation op = { 0 };
@@ -245,17 +222,10 @@ TEST(test_naming_a_mirror_warns_of_the_points_of_all_volumes_that_go_with_it)
     fields_deinit(&operation_type, &op);
 }
 
-TEST(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo)
+TEST(test_new_points_are_packed)
 {
     begin_with_points();
     assert_true(points_command_of(&mirror_of("a")->points, 0).packs);
-    (void)end(NULL);
-    begin(2);
-    remove_capability(t.holder, CAPABILITY_LEAN_POINTS);
-    ask_for_points();
-    assert_false(points_command_of(&mirror_of("a")->points, 0).packs);
-    assert_int_equal(ask_rewind_as(target, /*has_no_undo=*/true), ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "too old to rewind with --no-undo"));
 }
 
 TEST(test_an_undo_that_exceeds_the_room_may_cost_earlier_points)
@@ -530,8 +500,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_rewind_without_an_undo_needs_no_room_and_is_not_cancelled,
                                   end),
         cmocka_unit_test_teardown(test_a_rewind_without_an_undo_never_returns, end),
-        cmocka_unit_test_teardown(test_an_older_node_rules_out_packing_and_a_rewind_without_an_undo,
-                                  end),
+        cmocka_unit_test_teardown(test_new_points_are_packed, end),
         cmocka_unit_test(test_an_undo_that_exceeds_the_room_may_cost_earlier_points),
         cmocka_unit_test_teardown(test_a_container_that_keeps_the_mount_ends_the_rewind, end),
         cmocka_unit_test_teardown(
@@ -550,8 +519,6 @@ int main(void)
         cmocka_unit_test_teardown(test_no_conversion_begins_on_a_mixture, end),
         cmocka_unit_test_teardown(test_points_that_reach_less_far_than_asked_are_a_finding, end),
         cmocka_unit_test_teardown(test_the_present_is_the_state_before_the_first_of_several_rewinds,
-                                  end),
-        cmocka_unit_test_teardown(test_points_from_before_an_upgrade_expire_before_any_is_packed,
                                   end),
         cmocka_unit_test_teardown(test_a_failed_rewind_leaves_the_record_of_the_last_good_one, end),
         cmocka_unit_test_teardown(test_a_request_for_a_time_within_a_rewind_gets_the_point_before,

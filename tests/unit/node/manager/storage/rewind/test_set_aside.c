@@ -261,13 +261,13 @@ TEST(test_a_holder_whose_process_is_from_before_the_upgrade_is_named_with_its_re
     struct errmsg why;
 
     begin_with(SPEC(KEY));
-    assert_false(doctor_says("cannot go back in time"));
+    assert_false(doctor_says("no points"));
     t.says[t.holder] = (struct mirror_status){ 0 };
     run(2);
-    assert_true(doctor_says("volume a has no points and cannot go back in time"));
-    assert_true(doctor_says("`shoal volume move a h"));
+    assert_true(doctor_says("It also has no checksums and no points"));
+    assert_true(doctor_says("`shoal volume fsck a`"));
     assert_int_equal(admit_volume_with_points(t.l.w.store, "a", &v, &why), ERR_CONFLICT);
-    assert_non_null(strstr(why.text, "`shoal volume move a NODE`"));
+    assert_non_null(strstr(why.text, "`shoal doctor` names the command"));
 }
 
 #define IN_STACK(name, labels) "'Name':'" name "','Labels':{'" STACK_LABEL "':'s'" labels "}"
@@ -337,7 +337,7 @@ TEST(test_a_client_that_reads_as_swarm_does_takes_nothing_from_a_stack_with_comp
     } rows[] = {
         { ENV("'A=1'"), ENV("'A=2','B=$3'"), "s_db", NULL },
         { KEPT, KEPT, "s_db", NULL },
-        { KEPT, ENV(""), "s_db", "would lose its mount at /a; deploy with shoal 0.15.0" },
+        { KEPT, ENV(""), "s_db", "would lose its mount at /a; deploy with `shoal stack deploy`" },
         { KEPT, "'Mounts':[{'Type':'volume','Target':'/a'}]", "s_db", "its mount at /a" },
         { ENV("'A=secret'"), ENV("'A=secret # for now'"), "s_db", "the value of A;" },
         { ENV("'A=1'"), ENV(""), "s_db", "the value of A;" },

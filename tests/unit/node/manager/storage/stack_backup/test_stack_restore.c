@@ -5,7 +5,6 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/stacks/stacks.h"
-#include "node/shared/object/capability.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_dispatch.h"
@@ -185,23 +184,6 @@ TEST(test_a_node_that_has_fetched_plain_files_keeps_them)
 {
     site_replace_cluster(3);
     site.fetches_plain_files = true;
-    assert_null(restore_surviving()->mirror);
-}
-
-TEST(test_no_image_is_filled_while_a_manager_could_lose_it)
-{
-    struct engine_plugin kept[CAPABILITY_COUNT];
-    struct node_description d;
-    struct engine_plugin_list all;
-
-    site_replace_cluster(3);
-    d = store_node(site.w.store, &site.w.nodes[0])->description; /* borrows */
-    all = d.engine.plugins;
-    d.engine.plugins = (struct engine_plugin_list){ .items = kept };
-    for (size_t i = 0; i < all.count; i++)
-        if (strcmp(all.items[i].name, capability_name(CAPABILITY_DIRECT_FILL)) != 0)
-            kept[d.engine.plugins.count++] = all.items[i];
-    describe_node(&site.w, &site.w.nodes[0], &d);
     assert_null(restore_surviving()->mirror);
 }
 
@@ -623,7 +605,6 @@ int main(void)
         CASE(test_a_volume_that_is_to_survive_is_fetched_into_its_image),
         CASE(test_a_volume_that_has_outgrown_its_label_gets_its_former_size),
         CASE(test_a_node_that_has_fetched_plain_files_keeps_them),
-        CASE(test_no_image_is_filled_while_a_manager_could_lose_it),
         CASE(test_a_manifest_cannot_name_another_path_or_an_option),
         CASE(test_a_restored_stack_waits_for_its_schedule),
         CASE(test_backups_continue_with_a_newer_key_of_the_request),

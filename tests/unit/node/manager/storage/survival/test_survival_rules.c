@@ -426,8 +426,6 @@ TEST(test_the_loss_of_a_copy_costs_what_its_failover_does)
         { "hindered", "v1.is_hindered", "outage", "could not restart" },
         { "mirroring has failed", "v1.mirror.phase=off", "data", "volume status v1" },
         { "delayed writes", "v1.write_delay_s=30 v1.of_holder.lag_s=35", "seconds", "last 35 s" },
-        { "which the holder cannot", "v1.write_delay_s=30 .cannot_delay_writes", "seconds",
-          "to h2;" },
         { "the longest delay is named", TWO_VOLUMES "v1.write_delay_s=5 v2.write_delay_s=9",
           "seconds", "last 9 s" },
         { "a worse loss is", TWO_VOLUMES "v1.write_delay_s=5 v2.is_in_sync=", "data",

@@ -255,26 +255,23 @@ static void test_the_old_standby_copy_serves_until_the_new_one_is_complete(UNUSE
 
 static void test_off_discards_the_copies_also_on_nodes_that_were_away(UNUSED void **state)
 {
-    for (int is_old = 0; is_old < 2; is_old++) {
-        struct lab *l = &lab;
-        size_t old = lab_init_with_standby(l), new = (old + 1) % NODES;
-        struct id move;
+    struct lab *l = &lab;
+    size_t old = lab_init_with_standby(l), new = (old + 1) % NODES;
+    struct id move;
 
-        l->is_old = is_old;
-        l->failing = new;
-        assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
-        set_down(l, old, true);
-        assert_int_equal(world_apply(&l->w, admit_volume_copy(world_admit(&l->w), REQUEST_STANDBY,
-                                                              "a", "", 0, &move)),
-                         0);
-        steps(l, 5);
-        set_down(l, old, false);
-        steps(l, 2);
-        assert_int_equal(l->disks[old][0].discards, !is_old);
-        assert_int_equal(l->disks[new][0].discards, !is_old);
-        assert_false(has_command(l, old) || has_command(l, new));
-        world_deinit(&l->w);
-    }
+    l->failing = new;
+    assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
+    set_down(l, old, true);
+    assert_int_equal(world_apply(&l->w, admit_volume_copy(world_admit(&l->w), REQUEST_STANDBY, "a",
+                                                          "", 0, &move)),
+                     0);
+    steps(l, 5);
+    set_down(l, old, false);
+    steps(l, 2);
+    assert_int_equal(l->disks[old][0].discards, 1);
+    assert_int_equal(l->disks[new][0].discards, 1);
+    assert_false(has_command(l, old) || has_command(l, new));
+    world_deinit(&l->w);
 }
 
 static void test_a_removal_discards_only_a_copy_of_the_removed_data(UNUSED void **state)
@@ -709,23 +706,6 @@ static void test_a_refresh_that_a_move_interrupts_is_still_due(UNUSED void **sta
     world_deinit(&l->w);
 }
 
-static void test_an_old_node_is_refused_by_name(UNUSED void **state)
-{
-    struct lab *l = &lab;
-    struct node_description old = { .hostname = (char[]){ "old" } };
-    size_t to;
-
-    lab_init(l);
-    to = (holder(l) + 1) % NODES;
-    assert_int_equal(control_reported(l->w.control, &l->w.nodes[to],
-                                      &(struct report){ .description = &old }, l->w.now),
-                     0);
-    (void)world_settle(&l->w);
-    assert_int_equal(request(l, REQUEST_MOVE, "a", to), ERR_CONFLICT);
-    assert_non_null(strstr(world_error.text, "Shoal on old cannot copy volumes"));
-    world_deinit(&l->w);
-}
-
 static void test_a_target_that_returns_keeps_its_copy_if_the_source_is_lost(UNUSED void **state)
 {
     struct lab *l = &lab;
@@ -851,7 +831,6 @@ int main(void)
         cmocka_unit_test(test_a_refresh_that_a_move_interrupts_is_still_due),
         cmocka_unit_test(test_a_refresh_that_gives_way_for_long_has_failed),
         cmocka_unit_test(test_a_large_volume_fails_over_from_a_dead_disk_in_an_hour),
-        cmocka_unit_test(test_an_old_node_is_refused_by_name),
         cmocka_unit_test(test_a_target_that_returns_keeps_its_copy_if_the_source_is_lost),
         cmocka_unit_test(test_a_drain_whose_final_sync_fails_waits_longer_and_gives_up),
     };

@@ -78,7 +78,7 @@ static int adopt(const char *name, const char *source, const char *node)
 static void begin(void)
 {
     result = (struct copy_report){ .has_ended = true };
-    world_init_current(&w, 4);
+    world_init(&w, 4);
     set_node(&w, 0, AVAILABILITY_PAUSE);
     holder = &w.nodes[1];
     second = &w.nodes[2];

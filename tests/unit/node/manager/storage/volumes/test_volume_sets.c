@@ -329,32 +329,12 @@ TEST(test_a_backup_of_one_volume_restores_only_that)
     assert_null(claim("b")->backup.job);
 }
 
-TEST(test_a_holder_that_goes_back_gets_no_set)
-{
-    struct node_description d;
-
-    back_up("a", "");
-    assert_int_equal(
-        fields_copy(&node_description_type, &store_node(w.store, &holder)->description, &d), 0);
-    for (size_t i = 0; i < d.engine.plugins.count; i++)
-        if (strcmp(d.engine.plugins.items[i].name, "volume-sets") == 0)
-            assert_int_equal(str_set(&d.engine.plugins.items[i].name, "other"), 0);
-    assert_int_equal(control_reported(w.control, &holder,
-                                      &(struct report){ .sequence = 1, .description = &d }, w.now),
-                     0);
-    fields_deinit(&node_description_type, &d);
-    (void)world_settle(&w);
-    back_up("a", "");
-    assert_int_equal(claim("a")->backup.job->set.size, 0);
-    assert_null(claim("b")->backup.job);
-}
-
 static int set_up(UNUSED void **state)
 {
     struct secret_spec word = { .name = unconst("word"), .data = { unconst("x"), 1 } };
     struct id id;
 
-    world_init_current(&w, 3);
+    world_init(&w, 3);
     assert_int_equal(world_apply(&w, admit_data_create(world_admit(&w), OBJECT_SECRET, &word, &id)),
                      0);
     assert_int_equal(create_from(&w,
@@ -406,8 +386,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_set_is_restored_whole_or_not_at_all, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_backup_of_one_volume_restores_only_that, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(test_a_holder_that_goes_back_gets_no_set, set_up,
                                         tear_down),
     };
 

@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
+#include "base/version.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_cluster.h"
 
@@ -400,6 +402,50 @@ TEST(test_a_node_that_comes_and_goes_does_not_prolong_the_wait_for_a_crowd_that_
     world_deinit(&w);
 }
 
+static void report_version(struct world *w, const char *version)
+{
+    struct node_description d = store_node(w->store, &w->nodes[1])->description; /* borrows */
+
+    d.engine.version = unconst(version);
+    assert_int_equal(
+        control_reported(w->control, &w->nodes[1], &(struct report){ .description = &d }, w->now),
+        0);
+    control_heard(w->control, &w->nodes[1], CONTROL_ALIVE, w->now);
+    (void)world_settle(w);
+}
+
+TEST(test_a_node_that_is_too_old_counts_as_down_although_it_answers)
+{
+    struct world w;
+
+    world_init(&w, 2);
+    report_version(&w, "0.15.0");
+    /* The stored version may be from before an offline upgrade, so a new leader waits. */
+    assert_int_equal(store_node(w.store, &w.nodes[1])->status.state, NODE_READY);
+    world_advance(&w, 60 * SECOND);
+    report_version(&w, "0.15.0");
+    assert_int_equal(store_node(w.store, &w.nodes[1])->status.state, NODE_DOWN);
+    assert_non_null(strstr(store_node(w.store, &w.nodes[1])->status.message, "too old"));
+    report_version(&w, shoal_version);
+    assert_int_equal(store_node(w.store, &w.nodes[1])->status.state, NODE_READY);
+    world_deinit(&w);
+}
+
+TEST(test_a_node_that_is_too_old_cannot_join)
+{
+    struct node n = { .id = { "0000000000000000000000009" },
+                      .description.engine.version = (char[]){ "0.16.0" } };
+    struct world w;
+
+    world_init(&w, 1);
+    assert_int_equal(world_apply(&w, admit_node_join(world_admit(&w), &n)), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "this machine has Shoal 0.16.0"));
+    assert_non_null(strstr(world_error.text, shoal_version));
+    n.description.engine.version = unconst(shoal_version);
+    assert_int_equal(world_apply(&w, admit_node_join(world_admit(&w), &n)), 0);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -420,6 +466,8 @@ int main(void)
         cmocka_unit_test(test_no_demotion_removal_or_leave_costs_the_reachable_majority),
         cmocka_unit_test(
             test_a_node_that_comes_and_goes_does_not_prolong_the_wait_for_a_crowd_that_is_back),
+        cmocka_unit_test(test_a_node_that_is_too_old_counts_as_down_although_it_answers),
+        cmocka_unit_test(test_a_node_that_is_too_old_cannot_join),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -52,8 +52,9 @@ static void send_dispatch(void *ctx, const struct id *node, const struct dispatc
     s->acks += frame->kind == DISPATCH_ACK;
 }
 
-static void send_encoded(UNUSED void *ctx, UNUSED const struct id *node, UNUSED struct rope *frame)
+static void send_encoded(void *ctx, UNUSED const struct id *node, UNUSED struct rope *frame)
 {
+    ((struct seat *)ctx)->assignments++;
 }
 
 static void on_removed(void *ctx)

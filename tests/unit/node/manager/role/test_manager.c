@@ -1,5 +1,7 @@
 /* Several managers: requests that travel to the leader, and what their callers hear. */
 #include "base/err.h"
+#include "base/unconst.h"
+#include "base/version.h"
 #include "node/manager/role/manager_impl.h"
 #include "support_managers.h"
 #include "tests/support/oom.h"
@@ -290,6 +292,32 @@ TEST(test_a_plan_is_tried_again_when_memory_ran_out)
     assert_true(n > 1);
 }
 
+static void say_hello_as(struct seat *leader, const char *version)
+{
+    const struct id *node = seat_id(seat_next(leader));
+    struct hello hello = { .description = store_node(leader->manager->store, node)->description };
+    const struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
+
+    hello.description.engine.version = unconst(version);
+    assert_int_equal(manager_dispatch_frame(leader->manager, node, &frame), 0);
+    SEATS_UNTIL(
+        &seats,
+        strcmp(str_or_empty(store_node(leader->manager->store, node)->description.engine.version),
+               version) == 0);
+}
+
+TEST(test_a_node_that_is_too_old_is_recorded_but_gets_no_assignment)
+{
+    struct seat *leader = seats_leader(&seats);
+
+    say_hello_as(leader, "0.15.0");
+    seat_propose(leader, "pass"); /* a pass goes by */
+    assert_int_equal(seat_wait(leader), 0);
+    assert_int_equal(leader->assignments, 0);
+    say_hello_as(leader, shoal_version);
+    SEATS_UNTIL(&seats, leader->assignments > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -326,6 +354,8 @@ int main(void)
                                         open_one, close_seats),
         cmocka_unit_test_setup_teardown(test_a_plan_is_tried_again_when_memory_ran_out, open_one,
                                         close_seats),
+        cmocka_unit_test_setup_teardown(
+            test_a_node_that_is_too_old_is_recorded_but_gets_no_assignment, open_one, close_seats),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

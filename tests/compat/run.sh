@@ -12,9 +12,9 @@ git cat-file -e "$RELEASE^{tree}" 2>/dev/null ||
     { echo "skipped: the git history lacks ${RELEASE:0:8}; in a shallow clone, run git fetch --unshallow"; exit 77; }
 RELEASE=$(git rev-parse "$RELEASE")
 
-# release/version compares the program with the tree around the script. The upgrades from earlier releases do
+# release/version compares the program with the tree around the script. Scripts that need an earlier release do
 # not test the last release's promises.
-as_names() { sed -En '/\/lib[^/]*$/d; /release\/version|upgrade\/(cluster|state)_/d; s|^tests/e2e/(.*)\.sh$|\1|p' | sort -u; }
+as_names() { sed -En '/\/lib[^/]*$/d; /release\/version|upgrade\/(cluster|state)_|stack\/managed/d; s|^tests/e2e/(.*)\.sh$|\1|p' | sort -u; }
 all_scripts() { git ls-tree -r --name-only "$RELEASE" tests/e2e; }
 
 has_lost() { git diff -U0 "$RELEASE" -- "$1" | sed '/^--- /d; /^- *#/d' | grep -E "^-.*($2)" >/dev/null; } # FILE PATTERN

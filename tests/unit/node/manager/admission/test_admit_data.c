@@ -260,7 +260,7 @@ TEST(test_the_file_that_was_last_sent_leaves_a_rotation_alone)
         struct world w;
         struct id id;
 
-        world_init_current(&w, 1);
+        world_init(&w, 1);
         assert_int_equal(create(&w, t, &(struct request){ .name = "key", .data = "a" }, &id), 0);
         rotate(&w, t, &id, "b");
         rotate(&w, t, &id, "c");
@@ -287,7 +287,7 @@ TEST(test_a_rotation_without_a_record_stays_and_the_next_deploy_records_its_file
     struct world w;
     struct id id;
 
-    world_init_current(&w, 1);
+    world_init(&w, 1);
     assert_int_equal(create(&w, t, &(struct request){ .name = "key", .data = "a" }, &id), 0);
     rotate(&w, t, &id, "b");
     old = *object_secret(store_get(w.store, OBJECT_SECRET, &id)); /* borrows */

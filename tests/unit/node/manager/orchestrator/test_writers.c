@@ -27,7 +27,7 @@ static struct id service;
 
 static void run(size_t nodes, const char *json)
 {
-    world_init_current(&w, nodes);
+    world_init(&w, nodes);
     assert_int_equal(create_from(&w, json, &service), 0);
     pass(&w, 10);
 }
@@ -125,7 +125,7 @@ TEST(test_a_rollback_stops_the_only_writer_first)
 
 TEST(test_a_drain_stops_the_only_writers_first_and_one_at_a_time)
 {
-    world_init_current(&w, 2);
+    world_init(&w, 2);
     set_node(&w, 0, AVAILABILITY_PAUSE);
     assert_int_equal(create_from(&w, BIND("/srv/{{.Task.Slot}}") REPLICAS(3) START_FIRST, &service),
                      0);

@@ -143,6 +143,7 @@ start_ledger() { # HOST NOTES: the folder of the notes, by its path on the hosts
 
 # The file "past" has one text at the time $POINT, and another afterwards.
 write_past() { expect_exit 0 shoal 1 exec ledger.1 sh -c "echo $1 >/data/past; busybox sync /data/past /data"; } # TEXT
+# shellcheck disable=SC2120 # a script passes it
 take_point() { # [MIRROR_HOST]
     is_since_0_14 || return 0
     write_past released

@@ -14,7 +14,7 @@ verdict "$work/bad" "a release whose stored state is not tested; see packaging/R
 # The second number of the version rises by one with each release.
 read -r major minor < <(sed -n 's/^project(shoal VERSION \([0-9]*\)\.\([0-9]*\)\..*/\1 \2/p' CMakeLists.txt)
 last=$major.$((minor - 1))
-sources 'base/previous/*' | xargs -r grep -LE "upgrade from $last\b" | sed "s/$/: is not for the upgrade from $last/" >"$work/bad" || true
+grep -rLE "upgrade from $last\b" base/previous | sed "s/$/: is not for the upgrade from $last/" >"$work/bad" || true
 verdict "$work/bad" "code for an earlier release than the last: delete it, and each branch that uses it"
 
 grep -sHvE -e '^#' -e "^$(tail -n 1 "$list" | cut -c 1-8) [|] .* [|] .* [|] (changelog|never promised): ." $differences >"$work/bad" || true

@@ -1,8 +1,11 @@
 /* A member's files are on disk before it relies on them, also while its keys change. */
 #include <unistd.h>
 
+#include "base/previous/previous.h"
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_rekey.h"
+#include "node/daemon/member/migrate/format.h"
+#include "node/daemon/member/migrate/migrate.h"
 #include "support_hosts.h"
 #include "tests/support/flushes.h"
 
@@ -157,9 +160,32 @@ TEST(test_a_stored_takeover_without_a_choice_gives_its_keys_to_the_next_init)
     HOSTS_UNTIL(&hosts, access(path_of("%s/takeover", n->state_dir).text, F_OK) < 0);
 }
 
+TEST(test_the_format_is_saved_after_the_migration_and_never_falls)
+{
+    const char *dir = hosts.nodes[0].state_dir;
+    const struct path cache = path_of("%s/runtime/build-cache", dir);
+    release_number format;
+    struct errmsg why;
+
+    assert_int_equal(state_dir_make(cache.text), 0);
+    flushes_watch();
+    migrate_state_dir(dir);
+    expect_saved(strrchr(dir, '/') + 1, "format");
+    assert_int_equal(access(cache.text, F_OK), -1);
+    assert_int_equal(format_check(dir, &format, &why), 0);
+    assert_int_equal(format, RELEASE_PREVIOUS);
+
+    assert_int_equal(format_raise(dir, release_current(), &why), 0);
+    migrate_state_dir(dir);
+    assert_int_equal(format_check(dir, &format, &why), 0);
+    assert_int_equal(format, release_current());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_the_format_is_saved_after_the_migration_and_never_falls, open_one, close_hosts),
         cmocka_unit_test_setup_teardown(test_each_key_is_on_disk_before_the_former_one_is_removed,
                                         open_one, close_hosts),
         cmocka_unit_test_setup_teardown(test_a_join_can_be_repeated_after_a_power_cut, open_two,

@@ -52,7 +52,7 @@
 #define ATTACH_BACKLOG_BYTES (4 * MIB)
 #define ATTACH_STALL_MS \
     (20 * 1000) /* a reader that takes 10 KiB in a second still counts as reading */
-#define ATTACH_STOP_STALL_MS (5 * 1000) /* during a stop: half of the default grace period */
+#define ATTACH_STOP_STALL_MS 500 /* during a stop, and at most a tenth of its grace period */
 
 #define COMMAND_TIMEOUT_MS    (60 * 1000) /* one OCI runtime command, on a host that swaps */
 #define DEFAULT_STOP_GRACE_NS (10 * NS_PER_S)

@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "runtime/change.h"
 #include "runtime/container/stream/stream.h"
+#include "runtime/spec/spec.h"
 
 #define CONMON_STDERR 3 /* the first byte of a packet */
 
@@ -85,11 +86,16 @@ void runtime_stream_yield(struct runtime_stream *s)
 
 void attach_before_stop(const struct container *c)
 {
+    struct list *head = list_first(&c->ops);
+    const struct op *op = head == NULL ? NULL : CONTAINER_OF(head, struct op, link);
+    const uint64_t grace_ns =
+        op != NULL && op->kind == OP_STOP ? op->grace_ns : spec_stop_grace_ns(&c->record.spec);
+
     LIST_EACH (it, &c->rt->streams) {
         struct runtime_stream *s = CONTAINER_OF(it, struct runtime_stream, link);
         const bool awaits_start = list_is_linked(&s->waiting);
 
         if (s->kind == KIND_ATTACH && !awaits_start && strcmp(s->id, c->record.spec.id) == 0)
-            limit_patience(s, ATTACH_STOP_STALL_MS);
+            limit_patience(s, MIN(grace_ns / NS_PER_MS / 10 + 1, (uint64_t)ATTACH_STOP_STALL_MS));
     }
 }

@@ -78,6 +78,15 @@ expect_within 60 is_blocked 2 "$(container_of web)"
 expect_exit 0 timeout 60 "$SHOAL" --socket "$WORK/1/run/shoal.sock" service update --force --args 'sleep 1d' web
 expect_absent '^0$' resume web
 
+say "-- a short grace period is left to the task"
+expect_exit 0 create --name brief --update-monitor 1ms --stop-grace-period 4s web:1 sh -c "trap '$MANY; exit 0' TERM; while :; do echo waiting; sleep 0.1; done"
+expect_within 60 container_of brief
+brief=$(container_of brief)
+stall brief docker_on 2 attach --no-stdin "$brief"
+expect_exit 0 shoal 1 service update --force --args 'sleep 1d' brief
+expect_prints 0 docker_on 2 wait "$brief"
+expect_success 'is incomplete' resume brief
+
 say "-- a task ends by itself although a client has stalled"
 expect_exit 0 create --name job --mode replicated-job web:1 sh -c "until [ -e /tmp/go ]; do echo waiting; sleep 0.1; done; $MANY"
 expect_within 60 container_of job

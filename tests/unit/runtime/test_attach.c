@@ -362,6 +362,20 @@ TEST(test_a_stalled_reader_does_not_delay_a_stop)
     }
 }
 
+TEST(test_a_stalled_reader_leaves_a_short_grace_period_to_the_program)
+{
+    struct waited stopped = { .fixture = &fx };
+    struct slow_reader r;
+
+    NEED_CONTAINERS();
+    start_stalled(&r, 2 * ATTACH_BACKLOG_BYTES, "wait", /*tty=*/false);
+    runtime_container_stop(fx.rt, "stalled", SIGTERM, 3 * NS_PER_S, on_waited, &stopped);
+    assert_int_equal(wait_call(&stopped), 0);
+    assert_int_equal(runtime_container_inspect(fx.rt, "stalled")->exit_code, 7);
+    assert_int_equal(read_rest(&r), ERR_FULL);
+    remove_it("stalled");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -374,6 +388,7 @@ int main(void)
         cmocka_unit_test(test_a_stalled_reader_does_not_hide_an_exit),
         cmocka_unit_test(test_the_stop_signal_counts_as_a_stop),
         cmocka_unit_test(test_a_stalled_reader_does_not_delay_a_stop),
+        cmocka_unit_test(test_a_stalled_reader_leaves_a_short_grace_period_to_the_program),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

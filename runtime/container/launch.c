@@ -33,6 +33,7 @@
 #include "runtime/host/tree.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/refusal.h"
+#include "runtime/volume/retired.h"
 
 struct path launch_secrets_dir(const struct container *c)
 {
@@ -75,7 +76,7 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
 {
     struct volume_wish wish = { .now = c->record.created, .created = &c->event_volumes };
     char name[CONTAINER_NAME_LEN_MAX + 1];
-    int rc;
+    int rc = 0;
 
     if (m != NULL) {
         wish.name = m->source;
@@ -84,7 +85,12 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
         wish.must_exist = m->must_exist;
         wish.accepts_others = volume_user_of(m->source, &c->record.spec, m).options != NULL;
     }
-    rc = volume_ensure(&c->rt->volumes, &wish, name, f);
+    /* A task may bring back a name whose data has left, because the managers have placed it here. */
+    if (!str_is_empty(wish.name) && !wish.accepts_others)
+        rc = retired_check_use(path_of("%s/%s/_data", c->rt->volumes.dir.text, wish.name).text,
+                               wish.name, f);
+    if (rc == 0)
+        rc = volume_ensure(&c->rt->volumes, &wish, name, f);
     if (rc == 0)
         rc = volume_ref(&c->rt->volumes, name, f);
     if (rc == 0 && str_is_empty(wish.name)) {

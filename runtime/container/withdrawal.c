@@ -3,10 +3,12 @@
 #include "runtime/withdrawal.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "runtime/container/container.h"
 #include "runtime/container/view.h"
+#include "runtime/volume/retired.h"
 
 bool container_mounts_volume(const struct container_info *c, const char *volume)
 {
@@ -61,29 +63,30 @@ void withdrawal_end(struct withdrawal *w)
     w->volume[0] = '\0';
 }
 
-static int refuse(const char *volume, struct errmsg *f)
+int runtime_volume_check_withdrawn(const struct runtime *rt, const char *volume, struct errmsg *f)
 {
+    bool is_withdrawn =
+        access(path_of("%s/%s/" WITHDRAWN_MARK, rt->volumes.dir.text, volume).text, F_OK) == 0;
+
+    LIST_EACH (it, &rt->withdrawals)
+        is_withdrawn |= strcmp(CONTAINER_OF(it, struct withdrawal, link)->volume, volume) == 0;
+    if (!is_withdrawn)
+        return 0;
     return errmsg_set(f, ERR_UNAVAILABLE,
                       "volume %s is being moved or replaced; try again when `shoal volume status "
                       "%s` shows no operation",
                       volume, volume);
 }
 
-int runtime_volume_check_withdrawn(const struct runtime *rt, const char *volume, struct errmsg *f)
-{
-    LIST_EACH (it, &rt->withdrawals)
-        if (strcmp(CONTAINER_OF(it, struct withdrawal, link)->volume, volume) == 0)
-            return refuse(volume, f);
-    return 0;
-}
-
 int container_check_volumes(const struct container *c, struct errmsg *f)
 {
-    LIST_EACH (it, &c->rt->withdrawals) {
-        const char *volume = CONTAINER_OF(it, struct withdrawal, link)->volume;
+    int rc = 0;
 
-        if (container_mounts_volume(&c->info, volume))
-            return refuse(volume, f);
+    for (size_t i = 0; rc == 0 && i < c->info.spec->mounts.count; i++) {
+        const struct container_mount *m = &c->info.spec->mounts.items[i];
+
+        if (m->kind == CONTAINER_MOUNT_VOLUME && !str_is_empty(m->source))
+            rc = runtime_volume_check_withdrawn(c->rt, m->source, f);
     }
-    return 0;
+    return rc;
 }

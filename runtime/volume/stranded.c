@@ -7,17 +7,20 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/file.h"
+#include "runtime/volume/retired.h"
 
 #define ANONYMOUS_NAME_LEN 64
 
 /* An empty file needs no block of a full disk. */
-static int mark(void *volumes_dir, UNUSED int dir_fd, const char *name)
+static int mark(void *volumes_dir, int dir_fd, const char *name)
 {
     const struct path *dir = volumes_dir;
     int rc;
 
     if (name[0] == '.' || strspn(name, "0123456789abcdef") == ANONYMOUS_NAME_LEN)
         return 0;
+    (void)unlinkat(dir_fd, path_of("%s/" WITHDRAWN_MARK, name).text,
+                   0); /* no move can end it now */
     rc = file_replace(path_of("%s/%s/stranded", dir->text, name).text, slice_of("", 0), 0600,
                       FILE_SYNCED);
     if (rc < 0)

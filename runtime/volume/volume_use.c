@@ -368,15 +368,11 @@ int volume_use(struct volume_store *store, const struct volume_user *user, int i
 
     if (rc == 0)
         rc = incomplete_check(data_dir.text, f);
-    /* Creating a container puts such a name back into service, so this container is older than the move. */
-    if (rc == 0 && retired_is_vacant(data_dir.text))
-        rc = errmsg_set(
-            f, ERR_UNAVAILABLE,
-            "its data has left this node, and `shoal volume ls --cluster` shows where it "
-            "is; to use an empty volume here instead, run `shoal volume create %s`",
-            name);
     if (rc < 0)
         return errmsg_prefix(f, rc, "volume %s", name);
+    rc = retired_check_use(data_dir.text, name, f);
+    if (rc < 0)
+        return rc;
     uv_mutex_lock(&store->mutex);
     v = volume_lookup(store, name);
     if (v == NULL) {

@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/err.h"
@@ -426,10 +427,16 @@ static void withdraw_if_outdated(struct copy *c)
     const bool awaits_retirement = (action == COPY_RETIRE || action == COPY_DIVERGE) &&
                                    !(is_current(c) && c->report.has_ended);
 
-    if (c->is_wanted && (action == COPY_SEND_LAST || awaits_retirement))
+    if (c->is_wanted && (action == COPY_SEND_LAST || awaits_retirement)) {
         withdrawal_begin(&c->withdrawal, c->copier->cfg.runtime, c->wanted.volume);
-    else if (!c->is_wanted || action != COPY_KEEP)
+    } else if (!c->is_wanted || action != COPY_KEEP) {
+        const struct path mark = path_of("%s/" WITHDRAWN_MARK, c->dir.text);
+
         withdrawal_end(&c->withdrawal);
+        if (access(mark.text, F_OK) ==
+            0)                       /* unlike unlink(), this does not wait for a frozen disk */
+            (void)unlink(mark.text); /* the next tick tries again */
+    }
 }
 
 /* Starts or cancels the work that the copy's state asks for. May free the copy. */

@@ -87,6 +87,9 @@ TEST(test_a_volume_that_a_move_has_emptied_counts_as_absent)
     assert_int_equal(create_and_start(&fx, &spec, message), 0);
     assert_int_equal(retired_set(path), 0);
     assert_int_equal(str_set(&spec.id, "second"), 0);
+    assert_int_equal(create_and_start(&fx, &spec, message), ERR_UNAVAILABLE);
+    assert_non_null(strstr(message, "`shoal volume create left`"));
+    assert_int_equal(str_map_set(&spec.labels, "com.docker.swarm.task.id", "task"), 0);
     spec.mounts.items[0].must_exist = true;
     assert_int_equal(create_and_start(&fx, &spec, message), ERR_NOT_FOUND);
     assert_non_null(strstr(message, "volume left: its data is missing"));

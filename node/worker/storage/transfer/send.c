@@ -13,6 +13,7 @@
 #include "node/worker/storage/set.h"
 #include "node/worker/storage/staging.h"
 #include "node/worker/storage/transfer/rsync.h"
+#include "runtime/volume/retired.h"
 
 #define LIVE_ROUNDS_MAX 5
 #define SHORT_ROUND_NS  (500 * NS_PER_MS)
@@ -324,7 +325,10 @@ int run_send(struct background_job *bg)
     struct sender s = { .c = c, .dir = copy_data_dir(c, command->volume) };
     int rc = command->action == COPY_SEND_LIVE ? copy_refuse_standalone(c) : 0;
 
-    if (rc == 0 && command->action != COPY_SEND_LAST)
+    /* A disk that is too full or broken for the mark takes no files either, and its volumes must still move. */
+    if (command->action == COPY_SEND_LAST)
+        IGNORE(withdrawn_mark_set(s.dir.text, c->id.text));
+    else if (rc == 0)
         rc = send_live_in_turn(&s);
     /* This volume may have waited for a larger volume of its set. Send what has changed
      * meanwhile, or those changes would lengthen the freeze. */

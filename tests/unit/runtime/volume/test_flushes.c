@@ -36,6 +36,10 @@ TEST(test_marks_are_on_disk_when_they_are_set_or_cleared)
     expect_flush("remove */retired", "flush */v", NULL);
     assert_int_equal(mirrored_set("v/_data", "image"), 0);
     expect_flush("create */mirrored", "flush */v", NULL);
+    assert_int_equal(withdrawn_mark_set("./v/_data", "copy"), 0);
+    expect_flush("rename * */copy/withdrawn", "flush */copy", "create */v/withdrawn");
+    assert_int_equal(withdrawn_mark_set("./v/_data", "next"), 0);
+    expect_flush("create */v/withdrawn", "flush */v", NULL);
     stranded_set_all(".");
     expect_saved("v", "stranded");
     incomplete_set("v/_data");

@@ -11,6 +11,7 @@
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
 #include "runtime/volume/incomplete.h"
+#include "runtime/volume/stranded.h"
 #include "runtime/withdrawal.h"
 #include "tests/support/loop.h"
 #include "tests/support/skip.h"
@@ -132,6 +133,42 @@ TEST(test_a_volume_is_withdrawn_from_its_final_sync_until_it_is_set_aside)
     LOOP_UNTIL(&loop, 60, !is_withdrawn());
     copier_close(c, note_closed, &is_closed);
     LOOP_UNTIL(&loop, 60, is_closed);
+}
+
+static void close_copier(struct copier *c)
+{
+    bool is_closed = false;
+
+    copier_close(c, note_closed, &is_closed);
+    LOOP_UNTIL(&loop, 60, is_closed);
+}
+
+TEST(test_a_withdrawal_outlasts_the_daemon_until_the_move_or_the_membership_ends)
+{
+    const struct copier_config cfg = {
+        .loop = &loop, .state_dir = dir, .runtime = runtime, .send = on_frame
+    };
+    const struct path volumes = path_of("%s/runtime/volumes", dir);
+    struct copier *c;
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    assert_int_equal(dir_make(path_of("%s/sent", volumes.text).text, 0700), 0);
+    for (int leaves = 0; leaves < 2; leaves++) {
+        assert_int_equal(copier_open(&cfg, &c), 0);
+        assert_true(is_withdrawn_by(c, COPY_SEND_LAST));
+        close_copier(c);
+        assert_true(is_withdrawn());
+        assert_int_equal(copier_open(&cfg, &c), 0);
+        assert_true(is_withdrawn_by(c, COPY_KEEP));
+        if (leaves)
+            stranded_set_all(volumes.text);
+        else
+            copier_command(c, &(struct copy_command_list){ 0 });
+        assert_false(is_withdrawn());
+        close_copier(c);
+    }
+    assert_int_equal(tree_remove(path_of("%s/.copies/%s", volumes.text, copy.text).text), 0);
 }
 
 static struct path dir_of(const struct id *id)
@@ -489,6 +526,8 @@ int main(void)
         cmocka_unit_test(test_a_volume_without_its_record_is_deleted_only_if_its_removal_had_begun),
         cmocka_unit_test(test_a_complete_copy_that_was_never_installed_becomes_a_volume),
         cmocka_unit_test(test_a_volume_is_withdrawn_from_its_final_sync_until_it_is_set_aside),
+        cmocka_unit_test(
+            test_a_withdrawal_outlasts_the_daemon_until_the_move_or_the_membership_ends),
         cmocka_unit_test(test_a_complete_copy_without_a_command_becomes_a_volume),
         cmocka_unit_test(test_a_copy_goes_if_it_is_discarded_or_incomplete_or_from_a_repository),
         cmocka_unit_test(test_a_copy_that_cannot_become_a_volume_stays),

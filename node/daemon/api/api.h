@@ -166,9 +166,9 @@ struct api_backend {
     /* Copies a built image to other managers: images_share() of node/worker/images/images.h. */
     void (*share_image)(void *ctx, const char *reference, uint64_t namer, api_done done,
                         void *owner);
-    /* Which volumes a prune must spare: node/shared/object/deletion.h. NULL: none. */
-    void (*volume_needs)(void *ctx, void (*done)(void *owner, const struct volume_needs *needs),
-                         void *owner);
+    /* Which volumes a prune must spare, or where the volume `name` is: node/shared/object/deletion.h. NULL: none. */
+    void (*volume_needs)(void *ctx, const char *name,
+                         void (*done)(void *owner, const struct volume_needs *needs), void *owner);
     /* Which images a prune must spare: node/worker/peer/service_images.h. NULL: none. */
     void (*service_images)(void *ctx,
                            void (*done)(void *owner, int err, const struct service_images *set),

@@ -199,11 +199,11 @@ void member_share_image(void *member, const char *reference, uint64_t namer, mem
                         void *owner);
 
 /* See node/shared/object/deletion.h. The first is for managers: ERR_UNAVAILABLE. The second calls `done` once,
- * within a few seconds, perhaps before it returns. Outside a cluster no volume is needed. */
+ * within a few seconds, perhaps before it returns. Outside a cluster no volume is needed. `name` may be NULL. */
 struct volume_needs;
-NODISCARD int member_list_volume_needs(void *member, const struct id *node,
+NODISCARD int member_list_volume_needs(void *member, const struct id *node, const char *name,
                                        struct volume_needs *out);
-void member_find_volume_needs(void *member,
+void member_find_volume_needs(void *member, const char *name,
                               void (*done)(void *owner, const struct volume_needs *needs),
                               void *owner);
 

@@ -32,9 +32,12 @@
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
 
-/* The leader's answer. It omits the volumes of which nothing is true. */
-#define VOLUME_NEEDS_FIELDS(X, S) \
-    X(S, 1, LIST, OF(volume_need, COPY_COMMANDS_MAX), list, NULL, OPTIONAL)
+/* The leader's answer. It omits the volumes of which nothing is true. If the question names a volume,
+ * the answer has no list, and says which other node has that volume, and whether by a claim. */
+#define VOLUME_NEEDS_FIELDS(X, S)                                           \
+    X(S, 1, LIST, OF(volume_need, COPY_COMMANDS_MAX), list, NULL, OPTIONAL) \
+    X(S, 2, STR, LEN(256), other_node, NULL, OPTIONAL)                      \
+    X(S, 3, BOOL, ANY, is_claimed, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_needs, VOLUME_NEEDS_FIELDS);
 
 /* `needs` is borrowed for the call; NULL: no leader has answered. */

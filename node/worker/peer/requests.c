@@ -73,9 +73,10 @@ static int serve_tokens(const struct peer_call *call)
 static int serve_needs(const struct peer_call *call)
 {
     const struct peer_server *s = call->server;
+    const struct peer_text *name = call->request;
     struct volume_needs needs = { 0 };
-    int rc =
-        s->volume_needs == NULL ? ERR_UNAVAILABLE : s->volume_needs(s->ctx, call->from, &needs);
+    int rc = s->volume_needs == NULL ? ERR_UNAVAILABLE
+                                     : s->volume_needs(s->ctx, call->from, name->text, &needs);
 
     if (rc == 0)
         peer_reply(call->reply, 0, &needs);
@@ -129,7 +130,7 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                      serve_piece },
     [PEER_SERVICE_IMAGES] = { "service-images", LINK_BLOBS, false, NULL, &service_images_type,
                               service_images_serve },
-    [PEER_VOLUME_NEEDS] = { "volume-needs", LINK_BLOBS, false, NULL, &volume_needs_type,
+    [PEER_VOLUME_NEEDS] = { "volume-needs", LINK_BLOBS, false, &peer_text_type, &volume_needs_type,
                             serve_needs },
     [PEER_HAND_OVER] = { "hand-over", LINK_BLOBS, false, &hand_over_request_type,
                          &hand_over_answer_type, serve_last_copies },

@@ -152,7 +152,8 @@ struct peer_server {
     int (*report)(void *ctx, struct node_report *out);
     int (*service_images)(void *ctx, struct service_images *out);                    /* the same */
     int (*ports)(void *ctx, const struct port_question *q, struct node_report *out); /* the same */
-    int (*volume_needs)(void *ctx, const struct id *node, struct volume_needs *out); /* the same */
+    int (*volume_needs)(void *ctx, const struct id *node, const char *name,
+                        struct volume_needs *out); /* the same */
     void (*read_grant)(void *ctx,
                        const struct credential *credential, /* node/worker/peer/grants.h */
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);

@@ -583,7 +583,7 @@ static void on_listed(void *owner, UNUSED int err, UNUSED const char *message)
                                c->gives_way.name.text)); /* on failure, the next round retries */
     c->gives_way.expires = 0;
     if (c->expired.count > 0 && c->on_closed == NULL)
-        c->cfg.find_needs(c->cfg.ctx, on_needs, c);
+        c->cfg.find_needs(c->cfg.ctx, NULL, on_needs, c);
     else
         on_needs(c, NULL);
 }

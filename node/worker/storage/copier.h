@@ -24,7 +24,7 @@ struct copier_config {
     void *ctx;
     translate_find find_data;                              /* what is assigned to this node */
     void (*send)(void *ctx, const struct dispatch *frame); /* to the leader; may be lost */
-    void (*find_needs)(void *ctx, volume_needs_found done, void *owner);
+    void (*find_needs)(void *ctx, const char *name, volume_needs_found done, void *owner);
 };
 
 NODISCARD int copier_open(const struct copier_config *cfg, struct copier **out); /* -ENOMEM */

@@ -56,6 +56,8 @@ expect_error 'being moved|has left this node' shoal 2 cp "$WORK/dump" bystander2
 expect_within 30 test ! -e "$(data_on 2)/large"
 expect_within 30 fails_with 'has left this node' shoal 2 cp "$WORK/dump" bystander2:/data
 expect_error 'has left this node' shoal 2 container start bystander2
+expect_error 'volume data is on node h3' shoal 2 container create --network none -v data:/data web:1 sh
+expect_error 'has left this node' shoal 2 cp "$WORK/dump" bystander2:/data
 
 say "-- a restore"
 mkdir "$WORK/repository"

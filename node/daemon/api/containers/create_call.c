@@ -11,6 +11,7 @@
 #include "node/daemon/api/containers/change.h"
 #include "node/daemon/api/containers/create.h"
 #include "node/daemon/api/containers/standalone.h"
+#include "node/daemon/api/containers/volume_remove.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/manager/plan/names.h"
@@ -18,11 +19,15 @@
 #include "node/worker/local/local.h"
 #include "node/worker/local/ports.h"
 #include "runtime/spec/shared_mounts.h"
+#include "runtime/volume/retired.h"
 
 struct creation {
     char id[CONTAINER_ID_LEN_MAX + 1];
     char name[OBJECT_NAME_LEN_MAX + 1]; /* generated; "" = the client has given one */
     struct container_create msg;        /* until the image has been inspected */
+    struct container_spec spec;         /* from then on, as is `record` */
+    struct local_record record;
+    size_t checked; /* the number of mounts whose volumes may be used here */
 };
 
 static void on_created(void *owner, int err, const char *message)
@@ -225,29 +230,78 @@ static void drop_volumes_of(const char *image_config, struct container_create *m
     json_decref(image);
 }
 
-/* On success on_created() follows. */
-static int create(struct request *r, struct container_create *msg, const char *image_config)
+static int prepare(struct request *r, struct container_create *msg, const char *image_config)
 {
-    const struct creation *c = r->state;
-    struct runtime *rt = r->api->cfg.runtime;
-    struct local *local = r->api->cfg.local;
-    struct local_record record = { 0 };
-    struct container_spec spec = { 0 };
-    int rc =
-        local == NULL ? 0 : standalone_record(r->json, &msg->host, image_config, &record, &r->err);
+    struct creation *c = r->state;
+    int rc = r->api->cfg.local == NULL
+                 ? 0
+                 : standalone_record(r->json, &msg->host, image_config, &c->record, &r->err);
 
     drop_volumes_of(image_config, msg);
     if (rc == 0)
-        rc = build_spec(r, rt, c->id, msg, &spec);
+        rc = build_spec(r, r->api->cfg.runtime, c->id, msg, &c->spec);
     if (rc == 0)
-        warn_of_unused(r, &spec, &record);
-    if (rc == 0 && local != NULL)
-        local_container_create(local, &spec, &record, on_created, r);
-    else if (rc == 0)
-        runtime_container_create(rt, &spec, on_created, r);
+        warn_of_unused(r, &c->spec, &c->record);
+    return rc;
+}
+
+static void advance(struct request *r, int rc);
+
+/* The container would get an empty volume in place of the cluster's. Without a leader it is created all the
+ * same, because standalone containers must not depend on the managers. */
+static void on_holder(void *owner, const struct volume_needs *needs)
+{
+    struct request *r = owner;
+    struct creation *c = r->state;
+    const char *name = c->spec.mounts.items[c->checked++].source;
+    int rc = 0;
+
+    if (needs != NULL && needs->is_claimed)
+        rc = errmsg_set(&r->err, ERR_CONFLICT,
+                        "volume %s is on node %s; run the container there, or run `shoal volume "
+                        "create %s` to use a separate, empty volume on this node",
+                        name, str_or_empty(needs->other_node), name);
+    advance(r, rc);
+}
+
+static void on_volume(void *owner, int err, UNUSED const char *message, const struct volume_info *v)
+{
+    struct request *r = owner;
+    const struct creation *c = r->state;
+
+    if (!request_is_over(r) &&
+        (err == ERR_NOT_FOUND || (err == 0 && retired_is_vacant(v->mountpoint))))
+        request_volume_needs(r, c->spec.mounts.items[c->checked].source, on_holder);
+    else
+        on_holder(r, NULL);
+}
+
+/* Checks the next named volume. After the last one it creates the container, and on_created() follows. */
+static void advance(struct request *r, int rc)
+{
+    struct creation *c = r->state;
+    struct container_spec spec = c->spec; /* the answer may free `r` */
+    struct local_record record = c->record;
+
+    if (request_is_over(r))
+        rc = ERR_CLOSED;
+    for (; rc == 0 && c->checked < spec.mounts.count; c->checked++) {
+        const struct container_mount *m = &spec.mounts.items[c->checked];
+
+        if (m->kind == CONTAINER_MOUNT_VOLUME && !str_is_empty(m->source) &&
+            m->driver_options.count == 0) {
+            runtime_volume_inspect(r->api->cfg.runtime, m->source, on_volume, r);
+            return;
+        }
+    }
+    if (rc < 0)
+        on_created(r, rc, r->err.text);
+    else if (r->api->cfg.local != NULL)
+        local_container_create(r->api->cfg.local, &spec, &record, on_created, r);
+    else
+        runtime_container_create(r->api->cfg.runtime, &spec, on_created, r);
     fields_deinit(&container_spec_type, &spec);
     fields_deinit(&local_record_type, &record);
-    return rc;
 }
 
 /* The image has the ports that -P publishes. The runtime reports a missing one, after errors of the request. */
@@ -264,10 +318,9 @@ static void on_image(void *owner, int err, UNUSED const char *message,
     else if (err == ERR_NOT_FOUND && reference_parse(msg.image, &name, &r->err) < 0)
         rc = errmsg_set(&r->err, ERR_INVALID, "invalid reference format");
     else
-        rc = create(r, &msg, err < 0 ? NULL : image->config);
+        rc = prepare(r, &msg, err < 0 ? NULL : image->config);
     fields_deinit(&container_create_type, &msg);
-    if (rc < 0)
-        on_created(r, rc, r->err.text);
+    advance(r, rc);
 }
 
 /* Watchtower replaces a container by a copy. The task's service replaces it too, so two would write to its

@@ -211,7 +211,7 @@ static void on_listed(void *owner, int err, const char *message)
     else if (request_is_over(r) || json_array_size(p->named) == 0)
         remove_next(r);
     else
-        request_volume_needs(r, on_needs);
+        request_volume_needs(r, NULL, on_needs);
 }
 
 void handle_volume_prune(struct request *r)

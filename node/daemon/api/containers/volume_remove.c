@@ -6,17 +6,16 @@
 
 #include "base/err.h"
 #include "node/daemon/api/http/server.h"
-#include "node/manager/plan/nodes.h"
 #include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 #include "runtime/withdrawal.h"
 
-void request_volume_needs(struct request *r, volume_needs_found done)
+void request_volume_needs(struct request *r, const char *name, volume_needs_found done)
 {
     const struct api_backend *b = &r->api->cfg.backend;
 
     if (b->volume_needs != NULL)
-        b->volume_needs(b->ctx, done, r);
+        b->volume_needs(b->ctx, name, done, r);
     else
         done(r, &(struct volume_needs){ 0 });
 }
@@ -33,38 +32,24 @@ static void on_removed(void *owner, int err, const char *message)
     reply_result_empty(owner, err, message, MHD_HTTP_NO_CONTENT);
 }
 
-/* Returns NULL unless this node is a manager, and knows that another node holds the volume. */
-static const struct node *other_holder(struct request *r)
-{
-    const struct store *s = request_store(r);
-    const struct volume *v =
-        s == NULL ? NULL : object_volume(store_find_name(s, OBJECT_VOLUME, r->args[0]));
-    struct api_status own;
-
-    request_status(r, &own);
-    return v == NULL || v->state != VOLUME_BOUND || id_equal(&v->node_id, &own.node_id)
-               ? NULL
-               : store_node(s, &v->node_id);
-}
-
 /* A forced removal ignores the status 404, so it gets 409 if the volume may be on another node. */
-static void answer_without_data(struct request *r, bool has_had_data)
+static void answer_without_data(void *owner, const struct volume_needs *needs)
 {
-    const struct node *holder = other_holder(r);
+    struct request *r = owner;
     const int err = request_flag(r, "force") ? ERR_CONFLICT : ERR_NOT_FOUND;
     const char *name = r->args[0];
     int rc;
 
-    if (holder != NULL)
+    if (needs == NULL)
         rc = errmsg_set(&r->err, err,
-                        "get %s: no such volume on this node; it is on node %s, and `shoal volume "
-                        "rm %s` removes it there",
-                        name, node_name(holder), name);
-    else if (has_had_data && request_store(r) == NULL)
+                        "get %.255s: no such volume on this node, and no manager has confirmed "
+                        "that no other node has it; try again when the cluster has a leader",
+                        name);
+    else if (!str_is_empty(needs->other_node))
         rc = errmsg_set(&r->err, err,
-                        "get %s: no such volume on this node, which its data has left; run `shoal "
+                        "get %s: no such volume on this node; it is on node %s, so run `shoal "
                         "volume rm %s` on a manager",
-                        name, name);
+                        name, needs->other_node, name);
     else
         rc = errmsg_set(&r->err, ERR_NOT_FOUND, "get %.255s: no such volume", name);
     on_removed(r, rc, r->err.text);
@@ -100,14 +85,14 @@ static void on_found(void *owner, int err, const char *message, const struct vol
     if (request_is_over(r)) {
         request_release(r);
     } else if (err == ERR_NOT_FOUND || (err == 0 && retired_is_vacant(v->mountpoint))) {
-        answer_without_data(r, /*has_had_data=*/err == 0);
+        request_volume_needs(r, r->args[0], answer_without_data);
     } else if (err < 0) {
         on_removed(r, err, message);
     } else if (runtime_volume_check_withdrawn(rt, v->name, &r->err) < 0) {
         on_removed(r, ERR_CONFLICT, r->err.text);
     } else if (mirrored_is_set(v->mountpoint) && !mirrored_is_stand_in(v->mountpoint)) {
         *is_mounted = mirrored_check(v->mountpoint, &r->err) == 0;
-        request_volume_needs(r, remove_if_holder);
+        request_volume_needs(r, NULL, remove_if_holder);
     } else {
         runtime_volume_remove(rt, v->name, on_removed, r);
     }
@@ -136,5 +121,5 @@ static void on_protection(void *owner, const struct volume_needs *needs)
 void handle_volume_protection(struct request *r)
 {
     request_hold(r);
-    request_volume_needs(r, on_protection);
+    request_volume_needs(r, NULL, on_protection);
 }

@@ -1,5 +1,5 @@
-/* node/daemon/api/containers/volume_remove.h - Asks what the cluster needs of this node's volumes, before
- * one of them is removed. */
+/* node/daemon/api/containers/volume_remove.h - Asks the cluster about volumes, before one of them is
+ * removed or created. */
 #ifndef NODE_DAEMON_API_CONTAINERS_VOLUME_REMOVE_H
 #define NODE_DAEMON_API_CONTAINERS_VOLUME_REMOVE_H
 
@@ -7,7 +7,7 @@
 
 struct request;
 
-/* `done` gets the request as its owner, perhaps before this returns. */
-void request_volume_needs(struct request *r, volume_needs_found done);
+/* Asks about all volumes of this node, or else where the volume `name` is. `done` gets the request as its owner, perhaps before this returns. */
+void request_volume_needs(struct request *r, const char *name, volume_needs_found done);
 
 #endif /* NODE_DAEMON_API_CONTAINERS_VOLUME_REMOVE_H */

@@ -219,7 +219,26 @@ int volume_needs_of_node(const struct store *s, const struct id *node, struct vo
             all.items[count++] = all.items[i];
     all.count = count;
     if (rc == 0)
-        rc = fields_copy(&volume_needs_type, &(struct volume_needs){ all }, out);
+        rc = fields_copy(&volume_needs_type, &(struct volume_needs){ .list = all }, out);
     free(all.items);
     return rc;
+}
+
+int volume_find_elsewhere(const struct store *s, const struct id *node, const char *name,
+                          struct volume_needs *out)
+{
+    const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
+    const struct node *other = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_volume *listed = node_volume_find(&n->description.volumes, name);
+
+        if (id_equal(&n->id, node) || out->is_claimed)
+            continue;
+        out->is_claimed = v != NULL && v->state == VOLUME_BOUND && id_equal(&v->node_id, &n->id);
+        if (out->is_claimed || (listed != NULL && !listed->is_removed))
+            other = n;
+    }
+    return other == NULL ? 0 : str_set(&out->other_node, node_name(other));
 }

@@ -193,7 +193,7 @@ int admit_node_remove(struct admit *a, const struct id *id, enum admit_force for
         return refuse(a, ERR_INVALID, "node %s is not down and can't be removed", id->text);
     if (check_keeps_majority(a, n, "be removed") < 0)
         return ERR_INVALID;
-    rc = force == ADMIT_CAREFUL ? last_copies_check(a->store, n, NULL, "remove it", a->err) : 0;
+    rc = force == ADMIT_CAREFUL ? last_copies_check(a->store, n, a->err) : 0;
     if (rc < 0)
         return rc;
     rc = transaction_remove(a->out, OBJECT_NODE, node_object(n));

@@ -419,10 +419,6 @@ int survey_check(const struct survey *survey, struct cluster_health *out)
         case PROBE_NO_ANSWER:
             check_silence(&c, c.probe);
             break;
-        case PROBE_UNSUPPORTED:
-            REPORT(&c, FINDING_EARLY_BUILD, "%s",
-                   "it runs an early build of 0.1.0, which does not report its health");
-            break;
         case PROBE_ANSWERED:
             check_answer(&c, c.probe);
             if (running > 1)

@@ -131,8 +131,6 @@
       "A node runs a release that cannot share the cluster.", \
       "on {NODE}, run `shoal daemon --shut-down`, and install the cluster's version; if the node is " \
       "lost for good, run `shoal node rm --force {NODE}`") \
-    F(FINDING_EARLY_BUILD, "versions_differ", SEVERITY_NOTE, "A node is too old to report.", \
-      "finish the upgrade") \
     F(FINDING_DUPLICATE_IDENTITY, "duplicate_identity", SEVERITY_ERROR, \
       "Two machines have used the same identity in the last 150 s.", \
       "on the cloned machine, stop the daemon and move its state directory away, then join it " \

@@ -59,12 +59,9 @@ NODISCARD int check_volume_owners(struct admit *a, const struct service_spec *sp
 NODISCARD int check_protection_labels(struct admit *a, const struct service *s);
 /* Validates the cluster label that sets the time window for automatic rebalancing. ERR_INVALID */
 NODISCARD int rebalance_check_window(const struct str_map *labels, struct errmsg *why);
-/* Fails if node `n` has the last copy of a needed volume or image. Copies on the nodes in
- * `leaving`, which may be NULL, do not count. `action` is the verb for the error message, such as
- * "leave". ERR_IN_USE, -ENOMEM */
-NODISCARD int last_copies_check(const struct store *s, const struct node *n,
-                                const struct id_list *leaving, const char *action,
-                                struct errmsg *why);
+/* Fails if node `n` has the last copy of a needed volume or image, and so must not be removed.
+ * ERR_IN_USE, -ENOMEM */
+NODISCARD int last_copies_check(const struct store *s, const struct node *n, struct errmsg *why);
 bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
                             const char *name);
 

@@ -153,8 +153,7 @@ FIELDS_STRUCT(docker_volumes, DOCKER_VOLUMES_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \
     E(PROBE_NO_ANSWER, 0, "no_answer") \
-    E(PROBE_ANSWERED, 1, "answered")   \
-    E(PROBE_UNSUPPORTED, 2, "unsupported") /* a node of the first release */
+    E(PROBE_ANSWERED, 1, "answered") /* The number 2 is reserved. */
 FIELDS_ENUM(probe_result, PROBE_RESULT_LIST);
 
 /* One request for a report, or with `wants_usage` for that instead. Times and index are those of the node that asked. */

@@ -113,8 +113,6 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
     struct node_usage *usage = answer;
     struct docker_volumes *docker = answer;
 
-    if (err == ERR_UNSUPPORTED)
-        q->probe->result = PROBE_UNSUPPORTED;
     if (err == 0 && q->probe->wants_usage != NULL) {
         q->probe->usage = *usage;
         *usage = (struct node_usage){ 0 };

@@ -275,13 +275,12 @@ static int refuse_for(const struct tally *t, const char *action, struct errmsg *
     return ERR_IN_USE;
 }
 
-int last_copies_check(const struct store *s, const struct node *n, const struct id_list *leaving,
-                      const char *action, struct errmsg *why)
+int last_copies_check(const struct store *s, const struct node *n, struct errmsg *why)
 {
     struct tally t = { .count = 0 };
-    int rc = find(&(struct search){ s, n, leaving, .on_copy = count_copy, .ctx = &t });
+    int rc = last_copies_find(s, n, count_copy, &t);
 
-    return rc < 0 || t.count == 0 ? rc : refuse_for(&t, action, why);
+    return rc < 0 || t.count == 0 ? rc : refuse_for(&t, "remove it", why);
 }
 
 /* --- Handing over */

@@ -429,11 +429,11 @@ TEST(test_a_refusal_names_the_copy_and_the_way_out)
     struct store *s = store_of(BASELINE, "h1.state=down");
     struct errmsg why = { "" };
 
-    assert_int_equal(last_copies_check(s, node_of(s, "h1"), NULL, "remove it", &why), ERR_IN_USE);
+    assert_int_equal(last_copies_check(s, node_of(s, "h1"), &why), ERR_IN_USE);
     assert_string_equal(
         why.text, "h1 has the last copy of image " SHORT ", which service s1 needs; bring the "
                   "node back, or load the image on another node. To remove it anyway, use --force");
-    assert_int_equal(last_copies_check(s, node_of(s, "h2"), NULL, "leave", &why), 0);
+    assert_int_equal(last_copies_check(s, node_of(s, "h2"), &why), 0);
     store_free(s);
 }
 
@@ -444,13 +444,18 @@ TEST(test_two_nodes_cannot_leave_on_each_others_copy)
     struct errmsg why = { "" };
 
     for (size_t i = 0; i < 2; i++) {
-        const struct node *n = store_node(s, &ids[i]);
+        for (size_t permitted = 0; permitted < 2; permitted++) {
+            const struct id_list leaving = { &ids[permitted], 1 };
+            const struct leave_wish wish = { .node = store_node(s, &ids[i]),
+                                             .permitted = &leaving,
+                                             .asking = &leaving };
+            struct plan p;
 
-        assert_int_equal(last_copies_check(s, n, &(struct id_list){ &ids[i], 1 }, "leave", &why),
-                         0);
-        assert_int_equal(
-            last_copies_check(s, n, &(struct id_list){ &ids[1 - i], 1 }, "leave", &why),
-            ERR_IN_USE);
+            plan_init(&p, s, (struct control_time){ .wall = STATE_NOW }, NULL);
+            assert_int_equal(last_copies_hand_over(&p, &wish, &why),
+                             permitted == i ? 0 : ERR_IN_USE);
+            plan_deinit(&p);
+        }
     }
     store_free(s);
 }

@@ -343,10 +343,10 @@ TEST(test_a_node_keeps_an_unnamed_volume_of_a_service_that_is_to_survive)
     begin_reported();
     id = add_on_first((struct part){ .name = "s", SURVIVES });
     n = store_node(t.l.w.store, &t.l.w.nodes[0]);
-    assert_int_equal(last_copies_check(t.l.w.store, n, NULL, "leave", &why), 0);
+    assert_int_equal(last_copies_check(t.l.w.store, n, &why), 0);
     report_container(&id, (struct container_status){ .has_volumes = true });
     n = store_node(t.l.w.store, &t.l.w.nodes[0]);
-    assert_int_equal(last_copies_check(t.l.w.store, n, NULL, "leave", &why), ERR_IN_USE);
+    assert_int_equal(last_copies_check(t.l.w.store, n, &why), ERR_IN_USE);
     assert_non_null(strstr(why.text, "last copy of an anonymous volume"));
 }
 

@@ -76,6 +76,17 @@ void container_long_id(const char *id, char out[CONTAINER_LONG_ID_LEN + 1]);
 /* The name of its control group, below the parent. Versions up to 0.13 have used the id. */
 #define CONTAINER_CGROUP_FORMAT "docker-%s" /* of the long id */
 
+/* Why a start has failed, for programs. */
+struct start_fault {
+    enum start_fault_kind {
+        START_FAULT_OTHER,
+        START_FAULT_BIND_SOURCE, /* the source of a bind mount does not exist */
+        START_FAULT_PROGRAM,     /* the program is missing, or cannot be executed */
+        START_FAULT_ACCOUNT,     /* the image's files do not give the user or a group */
+    } kind;
+    size_t mount; /* the index of that bind mount in the spec */
+};
+
 struct container_info {
     const struct container_spec *spec;    /* as given to create; spec->id is the key */
     const char *long_id;                  /* also finds the container */
@@ -96,6 +107,7 @@ struct container_info {
     bool oom_killed;         /* the kernel killed one of its processes because memory ran out */
     const char *error; /* why the last start failed, or why the exit status is unknown; else "" */
     wall_ns created, started, finished; /* 0 = not yet */
+    struct start_fault start_fault;     /* of the last start, if this process has made it */
 
     int stop_signal;     /* the spec's, or else the image's, or SIGTERM */
     bool is_restart_due; /* see runtime_container_stop_to_restart() */
@@ -187,9 +199,9 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
                               runtime_done done, void *owner);
 
 /* For a created or exited container. A missing mount source, a missing program, an unknown user:
- * ERR_INVALID with the cause in `message`; the container is then exited with `error` set. Its exit
- * code is Docker's: 127 the program is not found, 126 it cannot be executed, 128 anything else. The
- * texts for 127 and 126 have the phrases that Docker's clients look for (spec/refusal.h). */
+ * ERR_INVALID with the cause in `message`; the container is then exited with `error` and `start_fault`
+ * set. Its exit code is Docker's: 127 the program is not found, 126 it cannot be executed, 128 anything
+ * else. The texts for 127 and 126 have the phrases that Docker's clients look for (spec/refusal.h). */
 void runtime_container_start(struct runtime *rt, const char *id, runtime_done done, void *owner);
 
 /* More lines for /etc/hosts: addresses that were unknown at creation. If the container runs, its file is

@@ -134,6 +134,7 @@ static void after_start(struct op *op)
     struct container *c = op->container;
     int err = op->err;
 
+    c->info.start_fault = c->start_fault;
     end_op(op, err);
     attach_after_start(c, err);
     if (err < 0) {

@@ -386,6 +386,7 @@ int launch_start(struct container *c, struct errmsg *f)
     int exit_code, rc;
 
     c->next.restart_due = false;
+    c->start_fault = (struct start_fault){ 0 };
     launch_clean_up(c); /* whatever an earlier run left */
     rc = dir_make(c->run_dir.text, 0711);
     if (rc < 0)
@@ -402,6 +403,8 @@ int launch_start(struct container *c, struct errmsg *f)
     if (volumes_used)
         bundle_unuse_volumes(c, SIZE_MAX, SIZE_MAX);
     exit_code = refusal_explain(f, spec_program(&c->record.spec, &c->image));
+    if (exit_code != REFUSAL_OTHER)
+        c->start_fault.kind = START_FAULT_PROGRAM;
     launch_mark_exited(c, (uint32_t)exit_code, f->text);
     IGNORE(record_write_state(c->state_dir.text, &c->next, &ignored)); /* report the first error */
     return rc;

@@ -180,6 +180,7 @@ struct container {
 
     /* belongs to the thread that runs an operation or the collection, while on_thread */
     struct container_state_record next;
+    struct start_fault start_fault;
     char last_lines[LOG_LAST_LINES_LEN_MAX + 1]; /* for the event of its exit */
     uint64_t oom_kills;                          /* the same */
     struct str_list event_volumes; /* that its creation has created, or its removal removed */

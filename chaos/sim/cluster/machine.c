@@ -6,7 +6,6 @@
 
 #include "base/check.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/shared/object/fixed_texts.h"
 #include "node/worker/host/source_check.h"
 
 bool computer_may_dial(const struct computer *from, const struct computer *to)
@@ -46,14 +45,18 @@ static enum source_state state_of(const struct computer *c, const char *path)
     return strcmp(path, SIM_FILE) == 0 ? SOURCE_FILE : SOURCE_FOLDER;
 }
 
-const char *machine_obstacle(const struct computer *c, const struct container_spec *spec)
+const char *machine_obstacle(const struct computer *c, const struct container_spec *spec,
+                             struct start_fault *out)
 {
+    *out = (struct start_fault){ 0 };
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
 
         if (m->kind == CONTAINER_MOUNT_BIND && !m->create_mountpoint &&
-            state_of(c, m->source) == SOURCE_MISSING)
-            return FIXED_TEXT_NO_BIND_SOURCE "a path";
+            state_of(c, m->source) == SOURCE_MISSING) {
+            *out = (struct start_fault){ START_FAULT_BIND_SOURCE, i };
+            return "the source of a bind mount is missing";
+        }
         if (server_of(m) != NULL && !reaches_server(c, server_of(m)))
             return "cannot mount a share";
     }

@@ -74,6 +74,7 @@ static const struct container_info *describe(struct runtime *rt, const struct si
         .state = k->state,
         .pid = k->state == CONTAINER_RUNNING ? 100 : 0,
         .exit_code = k->exit_code,
+        .start_fault = k->start_fault,
         .error = "",
     };
     return &rt->info;
@@ -261,7 +262,7 @@ static void start(struct op *op)
             return;
         }
     }
-    op->message = machine_obstacle(c, &k->spec);
+    op->message = machine_obstacle(c, &k->spec, &k->start_fault);
     if (op->message != NULL) {
         op->err = ERR_INVALID;
         return;

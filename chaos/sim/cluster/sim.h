@@ -113,6 +113,7 @@ struct sim_container {
     struct container_spec spec; /* owned */
     enum container_state state;
     int exit_code;
+    struct start_fault start_fault;
     uint64_t starts;
     bool exit_untold; /* the daemon does not know yet */
     struct id task, service;
@@ -243,7 +244,8 @@ void sockets_deinit(struct world *w);
 bool computer_may_dial(const struct computer *from,
                        const struct computer *to); /* by their places */
 /* Returns why the container cannot start on that computer, or NULL. */
-const char *machine_obstacle(const struct computer *c, const struct container_spec *spec);
+const char *machine_obstacle(const struct computer *c, const struct container_spec *spec,
+                             struct start_fault *out);
 bool image_can_be_fetched(const struct computer *c, const char *image);
 
 /* --- files.c */

@@ -97,7 +97,8 @@ static bool works(const struct watch *t, const struct duty *d, const struct comp
                   const struct sim_container *k)
 {
     if (!id_equal(&k->service, &d->id) || k->state != CONTAINER_RUNNING ||
-        t->world->clock.now < k->started + STEADY_NS || machine_obstacle(c, &k->spec) != NULL ||
+        t->world->clock.now < k->started + STEADY_NS ||
+        machine_obstacle(c, &k->spec, &(struct start_fault){ 0 }) != NULL ||
         (d->had_files && k->started > t->lost_at && !c->machine.has_files))
         return false;
     for (size_t i = 0; i < k->spec.mounts.count; i++)

@@ -14,7 +14,6 @@
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/compose_view.h"
-#include "node/shared/object/fixed_texts.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/programs.h"
 #include "node/shared/object/stack.h"
@@ -128,8 +127,7 @@ static size_t count_failure(const struct plan *p, const struct task *t)
         return 0;
     /* A node that lacks the source of a bind mount counts in full too. That shows only when the
      * task starts, so the task's state is "failed" rather than "rejected". */
-    return t->status.state == TASK_REJECTED ||
-                   strstr(str_or_empty(t->status.err), FIXED_TEXT_NO_BIND_SOURCE) != NULL
+    return t->status.state == TASK_REJECTED || task_lacked_bind_source(&t->status)
                ? RECENT_FAILURES_MAX
                : 1;
 }

@@ -4,11 +4,11 @@
  * is missing wherever the task can go. In doubt it is not: a deploy that would have succeeded must not fail. */
 #include <string.h>
 
+#include "base/previous/errors.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/orchestrator/update.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/stacks/impl.h"
-#include "node/shared/object/fixed_texts.h"
 
 struct attempts {
     const struct store *store;
@@ -16,32 +16,36 @@ struct attempts {
     wall_ns since;
 };
 
-/* Returns what follows `text` in the error of a task that has never run, or NULL. */
-static const char *failed_with(const struct attempts *a, const struct task *t, const char *text)
+/* Returns whether the task is one of the attempts, and has failed before it ran. */
+static bool has_failed_to_start(const struct attempts *a, const struct task *t)
 {
-    const char *found = strstr(str_or_empty(t->status.err), text);
-
-    if (found == NULL || !task_has_failed(&t->status) || t->running_since != 0 ||
-        t->spec_version != a->service->spec_version || t->created_at < a->since)
-        return NULL;
-    return found + strlen(text);
+    return task_has_failed(&t->status) && t->running_since == 0 &&
+           t->spec_version == a->service->spec_version && t->created_at >= a->since;
 }
 
-/* If `text` begins with the path `dir`, or with a path below it, returns what follows `dir`. Otherwise NULL. */
-static const char *after_dir(const char *text, const char *dir)
+static struct slice cause_path_or(const struct task *t, struct slice otherwise)
+{
+    return str_is_empty(t->status.cause_path) ? otherwise : slice_of_str(t->status.cause_path);
+}
+
+enum place { OUTSIDE, SAME, BELOW };
+
+static enum place place_in(struct slice path, const char *dir)
 {
     size_t len = strlen(dir);
 
     while (len > 0 && dir[len - 1] == '/')
         len--;
-    return strncmp(text, dir, len) == 0 && strchr("/;\"", text[len]) != NULL ? text + len : NULL;
+    if (path.len == 0 || path.len < len || memcmp(path.ptr, dir, len) != 0)
+        return OUTSIDE;
+    return path.len == len ? SAME : path.ptr[len] == '/' ? BELOW : OUTSIDE;
 }
 
 /* --- The image */
 
 /* Another service may yet put a program into a mount. The mounts of a sidecar are not looked at, so its errors
- * do not count. */
-static bool may_be_mounted(const struct task *t, const char *path)
+ * do not count. A path that is not absolute may lead into any mount. */
+static bool may_be_mounted(const struct task *t, struct slice path)
 {
     const struct task_container *c = t->spec.container;
 
@@ -49,22 +53,21 @@ static bool may_be_mounted(const struct task *t, const char *path)
         return true;
     for (size_t i = 0; i < c->mounts.count; i++)
         if (c->mounts.items[i].type != MOUNT_TMPFS &&
-            (path[0] != '/' || after_dir(path, str_or_empty(c->mounts.items[i].target)) != NULL))
+            (path.len == 0 || path.ptr[0] != '/' ||
+             place_in(path, str_or_empty(c->mounts.items[i].target)) != OUTSIDE))
             return true;
     return false;
 }
 
-static bool is_fault_of_image(const struct attempts *a, const struct task *t)
+static bool is_fault_of_image(const struct task *t)
 {
-    const char *path = failed_with(a, t, FIXED_TEXT_NO_PROGRAM);
+    const char *error = str_or_empty(t->status.err);
+    const struct slice named = previous_error_program(error);
 
-    if (path == NULL)
-        path = failed_with(a, t, FIXED_TEXT_NOT_EXECUTABLE);
-    if (path == NULL && failed_with(a, t, FIXED_TEXT_NOT_IN_PATH) != NULL)
-        path = ""; /* the image's PATH may lead into any mount */
-    if (path == NULL && failed_with(a, t, FIXED_TEXT_NO_ACCOUNT) != NULL)
-        path = "/etc/passwd";
-    return path != NULL && !may_be_mounted(t, path);
+    if (t->status.cause == TASK_CAUSE_PROGRAM || named.ptr != NULL)
+        return !may_be_mounted(t, cause_path_or(t, named));
+    return (t->status.cause == TASK_CAUSE_ACCOUNT || previous_error_is_no_account(error)) &&
+           !may_be_mounted(t, slice_of_str("/etc/passwd"));
 }
 
 /* --- Binds */
@@ -72,7 +75,7 @@ static bool is_fault_of_image(const struct attempts *a, const struct task *t)
 /* Returns whether another service of the deploy mounts a directory in which it could create `path`, or has the
  * node create it. */
 static bool may_be_created(const struct attempts *a, const struct stack_content *wanted,
-                           const char *path)
+                           struct slice path)
 {
     for (size_t i = 0; i < wanted->services.count; i++) {
         const struct stack_service *other = &wanted->services.items[i];
@@ -82,11 +85,11 @@ static bool may_be_created(const struct attempts *a, const struct stack_content 
             continue;
         for (const struct mount *m = c->mounts.items;
              m != NULL && m < c->mounts.items + c->mounts.count; m++) {
-            const char *rest = after_dir(path, str_or_empty(m->source));
+            const enum place place = place_in(path, str_or_empty(m->source));
             const bool creates = m->bind_options != NULL && m->bind_options->create_mountpoint;
 
-            if (m->type == MOUNT_BIND && rest != NULL &&
-                (creates || (!m->read_only && *rest == '/')))
+            if (m->type == MOUNT_BIND && place != OUTSIDE &&
+                (creates || (!m->read_only && place == BELOW)))
                 return true;
         }
     }
@@ -101,7 +104,7 @@ static size_t count_on(const struct attempts *a, const struct id *node, uint64_t
 
     STORE_EACH_OF_NODE (&it, a->store, node, t)
         count += id_equal(&t->service_id, &a->service->id) && (slot == 0 || t->slot == slot) &&
-                 failed_with(a, t, FIXED_TEXT_NO_BIND_SOURCE) != NULL;
+                 has_failed_to_start(a, t) && task_lacked_bind_source(&t->status);
     return count;
 }
 
@@ -120,6 +123,16 @@ static bool has_nowhere_to_go(const struct attempts *a, const struct task *t)
 {
     return service_is_global(&a->service->spec) || count_on(a, &t->node_id, t->slot) > 1 ||
            !has_untried_node(a);
+}
+
+static bool is_lasting(const struct attempts *a, const struct stack_content *wanted,
+                       const struct task *t)
+{
+    const struct slice named = previous_error_bind_source(str_or_empty(t->status.err));
+
+    if (!task_lacked_bind_source(&t->status))
+        return is_fault_of_image(t);
+    return has_nowhere_to_go(a, t) && !may_be_created(a, wanted, cause_path_or(t, named));
 }
 
 /* Returns whether a later task of the slot has got further. */
@@ -152,14 +165,8 @@ const struct task *hopeless_task(const struct store *s, const struct stack_conte
 
     if (is_left_to_update(service))
         return NULL;
-    STORE_EACH_OF_SERVICE (&it, s, &service->id, t) {
-        const char *source = failed_with(&a, t, FIXED_TEXT_NO_BIND_SOURCE);
-        const bool is_lasting =
-            source == NULL ? is_fault_of_image(&a, t)
-                           : has_nowhere_to_go(&a, t) && !may_be_created(&a, wanted, source);
-
-        if (is_lasting && !is_overcome(&a, t))
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t)
+        if (has_failed_to_start(&a, t) && is_lasting(&a, wanted, t) && !is_overcome(&a, t))
             return t;
-    }
     return NULL;
 }

@@ -11,6 +11,7 @@
 #ifndef NODE_SHARED_OBJECT_TASK_H
 #define NODE_SHARED_OBJECT_TASK_H
 
+#include "base/previous/errors.h"
 #include "node/shared/object/task_spec.h"
 #include "node/shared/object/volume.h"
 
@@ -77,6 +78,7 @@ FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
     X(S, 9, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */              \
     /* why it has failed, in its own words: its health check's output, or its last lines */ \
     X(S, 10, STR, LEN(OBJECT_TEXT_LEN_MAX), last_words, NULL, DIAGNOSTIC(OPTIONAL))         \
+    X(S, 11, STR, LEN(OBJECT_TEXT_LEN_MAX), cause_path, NULL, DIAGNOSTIC(OPTIONAL))         \
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
@@ -91,6 +93,9 @@ enum task_cause {
     TASK_CAUSE_RIVAL = 20,    /* `message` names the task that has to stop before this one starts */
     TASK_CAUSE_MACHINE = 21,  /* it has failed because its container was lost, as in a power cut */
     TASK_CAUSE_MEMORY = 22,   /* the kernel has killed its container for lack of memory */
+    TASK_CAUSE_BIND_SOURCE = 23, /* `cause_path`, the source of a bind mount, is not on the node */
+    TASK_CAUSE_PROGRAM = 24,     /* `cause_path`, its program, is missing or cannot be executed */
+    TASK_CAUSE_ACCOUNT = 25,     /* its user or one of its groups is not in the image */
 };
 
 /* Whether a task may run on its node beside another one of its slot. A number on the wire, too. */
@@ -176,6 +181,12 @@ static inline bool task_was_interrupted(const struct task_status *s)
 static inline bool task_has_failed(const struct task_status *s)
 {
     return (s->state == TASK_FAILED || s->state == TASK_REJECTED) && !task_was_interrupted(s);
+}
+
+static inline bool task_lacked_bind_source(const struct task_status *s)
+{
+    return s->cause == TASK_CAUSE_BIND_SOURCE ||
+           previous_error_bind_source(str_or_empty(s->err)).ptr != NULL;
 }
 
 /* What is desired of the task in the end: it may have to leave the routing first. */

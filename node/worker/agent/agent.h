@@ -64,6 +64,8 @@ struct agent_result {
     uint64_t token;
     int err; /* 0 or why; temporary errors (ERR_UNAVAILABLE, -EAGAIN, -ENOMEM) are tried again */
     const char *message;                      /* for people; NULL when err is 0 */
+    enum task_cause cause;                    /* of a start that has failed */
+    const char *cause_path;                   /* as in the task's status; may be NULL */
     const struct container_status *container; /* of create and start; may be NULL */
     bool awaits_health;                       /* of start: RUNNING only after AGENT_HEALTHY */
     bool awaits_readiness;                    /* likewise, after AGENT_READY */

@@ -117,6 +117,27 @@ void agent_driver_container_found(struct agent_driver *d, const struct container
     pass_event(d, CONTAINER_EVENT_PRIMARY, info);
 }
 
+static void name_start_fault(const struct container_info *info, struct agent_result *r)
+{
+    switch (info->start_fault.kind) {
+    case START_FAULT_BIND_SOURCE:
+        r->cause = TASK_CAUSE_BIND_SOURCE;
+        r->cause_path = info->spec->mounts.items[info->start_fault.mount].source;
+        break;
+    case START_FAULT_PROGRAM:
+        const struct str_list *words = info->command->count > 0 ? info->command : info->args;
+
+        r->cause = TASK_CAUSE_PROGRAM;
+        r->cause_path = words->count > 0 ? words->items[0] : NULL;
+        break;
+    case START_FAULT_ACCOUNT:
+        r->cause = TASK_CAUSE_ACCOUNT;
+        break;
+    case START_FAULT_OTHER:
+        break;
+    }
+}
+
 void operation_report(struct agent_driver *d, const struct driver_operation *op, int err,
                       const char *message)
 {
@@ -130,6 +151,8 @@ void operation_report(struct agent_driver *d, const struct driver_operation *op,
         log_warn("agent", "task %s: %s%s", op->task_id.text,
                  op->kind == AGENT_IMAGE_PREPULL ? "cannot fetch the image of its update: " : "",
                  r.message);
+        if (info != NULL && op->kind == AGENT_CONTAINER_START)
+            name_start_fault(info, &r);
     } else if (info != NULL &&
                (op->kind == AGENT_CONTAINER_CREATE || op->kind == AGENT_CONTAINER_START)) {
         status = status_of(info);

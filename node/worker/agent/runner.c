@@ -327,11 +327,12 @@ static void operation_failed(struct runner *tr, const struct agent_result *r, mo
     tr->attempts++;
     if (towards_running) {
         const char *why = r->message == NULL ? err_text(r->err) : r->message;
-        enum task_cause cause =
-            tr->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : TASK_CAUSE_UNKNOWN;
+        enum task_cause cause = tr->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : r->cause;
 
         if (!runner_tries_again(r->err, tr->attempts)) {
             tr->attempts = 0;
+            if (!runner_is_ending(tr))
+                status_set_text(tr, &tr->status.cause_path, r->cause_path);
             status_fail(tr, tr->current, cause, why);
             return;
         }

@@ -141,8 +141,8 @@ static int mount_subpath(const struct container *c, const struct container_mount
     return 0;
 }
 
-static int fill_volume(const struct container *c, const struct container_mount *m,
-                       const char *volume, struct errmsg *f)
+static int fill_volume(struct container *c, const struct container_mount *m, const char *volume,
+                       struct errmsg *f)
 {
     const int root = open_root(c);
     int rc;
@@ -203,9 +203,10 @@ static int use_volume(struct container *c, const char *name, const struct contai
     return rc;
 }
 
-static int find_bind(const struct container_mount *m, struct path *out, bool *out_is_file,
+static int find_bind(struct container *c, size_t index, struct path *out, bool *out_is_file,
                      struct errmsg *f)
 {
+    const struct container_mount *m = &c->record.spec.mounts.items[index];
     struct stat st;
     int rc;
 
@@ -220,6 +221,7 @@ static int find_bind(const struct container_mount *m, struct path *out, bool *ou
     }
     if (errno != ENOENT)
         return errmsg_system(f, -errno, "bind source path %s", m->source);
+    c->start_fault = (struct start_fault){ START_FAULT_BIND_SOURCE, index };
     return errmsg_set(
         f, ERR_INVALID,
         "bind source path does not exist: %s; create it on this host, or mount a volume",
@@ -243,7 +245,7 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
             return errmsg_set(
                 f, ERR_UNSUPPORTED,
                 "mount %.300s: recursively read-only mounts need crun 1.4 or runc 1.1", m->target);
-        rc = find_bind(m, path, &s->is_file, f);
+        rc = find_bind(c, i, path, &s->is_file, f);
         break;
     case CONTAINER_MOUNT_IMAGE:
         rc = image_mount(c, i, path, f);
@@ -576,6 +578,8 @@ static int write_config_json(struct container *c, const struct sources *sources,
         rc = errmsg_system(f, -ENOMEM, "container %s", id_of(c));
     else
         rc = launch_user(c, spec_user_text(spec, &c->image), &spec->groups, user, f);
+    if (rc == ERR_INVALID)
+        c->start_fault.kind = START_FAULT_ACCOUNT;
     if (rc == 0) {
         launch_spec_input(c, &in);
         launch_netns_path(c, netns);

@@ -95,7 +95,7 @@ static int open_whole(void *reports)
     return open_layer(store, &image);
 }
 
-static int find_user(const struct container *c, int root_fd, struct sent_files *s, struct errmsg *f)
+static int find_user(struct container *c, int root_fd, struct sent_files *s, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     struct user *user = calloc(1, sizeof(*user));
@@ -104,6 +104,8 @@ static int find_user(const struct container *c, int root_fd, struct sent_files *
     if (user == NULL)
         return errmsg_system(f, -ENOMEM, "container %s", id_of(c));
     rc = launch_user_in(root_fd, spec_user_text(spec, &c->image), &spec->groups, user, f);
+    if (rc == ERR_INVALID)
+        c->start_fault.kind = START_FAULT_ACCOUNT;
     s->uid = user->uid;
     s->gid = user->gid;
     free(user);
@@ -163,7 +165,7 @@ static int apply_alone(const struct sent_files *s, const char *volume, const cha
     return rc;
 }
 
-int bundle_fill_volume(const struct container *c, size_t index, int root_fd, const char *volume,
+int bundle_fill_volume(struct container *c, size_t index, int root_fd, const char *volume,
                        struct errmsg *f)
 {
     const struct container_mount *m = &c->record.spec.mounts.items[index];

@@ -10,7 +10,7 @@
  *
  * Unless the mount is of a single file, a missing subpath is created as a folder. Docker likewise
  * creates the missing source directory of a bind mount. */
-NODISCARD int bundle_fill_volume(const struct container *c, size_t index, int root_fd,
-                                 const char *volume, struct errmsg *f);
+NODISCARD int bundle_fill_volume(struct container *c, size_t index, int root_fd, const char *volume,
+                                 struct errmsg *f);
 
 #endif /* RUNTIME_CONTAINER_BUNDLE_FILL_H */

@@ -464,9 +464,13 @@ TEST(test_refusals_name_the_thing)
     fields_deinit(&container_spec_type, &spec);
 
     spec_init(&spec, "bad2", "true");
+    add_mount(&spec, CONTAINER_MOUNT_BIND, "/tmp", "/w");
     add_mount(&spec, CONTAINER_MOUNT_BIND, "/no/such/source", "/x");
     assert_int_equal(create_and_start(&fx, &spec, message), ERR_INVALID);
     assert_non_null(strstr(message, "/no/such/source"));
+    assert_int_equal(runtime_container_inspect(fx.rt, "bad2")->start_fault.kind,
+                     START_FAULT_BIND_SOURCE);
+    assert_int_equal(runtime_container_inspect(fx.rt, "bad2")->start_fault.mount, 1);
     fields_deinit(&container_spec_type, &spec);
 
     spec_init(&spec, "bad3", "true");
@@ -481,6 +485,8 @@ TEST(test_refusals_name_the_thing)
     assert_int_equal(str_set(&spec.user, "nobody-here"), 0);
     assert_int_equal(create_and_start(&fx, &spec, message), ERR_INVALID);
     assert_non_null(strstr(message, "nobody-here"));
+    assert_int_equal(runtime_container_inspect(fx.rt, "bad4")->start_fault.kind,
+                     START_FAULT_ACCOUNT);
     fields_deinit(&container_spec_type, &spec);
 
     spec_init(&spec, "bad3", "true");
@@ -515,6 +521,8 @@ TEST(test_a_program_that_cannot_run_is_told_as_docker_does)
         assert_non_null(strstr(message, cases[i].program));
         assert_ptr_equal(strstr(message, cases[i].phrase), message); /* first: tables cut it */
         assert_int_equal(runtime_container_inspect(fx.rt, id)->exit_code, cases[i].exit_code);
+        assert_int_equal(runtime_container_inspect(fx.rt, id)->start_fault.kind,
+                         START_FAULT_PROGRAM);
         fields_deinit(&container_spec_type, &spec);
         assert_int_equal(exec_program(&fx, "has", cases[i].program, message, sizeof(message)),
                          cases[i].exit_code);

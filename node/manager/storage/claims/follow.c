@@ -14,7 +14,6 @@
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/claims/recovery.h"
-#include "node/shared/object/fixed_texts.h"
 #include "node/shared/object/project_files.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
@@ -225,8 +224,7 @@ void volumes_follow_nodes(struct plan *p)
  * have run by then. */
 static bool lacked_bind_source(const struct task *t)
 {
-    return t->status.state == TASK_FAILED &&
-           strstr(str_or_empty(t->status.err), FIXED_TEXT_NO_BIND_SOURCE) != NULL &&
+    return t->status.state == TASK_FAILED && task_lacked_bind_source(&t->status) &&
            (t->spec.container == NULL ||
             str_map_get(&t->spec.container->labels, LABEL_SIDECARS) == NULL);
 }

@@ -203,7 +203,8 @@ TEST(test_an_update_keeps_the_spread)
 }
 
 /* A full disk, say: it is not the node with the least to do that matters then. */
-static void assert_runs_elsewhere_after(enum task_state state, const char *error)
+static void assert_runs_elsewhere_after(enum task_state state, const char *error,
+                                        enum task_cause cause)
 {
     char west[] = "node.labels.zone==west", *constraints[] = { west };
     struct placement in_west = { .constraints = { constraints, 1 } };
@@ -216,7 +217,7 @@ static void assert_runs_elsewhere_after(enum task_state state, const char *error
     (void)world_create(&w, "busy", 3, (struct task_spec){ .placement = &in_west }, NULL);
     id = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
     assert_true(id_equal(&world_task(&w, &id, 1)->node_id, &w.nodes[0]));
-    report_cause(&w, world_task(&w, &id, 1), state, error, TASK_CAUSE_UNKNOWN);
+    report_cause(&w, world_task(&w, &id, 1), state, error, cause);
     world_advance(&w, 10 * SECOND); /* longer than the pause before the next attempt */
     world_agents(&w);
     assert_int_equal(running_on(&w, &id, &w.nodes[0]), 0);
@@ -226,8 +227,10 @@ static void assert_runs_elsewhere_after(enum task_state state, const char *error
 
 TEST(test_a_task_that_its_node_rejects_runs_elsewhere)
 {
-    assert_runs_elsewhere_after(TASK_REJECTED, NULL);
-    assert_runs_elsewhere_after(TASK_FAILED, "bind source path does not exist: /srv");
+    assert_runs_elsewhere_after(TASK_REJECTED, NULL, TASK_CAUSE_UNKNOWN);
+    assert_runs_elsewhere_after(TASK_FAILED, "words", TASK_CAUSE_BIND_SOURCE);
+    assert_runs_elsewhere_after(TASK_FAILED, "bind source path does not exist: /srv",
+                                TASK_CAUSE_UNKNOWN);
 }
 
 /* Also of one service, and none that the service asks for by number. */

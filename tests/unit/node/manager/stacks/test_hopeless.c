@@ -6,8 +6,10 @@
 #define FAILED(t, h, error)                                                              \
     " " #t ".node_id=" #h " .created_at=-5s .state=rejected .desired_state=shutdown " #t \
     ".running_since= " #t ".err='" error "' "
-#define NO_SOURCE(t, h)   FAILED(t, h, "bind source path does not exist: /srv/data; create it")
-#define NO_PROGRAM        FAILED(t1, h1, "no such file or directory: \"/app/run\"")
+#define CAUSED(t, h, cause, path) \
+    FAILED(t, h, "words") #t ".status.cause=" #cause " .cause_path='" path "' "
+#define NO_SOURCE(t, h)   CAUSED(t, h, 23, "/srv/data")
+#define NO_PROGRAM        CAUSED(t1, h1, 24, "/app/run")
 #define EVERYWHERE        NO_SOURCE(t1, h1) NO_SOURCE(t2, h2)
 #define OTHER_BINDS(path) " s2.mounts.0.type=bind .source=" path " "
 
@@ -51,19 +53,44 @@ TEST(test_a_fault_of_the_image_is_hopeless_at_once)
 {
     static const struct sketch_case cases[] = {
         { "the program is missing", NO_PROGRAM, "yes" },
+        { "it is not in the path", CAUSED(t1, h1, 24, "run"), "yes" },
+        { "the user is missing", CAUSED(t1, h1, 25, ""), "yes" },
+        { "a mount may bring the user", CAUSED(t1, h1, 25, "") MOUNTS(s1, 0, v1) ".target=/etc",
+          "no" },
+        { "the error has only a part of the name",
+          CAUSED(t1, h1, 24, "/my app/run") ".err='no such file or directory: \"/my...\"'" MOUNTS(
+              s1, 0, v1) ".target='/my app'",
+          "no" },
+        { "a volume may get the program", NO_PROGRAM MOUNTS(s1, 0, v1) ".target=/app", "no" },
+        { "a volume elsewhere cannot", NO_PROGRAM MOUNTS(s1, 0, v1) ".target=/data", "yes" },
+        { "the path may lead into any volume",
+          CAUSED(t1, h1, 24, "run") MOUNTS(s1, 0, v1) ".target=/app", "no" },
+        { "a registry may come back", FAILED(t1, h1, "cannot pull web: connection refused"), "no" },
+        { "a program that crashes may recover", FAILED(t1, h1, "non-zero exit (1)"), "no" },
+    };
+
+    check_answers("h1 h2 s1 s2", cases, ask);
+}
+
+TEST(test_the_words_of_the_last_release_count_like_causes)
+{
+#define SAID(t, h)         FAILED(t, h, "bind source path does not exist: /srv/data; create it")
+#define SAID_PROGRAM(path) FAILED(t1, h1, "no such file or directory: \"" path "\"")
+    static const struct sketch_case cases[] = {
+        { "no node has the source", SAID(t1, h1) NO_SOURCE(t2, h2), "yes" },
+        { "another service may create it", SAID(t1, h1) SAID(t2, h2) OTHER_BINDS("/srv"), "no" },
+        { "one that needs it too cannot", SAID(t1, h1) SAID(t2, h2) OTHER_BINDS("/srv/data"),
+          "yes" },
+        { "the program is missing", SAID_PROGRAM("/app/run") MOUNTS(s1, 0, v1) ".target=/data",
+          "yes" },
+        { "a volume may get it", SAID_PROGRAM("/app/run") MOUNTS(s1, 0, v1) ".target=/app", "no" },
+        { "a manager has dropped the path of a name that is cut",
+          SAID_PROGRAM("/my...") "t1.status.cause=24" MOUNTS(s1, 0, v1) ".target='/my app'", "no" },
         { "it is not in the path", FAILED(t1, h1, "executable file not found in $PATH: \"run\""),
           "yes" },
         { "it is no program", FAILED(t1, h1, "permission denied: cannot execute \"/etc\""), "yes" },
         { "the user is missing",
           FAILED(t1, h1, "unable to find user a: no matching entries in passwd file"), "yes" },
-        { "a volume may get the program", NO_PROGRAM MOUNTS(s1, 0, v1) ".target=/app", "no" },
-        { "a volume elsewhere cannot", NO_PROGRAM MOUNTS(s1, 0, v1) ".target=/data", "yes" },
-        { "the path may lead into any volume",
-          FAILED(t1, h1, "executable file not found in $PATH: \"run\"")
-              MOUNTS(s1, 0, v1) ".target=/app",
-          "no" },
-        { "a registry may come back", FAILED(t1, h1, "cannot pull web: connection refused"), "no" },
-        { "a program that crashes may recover", FAILED(t1, h1, "non-zero exit (1)"), "no" },
     };
 
     check_answers("h1 h2 s1 s2", cases, ask);
@@ -74,6 +101,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_missing_bind_is_hopeless_once_no_node_is_left),
         cmocka_unit_test(test_a_fault_of_the_image_is_hopeless_at_once),
+        cmocka_unit_test(test_the_words_of_the_last_release_count_like_causes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -75,7 +75,9 @@ static void keep_spec(const struct container_spec *spec)
 {
     fields_deinit(&container_spec_type, &fake_spec);
     assert_int_equal(fields_copy(&container_spec_type, spec, &fake_spec), 0);
-    fake_info = (struct container_info){ .spec = &fake_spec, .error = "" };
+    fake_info = (struct container_info){
+        .spec = &fake_spec, .command = &fake_spec.command, .args = &fake_spec.args, .error = ""
+    };
     fake_exists = true;
 }
 
@@ -92,6 +94,11 @@ void runtime_container_start(struct runtime *rt, const char *id, runtime_done do
 {
     (void)rt;
     assert_string_equal(id, fake_spec.id);
+    if (world->start_fault != START_FAULT_OTHER) {
+        fake_info.start_fault = (struct start_fault){ world->start_fault, 1 };
+        answer_done(done, owner, ERR_INVALID);
+        return;
+    }
     fake_running = true;
     fake_info.state = CONTAINER_RUNNING;
     fake_info.pid = 77;

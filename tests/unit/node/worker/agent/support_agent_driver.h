@@ -17,6 +17,7 @@ struct driver_world {
     uint8_t key;      /* of the sealed assignment: each byte of it */
     bool image_known; /* by the runtime; else it is fetched */
     int fetch_err;
+    enum start_fault_kind start_fault; /* unless it is 0, each start fails with it */
     bool never_stops; /* a container that ignores its stop signal for the whole test */
     bool closed, late;
 

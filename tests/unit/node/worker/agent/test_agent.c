@@ -193,6 +193,8 @@ TEST(test_how_it_ended_is_told)
         assert_int_equal(bench_state(&b, 1), rows[i].state);
         if (rows[i].err != NULL)
             assert_string_equal(bench_status(&b, 1)->err, rows[i].err);
+        assert_int_equal(bench_status(&b, 1)->cause,
+                         rows[i].oom ? TASK_CAUSE_MEMORY : TASK_CAUSE_UNKNOWN);
         assert_int_equal(b.seen[0].kind, AGENT_SANDBOX_DESTROY); /* its address is free again */
         bench_close(&b);
     }

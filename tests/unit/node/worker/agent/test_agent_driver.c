@@ -136,6 +136,43 @@ TEST(test_a_task_that_exits_before_it_listens_has_failed)
     driver_world_deinit(&w);
 }
 
+TEST(test_a_start_that_fails_is_reported_with_its_cause_and_path)
+{
+    static const struct {
+        enum start_fault_kind fault;
+        enum task_cause cause;
+        const char *path;
+    } rows[] = {
+        { START_FAULT_BIND_SOURCE, TASK_CAUSE_BIND_SOURCE, "/b" },
+        { START_FAULT_PROGRAM, TASK_CAUSE_PROGRAM, "/my app/run" },
+        { START_FAULT_ACCOUNT, TASK_CAUSE_ACCOUNT, "" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct assign f = { 0 };
+        struct task_container *c = frame_task(&f, 1, TASK_RUNNING)->spec.container;
+        struct driver_world w;
+
+        assert_int_equal(str_list_append(&c->args, "/my app/run"), 0);
+        for (size_t k = 0; k < 2; k++) {
+            struct mount *m = LIST_ADD(&c->mounts);
+
+            assert_non_null(m);
+            m->type = MOUNT_BIND;
+            assert_int_equal(str_set(&m->source, k == 0 ? "/a" : "/b"), 0);
+            assert_int_equal(str_set(&m->target, m->source), 0);
+        }
+        driver_world_open(&w);
+        w.start_fault = rows[i].fault;
+        start(&w);
+        driver_world_assign(&w, &f);
+        driver_world_until(&w, is_over);
+        assert_int_equal(w.report.tasks.items[0].status.cause, rows[i].cause);
+        assert_string_equal(str_or_empty(w.report.tasks.items[0].status.cause_path), rows[i].path);
+        driver_world_deinit(&w);
+    }
+}
+
 TEST(test_an_unknown_image_is_fetched_or_refused)
 {
     struct assign f = { 0 };
@@ -629,6 +666,7 @@ int main(void)
         cmocka_unit_test(test_a_task_with_a_published_port_is_running_once_it_listens),
         cmocka_unit_test(test_a_task_with_a_published_udp_port_is_running_at_once),
         cmocka_unit_test(test_a_task_that_exits_before_it_listens_has_failed),
+        cmocka_unit_test(test_a_start_that_fails_is_reported_with_its_cause_and_path),
         cmocka_unit_test(test_an_unknown_image_is_fetched_or_refused),
         cmocka_unit_test(test_steps_that_end_at_once_do_not_wait),
         cmocka_unit_test(test_a_secret_may_arrive_later),

@@ -122,7 +122,7 @@ static void follow_tasks(struct plan *p)
 TEST(test_a_new_claim_follows_its_first_task)
 {
 #define REJECTED  " t1.state=rejected "
-#define NO_SOURCE "t1.state=failed .status.err='bind source path does not exist: /a'"
+#define NO_SOURCE "t1.state=failed .status.cause=23"
     static const struct sketch_case cases[] = {
         { "a task that runs binds it", "", "v1.state=held" },
         { "also if its service is gone", "-s1", "v1.state=held" },
@@ -140,6 +140,8 @@ TEST(test_a_new_claim_follows_its_first_task)
         { "a task that the pass has removed says nothing", "| -t1", "" },
         { "a rejected task ends it", REJECTED, "-v1" },
         { "so does one whose node lacks the source of a bind", NO_SOURCE, "-v1" },
+        { "also in the words of the last release",
+          "t1.state=failed .status.err='bind source path does not exist: /a'", "-v1" },
         { "unless a sidecar may have run",
           NO_SOURCE " t1.spec.container.image=a .labels[" LABEL_SIDECARS "]=[]", "v1.state=held" },
         { "a task that was stopped without a container ends it", "t1.state=shutdown", "-v1" },

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/previous/errors.h"
 
 #define HOST_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
@@ -105,16 +106,11 @@ char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
     return out;
 }
 
-/* Recognises a missing repository by the text of `error`, because nodes do not report restic's exit
- * code. restic, the backup program, also prints "Is there a repository" after unrelated failures.
- * So the other known errors are ruled out first. */
-bool backup_error_is_no_repository(const char *error)
+bool backup_job_lacks_repository(const struct backup_job *job)
 {
-    for (size_t i = 0; i < ARRAY_LEN(causes); i++)
-        if (strstr(error, causes[i].mark) != NULL)
-            return false;
-    return strstr(error, "unable to open config file") != NULL ||
-           strstr(error, "Is there a repository") != NULL;
+    if (job->failure == COPY_FAILURE_UNSAID)
+        return previous_error_is_no_repository(str_or_empty(job->error));
+    return job->failure == COPY_FAILURE_NO_REPOSITORY;
 }
 
 /* HOST[:PORT]/PATH. The length before the slash; 0: it has another form, such as with a password. */

@@ -204,24 +204,25 @@ FIELDS_STRUCT(volume_clone, VOLUME_CLONE_FIELDS);
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 
-#define COPY_REPORT_FIELDS(X, S)                                                               \
-    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                                     \
-    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                                              \
-    X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */                 \
-    X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                                   \
-    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                                               \
-    X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */    \
-    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL)  /* it tries again */         \
-    X(S, 16, STR, LEN(COPY_ERROR_MAX), complaint, NULL, OPTIONAL) /* why restic tries again */ \
-    /* If the mirrored volume is too small: the size that it needs. */                         \
-    X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL)                                            \
-    /* After a success: the `remark` of a backup, or what a fetch has `skipped`. */            \
-    X(S, 51, STR, LEN(COPY_ERROR_MAX), remark, NULL, OPTIONAL)                                 \
-    X(S, 70, STRUCT, copy_pace, pace, NULL, OPTIONAL)                                          \
-    X(S, 75, BOOL, ANY, is_queued, NULL, OPTIONAL)       /* behind other work of its node */   \
-    X(S, 80, STRUCT, mirror_copy, image, NULL, OPTIONAL) /* a fetched one that is installed */ \
-    X(S, 41, ENUM, barrier, reached, NULL, OPTIONAL)                                           \
-    X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
+#define COPY_REPORT_FIELDS(X, S)                                                                 \
+    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                                       \
+    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                                                \
+    X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */                   \
+    X(S, 52, U32, ANY, failure, NULL, OPTIONAL)              /* enum copy_failure, of `error` */ \
+    X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                                     \
+    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                                                 \
+    X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */      \
+    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL)  /* it tries again */           \
+    X(S, 16, STR, LEN(COPY_ERROR_MAX), complaint, NULL, OPTIONAL) /* why restic tries again */   \
+    /* If the mirrored volume is too small: the size that it needs. */                           \
+    X(S, 50, U64, ANY, needed_size, NULL, OPTIONAL)                                              \
+    /* After a success: the `remark` of a backup, or what a fetch has `skipped`. */              \
+    X(S, 51, STR, LEN(COPY_ERROR_MAX), remark, NULL, OPTIONAL)                                   \
+    X(S, 70, STRUCT, copy_pace, pace, NULL, OPTIONAL)                                            \
+    X(S, 75, BOOL, ANY, is_queued, NULL, OPTIONAL)       /* behind other work of its node */     \
+    X(S, 80, STRUCT, mirror_copy, image, NULL, OPTIONAL) /* a fetched one that is installed */   \
+    X(S, 41, ENUM, barrier, reached, NULL, OPTIONAL)                                             \
+    X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                         \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
 

@@ -269,6 +269,9 @@ static void on_command_done(struct background_job *bg, int err)
         c->report.taken_at = c->taken_at;
         c->report.needed_size = c->needed_size;
         c->report.lacks_copy = c->lacks_copy;
+        if (err < 0)
+            c->report.failure =
+                c->lacks_repository ? COPY_FAILURE_NO_REPOSITORY : COPY_FAILURE_OTHER;
         copy_report_change(c);
     }
     copy_ended(c);
@@ -350,7 +353,7 @@ static void begin_command(struct copy *c)
     c->sweep_at = 0;
     c->may_serve = c->wanted.action == COPY_MIRROR;
     c->meetings = 0;
-    c->lacks_copy = c->is_urgent = false;
+    c->lacks_copy = c->lacks_repository = c->is_urgent = false;
     rc = fields_copy(&copy_command_type, &c->wanted, &c->report.command);
     if (rc == 0 && (c->wanted.action != COPY_KEEP || c->wanted.epoch != 0))
         rc = copy_start(c, runs[c->wanted.action], on_command_done);

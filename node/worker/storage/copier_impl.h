@@ -132,6 +132,8 @@ struct copy {
     unsigned protocol;
     int wake; /* an eventfd on which its job waits, if above 0 */
 
+    bool lacks_repository; /* a listing of backups has found no repository */
+
     /* The receiver */
     uint64_t room;
     bool lacks_copy;

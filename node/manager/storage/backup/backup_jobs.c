@@ -459,6 +459,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     struct backup_job *job = v->backup.job;
 
     job->is_done = true;
+    job->failure = r->failure;
     /* A job that has undone its work keeps the cause for that. */
     if (!job->installation.is_cancelled || !str_is_empty(error))
         copy_set_error(p, &job->error, error);

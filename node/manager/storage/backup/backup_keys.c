@@ -55,7 +55,7 @@ static bool take_result(struct plan *p, struct volume *v)
 {
     const char *error = str_or_empty(v->backup.job->error);
     const bool works =
-        error[0] == '\0' || (v->backup.good_at == 0 && backup_error_is_no_repository(error));
+        error[0] == '\0' || (v->backup.good_at == 0 && backup_job_lacks_repository(v->backup.job));
     char outline[BACKUP_ERROR_MAX + 1];
 
     v->protection.keys.failed_at = p->now.wall;

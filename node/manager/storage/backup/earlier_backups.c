@@ -68,7 +68,7 @@ static void take_result(struct plan *p, struct volume *v)
 {
     struct volume_backup *b = &v->backup;
     const char *error = str_or_empty(b->job->error);
-    bool has_failed = error[0] != '\0' && !backup_error_is_no_repository(error);
+    bool has_failed = error[0] != '\0' && !backup_job_lacks_repository(b->job);
     char outline[BACKUP_ERROR_MAX + 1];
 
     v->protection.listed_at = p->now.wall;

@@ -618,6 +618,7 @@ static int use_repository(struct copy *c, const struct keys *keys)
         rc = fetch(c, &r, keys, rc);
     else if (rc == 0)
         rc = command->action == COPY_SAVE ? save(c, &r) : list(c, &r);
+    c->lacks_repository = command->action == COPY_LIST && rc == ERR_NOT_FOUND;
     restic_close(&r);
     return rc;
 }

@@ -21,7 +21,7 @@
     "','Target':'/d'}]}}"
 #define DB(labels)    SERVICE("db", "data", labels)
 #define REPLICAS(n)   "'Mode':{'Replicated':{'Replicas':" #n "}}"
-#define NO_REPOSITORY "repository /b/data: Fatal: unable to open config file"
+#define NO_REPOSITORY "there is no repository"
 
 static struct world w;
 static struct id db, word;
@@ -86,6 +86,9 @@ static void answer(enum copy_action action, const char *error)
                              .snapshots = { &one, 1 },
                              .taken_at = error[0] == '\0' ? w.now.wall : 0 };
 
+    if (error[0] != '\0')
+        r.failure =
+            strcmp(error, NO_REPOSITORY) == 0 ? COPY_FAILURE_NO_REPOSITORY : COPY_FAILURE_OTHER;
     volume_each_command(data(), note_job, &r);
     assert_int_equal(r.command.action, action);
     assert_int_equal(control_reported(w.control, &data()->backup.job->node_id,

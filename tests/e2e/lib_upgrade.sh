@@ -240,7 +240,7 @@ store_later_formats() {
 expect_later_formats() {
     expect_exit 0 shoal 1 service inspect shop_app nightly paired
     expect_json "length == 3 and (map(.Spec) | contains($(cat "$WORK/specs.json")))"
-    expect_exit 0 shoal 1 stack rollback --dry-run --show-values shop
+    expect_exit 0 shoal 1 stack rollback --dry-run shop
     expect_match '\+ Env: "V=1"'
     expect_exit 0 shoal 1 service why nightly
     expect_match 'next'

@@ -57,6 +57,22 @@ static json_t *line_of(const char *path, const json_t *value)
     return line;
 }
 
+/* Returns what follows the name, or NULL if `value` is no variable. */
+static const char *assignment_in(const char *path, const json_t *value)
+{
+    bool is_variable = strcmp(skip(str_or(strrchr(path, '.'), path), "."), "Env") == 0;
+
+    return is_variable ? strchr(text_at(value, ""), '=') : NULL;
+}
+
+/* A variable such as DEBUG=1 has too few possible values to hold a secret. */
+static bool is_switch(const char *assignment)
+{
+    return assignment != NULL &&
+           ((strlen(assignment) == 2 && strchr("0123456789", assignment[1]) != NULL) ||
+            strcmp(assignment, "=true") == 0 || strcmp(assignment, "=false") == 0);
+}
+
 /* Returns owned: what stands for a hidden value. `visible` is the part that may be printed, or NULL. */
 static json_t *name_of(const char *path, const json_t *value, const json_t *visible)
 {
@@ -64,8 +80,7 @@ static json_t *name_of(const char *path, const json_t *value, const json_t *visi
 
     if (visible != NULL)
         return line_of(path, visible);
-    if (strcmp(skip(str_or(strrchr(path, '.'), path), "."), "Env") == 0 &&
-        strchr(text, '=') != NULL)
+    if (assignment_in(path, value) != NULL)
         return json_sprintf("%s: %.*s", path, (int)strcspn(text, "="), text);
     return json_string(path);
 }
@@ -74,13 +89,13 @@ static void add_line(const char *path, const json_t *value, const json_t *visibl
 {
     json_auto_t *owned = line_of(path, value);
     const char *line = text_at(owned, "");
+    bool is_shown = json_equal(value, visible) || is_switch(assignment_in(path, value));
 
     if (!IS_AMONG(line, defaults) &&
         !IS_AMONG(skip(skip(line, "UpdateConfig."), "RollbackConfig."), update_defaults))
-        (void)json_object_set_new(
-            lines, line,
-            json_pack("{s:s, s:o*}", "Path", path, "Name",
-                      json_equal(value, visible) ? NULL : name_of(path, value, visible)));
+        (void)json_object_set_new(lines, line,
+                                  json_pack("{s:s, s:o*}", "Path", path, "Name",
+                                            is_shown ? NULL : name_of(path, value, visible)));
 }
 
 static void flatten(const char *parent, const json_t *object, const json_t *visible, json_t *lines)

@@ -488,8 +488,11 @@ TEST(test_a_diff_only_names_what_may_be_secret)
 #define BESIDE(word) \
     "'Labels':{'" LABEL_SIDECARS "':'[{`Name`:`s`,`ContainerSpec`:{`Env`:[`A=" word "`]}}]'}"
     static const char *const rows[][3] = {
-        { TASK("'Env':['A=1','B=1','C=1']"), TASK("'Env':['A=2','C=1','D=1']"),
+        { TASK("'Env':['A=a','B=a','C=a']"), TASK("'Env':['A=b','C=a','D=a']"),
           "['- Env: B (removed)','~ Env: A (changed)','+ Env: D (added)']" },
+        { TASK("'Env':['A=0','B=true','C=12','D=a']"), TASK("'Env':['A=1','C=13','D=false']"),
+          "['- Env: `A=0`','- Env: `B=true`','- Env: D (removed)','+ Env: `A=1`',"
+          "'~ Env: C (changed)','+ Env: `D=false`']" },
         { TASK("'Args':['a'],'User':'a'"), TASK("'Args':['b'],'User':'b'"),
           "['~ Args (changed)','- User: `a`','+ User: `b`']" },
         { "{}", TASK("'Command':['a'],'Healthcheck':{'Test':['b'],'Retries':2}"),

@@ -117,12 +117,12 @@ const struct node_usage *member_usage(UNUSED void *member)
 }
 
 int member_list_volume_needs(UNUSED void *member, UNUSED const struct id *node,
-                             UNUSED struct volume_needs *out)
+                             UNUSED const char *name, UNUSED struct volume_needs *out)
 {
     return ERR_UNSUPPORTED;
 }
 
-void member_find_volume_needs(UNUSED void *member,
+void member_find_volume_needs(UNUSED void *member, UNUSED const char *name,
                               void (*done)(void *owner, const struct volume_needs *needs),
                               void *owner)
 {

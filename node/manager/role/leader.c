@@ -360,8 +360,9 @@ static int take_report(struct manager *m, const struct id *from, const struct re
 static void take_hello(struct manager *m, const struct id *from, struct hello *hello)
 {
     struct report description = { .description = &hello->description };
+    const bool is_too_old = description_is_too_old(m->store, &hello->description);
 
-    if (description_is_too_old(m->store, &hello->description))
+    if (is_too_old)
         dispatcher_gone(m->dispatcher, from); /* its description is stored for `shoal doctor` */
     else if (dispatcher_hello(m->dispatcher, from, hello) < 0)
         log_warn("manager", "cannot send node %s its assignment: out of memory", from->text);
@@ -371,7 +372,8 @@ static void take_hello(struct manager *m, const struct id *from, struct hello *h
     if (hello->time != 0)
         control_saw_clock(m->control, from, hello->time, manager_now());
     manager_heard(m, from, CONTROL_ALIVE);
-    acknowledge(m, from, control_acknowledged(m->control, from));
+    if (!is_too_old) /* a node that believes it has a leader defends its floating addresses */
+        acknowledge(m, from, control_acknowledged(m->control, from));
 }
 
 int manager_dispatch_frame(struct manager *m, const struct id *from, const struct dispatch *frame)

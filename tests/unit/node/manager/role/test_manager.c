@@ -247,6 +247,21 @@ TEST(test_an_agent_whose_hello_was_lost_is_sent_to_say_it_again)
     SEATS_UNTIL(&seats, leader->acks >= acks + 2);
 }
 
+TEST(test_a_node_that_is_too_old_is_not_acknowledged)
+{
+    const struct id node = { "0123456789abcdefghijklmno" };
+    char version[] = "0.1.0";
+    struct seat *leader = seats_leader(&seats);
+    struct hello hello = { .description.engine.version = version };
+    const struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
+    const size_t acks = leader->acks;
+
+    assert_int_equal(manager_dispatch_frame(leader->manager, &node, &frame), 0);
+    seat_propose(leader, "back"); /* a pass goes by */
+    assert_int_equal(seat_wait(leader), 0);
+    assert_int_equal(leader->acks, acks);
+}
+
 /* In a quiet cluster nothing else may wake the leader. */
 TEST(test_assignments_are_tried_again_when_memory_ran_out)
 {
@@ -350,6 +365,8 @@ int main(void)
             test_a_demoted_follower_and_then_a_demoted_leader_are_let_go, open_three, close_seats),
         cmocka_unit_test_setup_teardown(test_an_agent_whose_hello_was_lost_is_sent_to_say_it_again,
                                         open_one, close_seats),
+        cmocka_unit_test_setup_teardown(test_a_node_that_is_too_old_is_not_acknowledged, open_one,
+                                        close_seats),
         cmocka_unit_test_setup_teardown(test_assignments_are_tried_again_when_memory_ran_out,
                                         open_one, close_seats),
         cmocka_unit_test_setup_teardown(test_a_plan_is_tried_again_when_memory_ran_out, open_one,

@@ -8,6 +8,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/release.h"
 #include "base/sys/file.h"
 #include "base/version.h"
 #include "node/client/cli/client/operation_wait.h"
@@ -292,6 +293,30 @@ static bool send_found(struct invocation *in, json_t *files)
     return is_fine;
 }
 
+/* A leader of the last release accepts any higher version. A node that is down takes no part. */
+static bool is_next_for_all_nodes(struct invocation *in, const json_t *files)
+{
+    json_auto_t *nodes = get_json(in, "/nodes");
+    struct release_file file = { 0 };
+
+    if (!release_file_parse(text_at(json_array_get(files, 0), "Name"), &file))
+        return true; /* the leader refuses such a request */
+    EACH_ITEM (node, nodes) {
+        const char *version = text_at(node.value, "Description.Engine.EngineVersion");
+
+        if (text_is(node.value, "Status.State", "down") ||
+            !release_skips(release_of(version), release_of(file.version)))
+            continue;
+        printable_printf(stderr,
+                         "shoal: node %s: an upgrade from %s to %s would skip a release; upgrade "
+                         "to %s first\n",
+                         text_at(node.value, "Description.Hostname"), version, file.version,
+                         release_name(release_of(version) + 1).text);
+        return false;
+    }
+    return nodes != NULL;
+}
+
 static int refuse_stop_with_more(const struct invocation *in)
 {
     (void)fprintf(stderr, "shoal: %s: --stop takes no other arguments\n", in->command->name);
@@ -313,7 +338,8 @@ static int run_upgrade(struct invocation *in)
         return refuse_stop_with_more(in);
     if (!(is_local || (in->args.count == 1 && packages_is_folder(in->args.positional[0]))
               ? send_found(in, files)
-              : send_named(in, files)))
+              : send_named(in, files)) ||
+        !is_next_for_all_nodes(in, files))
         return EXIT_ERROR;
     request = json_pack("{s:s,s:O}", "Action", "upgrade", "Files", files);
     return begin(in, request);

@@ -373,6 +373,8 @@ static int check_release(const struct daemon_options *o)
     struct errmsg why;
     int rc = format_check(o->state_dir, &format, &why);
 
+    if (rc == ERR_CORRUPT && o->shut_down)
+        return 0; /* the containers must still stop in order */
     if (rc == 0 && !o->shut_down)
         rc = machine_check_installation(&(struct machine){ .state_dir = o->state_dir }, &why);
     if (rc < 0)

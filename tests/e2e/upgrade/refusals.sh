@@ -48,4 +48,9 @@ say "-- a later format"
 echo "${LATER%.*}" >"$STATE/format"
 expect_no_start "has the format of release ${LATER%.*}, which version $VERSION cannot read"
 expect_no_start "has the format of release ${LATER%.*}" --shut-down
+
+say "-- a damaged format does not keep the machine from shutting down"
+echo damaged >"$STATE/format"
+expect_error 'format is damaged' machine 1 timeout 60 shoal daemon
+expect_exit 0 machine 1 timeout 60 shoal daemon --shut-down
 say ok

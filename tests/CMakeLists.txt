@@ -148,7 +148,7 @@ add_library(test_oom OBJECT support/oom.c)
 target_include_directories(test_oom PRIVATE ${CMAKE_SOURCE_DIR})
 
 # These unit tests check the order of writes and flushes: tests/support/flushes.h. Scripts load the log as a module.
-set(watch_flushes "unit/(.*/flushes|node/daemon/damaged|node/shared/backup/backup|node/manager/role/store_disk)")
+set(watch_flushes "unit/(.*/flushes|node/daemon/damaged|node/shared/backup/backup)")
 add_library(test_flushes OBJECT support/flushes.c support/call_log.c)
 shoal_test_settings(test_flushes base)
 # A sanitizer calls mkdir() for its reports before it can run instrumented code.

@@ -129,24 +129,6 @@ static int open_database(struct store_disk *d)
     return err_from_lmdb(mdb_txn_commit(txn));
 }
 
-/* Versions up to 0.6 take a file for damaged that ends before its last free page, and a node may go back to
- * them. This version reads it either way, so a failure is no error. */
-static void lengthen(MDB_env *env)
-{
-    mdb_filehandle_t fd;
-    MDB_envinfo info;
-    MDB_stat pages;
-    struct stat st;
-    off_t whole;
-
-    if (mdb_env_info(env, &info) != 0 || mdb_env_stat(env, &pages) != 0 ||
-        mdb_env_get_fd(env, &fd) != 0 || fstat(fd, &st) < 0)
-        return;
-    whole = (off_t)(info.me_last_pgno + 1) * pages.ms_psize;
-    if (st.st_size < whole && ftruncate(fd, whole) == 0)
-        (void)fdatasync(fd);
-}
-
 /* LMDB leaves its data file open across exec, so conmon would keep it writable for a container's life. */
 static int close_on_exec(MDB_env *env)
 {
@@ -243,7 +225,6 @@ int store_disk_load(struct store_disk *d, struct store *s, struct errmsg *why)
     }
     if (rc == ERR_NOT_FOUND) { /* the end */
         store_set_applied(s, applied);
-        lengthen(d->env);
         rc = 0;
     }
     if (cursor != NULL)
@@ -421,7 +402,5 @@ int store_disk_commit(struct store_disk *d, const struct store_batch *b)
         if (rc == 0)
             rc = try_commit(d, b);
     }
-    if (rc == 0)
-        lengthen(d->env);
     return rc;
 }

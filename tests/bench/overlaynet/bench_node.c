@@ -6,7 +6,7 @@
  *          options: threads, mtu, port, engine=libsodium, cipher=chacha, egress=PREFIX|auto
  *   commands, each answered by one line that begins with its first word, or with "error":
  *     net NAME VNI SUBNET4|- SUBNET6|- [internal] [unencrypted] [mtu=N]     nonet NAME
- *     peer NAME ADDR [PORT [nopaths]]                                nopeer NAME
+ *     peer NAME ADDR [PORT [down]]                                   nopeer NAME
  *     ep NET NAME NODE ADDR4|- ADDR6|- [GENERATION] [gateway]        noep NET NAME
  *     many NET COUNT PEERS        so many endpoints on so many nodes that do not exist
  *     sandbox NAME [egress] [host] [publish=HOST:TARGET ..] NET ADDR4|- ADDR6|- IFNAME [NET ..] nosandbox
@@ -95,7 +95,7 @@ static void do_net(char **w, int n)
 
 static void do_peer(char **w, int n)
 {
-    struct overlay_peer p = { .node_id = id_of(w[1]), .addr_count = 1 };
+    struct overlay_peer p = { .node_id = id_of(w[1]), .addr_count = 1, .is_down = n > 4 };
     uint8_t secret[32];
 
     keys_of(w[1], secret, p.static_public);

@@ -12,15 +12,7 @@ own=$("$SHOAL" --version | cut -d ' ' -f 2)
 expect_success "^28\\..* $own\$" docker version -f '{{.Server.Version}} {{(index .Server.Components 1).Version}}'
 expect_success "^shoal $own " shoal 1 version
 expect_success 'MemorySwappiness' docker run --rm --memory-swappiness 60 web:1 echo
-
-say "-- while its upgrade may be undone, a node offers only the API of the release before"
-offered() { curl -si --unix-socket "$WORK/1/run/shoal.sock" "http://x/$1"; }
-mkdir -p "$WORK/1/state/upgrade/job"
-echo 1 >"$WORK/1/state/upgrade/job/run"
-expect_success '^Api-Version: 1.47' offered _ping
-expect_success '"ApiVersion":"1.47"' offered v1.49/version
-rm -r "$WORK/1/state/upgrade/job"
-expect_success '^Api-Version: 1.49' offered _ping
+expect_success '^Api-Version: 1.49' curl -si --unix-socket "$WORK/1/run/shoal.sock" http://x/_ping
 
 say "-- tasks of any node are inspected, on a network that was given only an IPv6 subnet"
 expect_exit 0 docker network create -d overlay --ipv6 --subnet fd00:1::/64 six

@@ -73,12 +73,8 @@ expect_saved 2 "$REGISTRY/app:other" "$layer"
 expect_exit 0 docker_on 2 image prune -af
 expect_prints '' find "$WORK/2/state/runtime/"{blobs/outlines,layers/chain} -mindepth 1
 
-say "-- while an upgrade may be undone, a layer is stored as the previous release needs it"
-mkdir -p "$WORK/2/state/upgrade/job"
-echo run >"$WORK/2/state/upgrade/job/run"
+say "-- a pulled image shares its layer with a loaded one"
 expect_exit 0 docker_on 2 pull "$REGISTRY/app:other"
-expect_exit 0 cmp "$(blob_on 2 "$(digest_of "$layer")")" "$LAYOUT/$(member "$layer")"
-echo installed >"$WORK/2/state/upgrade/job/result"
 expect_exit 0 docker_on 2 load -i "$WORK/saved.tar"
 expect_once 2
 

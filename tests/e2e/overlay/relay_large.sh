@@ -9,7 +9,7 @@ on_host wire nft 'add table bridge t; add chain bridge t f { type filter hook fo
 for h in a b c; do
     node_start $h
     say $h net back 4096 10.0.9.0/24 fd00:9::/64 >/dev/null
-    for i in $(seq 16); do say $h peer "other$i" "192.0.2.$i" 7947 nopaths >/dev/null; done
+    for i in $(seq 16); do say $h peer "other$i" "192.0.2.$i" 7947 down >/dev/null; done
 done
 all_know
 sandbox a web back 10.0.9.11 fd00:9::11

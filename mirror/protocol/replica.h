@@ -10,7 +10,7 @@
 #include "mirror/protocol/disk_request.h"
 #include "mirror/state/set.h"
 
-/* The newest protocol version that this release supports. Shoal 0.13.1 supports only version 1. */
+/* The newest protocol version that this release supports. */
 #define REPLICA_PROTOCOL     5
 #define REPLICA_HEAD_LEN     17 /* the length of a message's header */
 #define REPLICA_DATA_LEN_MAX (60 * KIB)

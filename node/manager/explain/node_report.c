@@ -186,34 +186,6 @@ static void check_host(struct checkup *c, const struct node_report *r)
                "it has no connection to a leader, so its tasks are not updated");
 }
 
-/* NULL: that node has not answered. */
-static const struct node_probe *answer_of(const struct survey *s, const char *id)
-{
-    for (size_t i = 0; id != NULL && i < s->probes.count; i++) {
-        const struct node_probe *p = &s->probes.items[i];
-
-        if (p->result != PROBE_NO_ANSWER && strcmp(p->node.text, id) == 0)
-            return p;
-    }
-    return NULL;
-}
-
-/* Silence on UDP means a blocked port only if the other nodes are known to run. */
-static void check_ports(struct checkup *c, const struct node_report *r)
-{
-    const struct node_probe *peer = NULL;
-
-    if (!str_is_empty(r->silent_addr))
-        REPORT(c, FINDING_GOSSIP_BLOCKED, "no packets for failure detection arrive at %s",
-               r->silent_addr);
-    for (size_t i = 0; i < r->peers_down.count && peer == NULL; i++)
-        peer = answer_of(c->survey, r->peers_down.items[i]);
-    if (peer != NULL) /* only earlier versions list them, idle ones too: so it is no error */
-        REPORT(c, FINDING_TRAFFIC_BLOCKED,
-               "its containers cannot reach those of %s over port %" PRIu32, name_of(peer),
-               r->data_port);
-}
-
 static const struct node_path *first_path(const struct node_report *r, enum node_route route)
 {
     for (size_t i = 0; i < r->paths.count; i++)
@@ -421,8 +393,10 @@ int survey_check(const struct survey *survey, struct cluster_health *out)
             break;
         case PROBE_ANSWERED:
             check_answer(&c, c.probe);
-            if (running > 1)
-                check_ports(&c, &c.probe->report);
+            /* Silence on UDP means a blocked port only if other nodes are known to run. */
+            if (running > 1 && !str_is_empty(c.probe->report.silent_addr))
+                REPORT(&c, FINDING_GOSSIP_BLOCKED, "no packets for failure detection arrive at %s",
+                       c.probe->report.silent_addr);
             break;
         }
     }

@@ -129,7 +129,8 @@
       "upgrade {NODE}; if it is lost for good, run `shoal node rm --force {NODE}`") \
     F(FINDING_VERSION_TOO_OLD, "versions_differ", SEVERITY_ERROR, \
       "A node runs a release that cannot share the cluster.", \
-      "on {NODE}, run `shoal daemon --shut-down`, and install the cluster's version; if the node is " \
+      "install the cluster's version on {NODE}; if that skips a release, first run " \
+      "`systemctl stop shoal-containers shoal` there; if the node is " \
       "lost for good, run `shoal node rm --force {NODE}`") \
     F(FINDING_DUPLICATE_IDENTITY, "duplicate_identity", SEVERITY_ERROR, \
       "Two machines have used the same identity in the last 150 s.", \
@@ -166,9 +167,6 @@
     F(FINDING_NO_PATH, "traffic_blocked", SEVERITY_ERROR, "The containers of two running nodes cannot reach each other.", \
       "allow UDP to the data port (default 7947) between them; `shoal node paths` shows what was " \
       "tried") \
-    F(FINDING_TRAFFIC_BLOCKED, "traffic_blocked", SEVERITY_WARNING, \
-      "A node of an earlier version gets no answer from another node.", \
-      "allow that UDP port between all nodes") \
     F(FINDING_TRAFFIC_OVER_TCP, "traffic_over_tcp", SEVERITY_NOTE, "The containers of two nodes reach each other only over TCP.", \
       "allow UDP to port 2377 or to the data port; `shoal node paths` lists all pairs") \
     F(FINDING_INGRESS_CLOSED, "subnet_overlap", SEVERITY_ERROR, \

@@ -225,7 +225,6 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         return;
     n->status.state = state;
     n->status.since = p->now.wall;
-    n->status.is_absent = false; /* only version 0.15.0 sets and reads it */
     /* The node may return with another disk, and counts as ready before it has listed the volumes
      * on that disk. */
     if (state == NODE_DOWN)

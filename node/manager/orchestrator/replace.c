@@ -99,8 +99,8 @@ enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *
     return cause;
 }
 
-/* Returns why `t` replaces `old`. A manager of version 0.1 stores no succession, and drops a stored
- * succession when it rewrites the task, so the cause may have to be inferred. */
+/* Returns why `t` replaces `old`. An old stored task has no succession, so the cause may have to be
+ * inferred. */
 static enum replace_cause stored_cause(struct plan *p, const struct service *s,
                                        const struct task *old, const struct task *t)
 {

@@ -85,7 +85,7 @@ bool tasks_have_completed(struct tasks_view tasks)
 /* --- Slots */
 
 /* Returns whether `a` is the newer of a slot's two live tasks. A task normally names its
- * predecessor. Tasks from a manager of version 0.1 do not, so versions and times decide then. */
+ * predecessor. If neither does, versions and times decide. */
 static bool is_newer(const struct task *a, const struct task *b)
 {
     if (id_equal(&a->succession.old_id, &b->id) || id_equal(&b->succession.old_id, &a->id))

@@ -569,7 +569,7 @@ static bool is_gone(struct plan *p, unsigned kind, const char *text)
 }
 
 /* Returns whether the spec, which may be NULL, refers to a secret or config that no longer exists.
- * Managers of version 0.6 and earlier delete them even if a rollback would need them. */
+ * The stored history of an old service can have such a spec. */
 static bool uses_deleted_data(struct plan *p, const struct service_spec *spec)
 {
     const struct task_container *c = spec == NULL ? NULL : spec->task.container;

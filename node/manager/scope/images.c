@@ -42,9 +42,8 @@ static bool is_by_revoked_grant(const struct store *s, const char *author)
            store_find_name(s, OBJECT_GRANT, author + len) == NULL;
 }
 
-/* Returns whether the cluster has, or may have had, a grant of the role `deploy`. A manager before
- * 0.14 does not set `had_pipeline`, and drops the field, so the grants and the authors of revisions
- * are searched too. */
+/* Returns whether the cluster has, or may have had, a grant of the role `deploy`. Old stored state
+ * lacks `had_pipeline`, so the grants and the authors of revisions are searched too. */
 static bool has_had_pipeline(const struct store *s)
 {
     struct store_iter it;

@@ -199,7 +199,7 @@ static const char *refusal_of(const char *key, unsigned places)
     return NULL;
 }
 
-/* Versions up to 0.5 accept any value of this label, so a wrong one gets a warning. */
+/* Old stored services may have any value in this label, so a wrong one gets a warning. */
 static bool is_lenient(const char *key)
 {
     return strcmp(key, LABEL_TAKE_PORTS) == 0;

@@ -123,10 +123,7 @@ static inline uint64_t disk_room_margin(uint64_t reported)
     X(S, 3, STR, LEN(64), addr, "Addr", OPTIONAL)                                                  \
     X(S, 4, TIME, ANY, since, NULL, OPTIONAL) /* when this state began */                          \
     X(S, 5, LIST, OF(condition, CONDITIONS_MAX), conditions, "Conditions", OPTIONAL)               \
-    /* The next two fields are used only in a cluster of one manager and one worker. */            \
-    /* `is_absent` means that the worker has been down since before the manager started. The */    \
-    /* manager then cannot rule out that the worker has continued alone with newer data. */        \
-    X(S, 6, BOOL, ANY, is_absent, NULL, OPTIONAL)                                                  \
+    /* Tag 6 is reserved. The next field is for a cluster of one manager and one worker. */        \
     /* The worker has started its own cluster with `shoal recover --take-over`, and the manager */ \
     /* has verified this. */                                                                       \
     X(S, 7, BOOL, ANY, has_taken_over, NULL, OPTIONAL)

@@ -11,7 +11,6 @@
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/report/usage.h"
 
-#define REPORT_PEERS_MAX 16
 #define REPORT_PATHS_MAX 64 /* those that are not direct come first */
 #define SURVEY_NODES_MAX 16384
 
@@ -105,7 +104,7 @@ FIELDS_STRUCT(hidden_name, HIDDEN_NAME_FIELDS);
     X(S, 12, STR, LEN(64), duplicate, "DuplicateAt", OPTIONAL)       /* has the same identity */  \
     X(S, 13, STR, LEN(64), foreign_addr, "ForeignAddress", OPTIONAL) /* on no interface */        \
     X(S, 14, STR, LEN(64), silent_addr, "SilentAddress", OPTIONAL)   /* gets no gossip */         \
-    X(S, 15, LIST_STR, COUNT(REPORT_PEERS_MAX), peers_down, "PeersDown", OPTIONAL) /* ids */      \
+    /* Tag 15 is reserved. */                                                                     \
     X(S, 16, U32, ANY, data_port, "DataPort", OPTIONAL)                                           \
     X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)                           \
     X(S, 18, STR, LEN(64), unrouted4, "UnroutedIPv4", OPTIONAL) /* "from eth0 to eth1" */         \

@@ -14,8 +14,8 @@
 #include "node/worker/local/ports.h"
 #include "node/worker/local/subnets.h"
 
-#define LOCAL_NO_RECORD                                                                \
-    "this container is a task, or was created by an early build of 0.1.0; update its " \
+#define LOCAL_NO_RECORD                                                \
+    "this container is a task, or has no stored settings; update its " \
     "service, or create it again"
 
 /* Only ever forward. */

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 while_worker_is_behind() {
     expect_within 90 node_is 1 4 down
     expect_error 'node h4 has version 0.1.0, and counts as down' shoal 1 doctor
-    expect_match 'shoal daemon --shut-down'
+    expect_match 'systemctl stop shoal-containers shoal'
     expect_error "this machine has Shoal 0.1.0, and the cluster needs .* install version $VERSION" \
         "$RELEASED" --socket "$WORK/5/run/shoal.sock" join --token "$(shoal 1 token worker -q)" \
         --advertise-addr "$(address 5)" "$(address 1):2377"

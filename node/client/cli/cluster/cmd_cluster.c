@@ -275,7 +275,7 @@ static bool has_autolock(const json_t *swarm)
 }
 
 /* For a change that makes a new unlock key. That is shown first, because the manager may crash as soon
- * as it has locked itself. Daemons up to 0.6 tell it only afterwards. */
+ * as it has locked itself. */
 static int post_with_new_key(struct invocation *in, const json_t *swarm, const char *query,
                              bool quiet)
 {
@@ -284,10 +284,8 @@ static int post_with_new_key(struct invocation *in, const json_t *swarm, const c
     char header[128];
     int status;
 
-    if (*key == '\0')
-        return answer != NULL && post_spec(in, swarm, query) == EXIT_OK
-                   ? print_unlock_key(in, quiet)
-                   : EXIT_ERROR;
+    if (answer == NULL)
+        return EXIT_ERROR;
     show_unlock_key(key, quiet);
     if (fflush(stdout) != 0 || ferror(stdout)) {
         (void)fputs(

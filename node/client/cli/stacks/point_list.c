@@ -89,7 +89,7 @@ static int print_rows(struct invocation *in, const struct rewind_target_list *vo
     return print_listing(in, &t);
 }
 
-/* --- A row for each run of points, as programs have read it since 0.14.0 */
+/* --- A row for each run of points, for programs */
 
 /* Returns the last rewind point of the table row that begins with `first`. Each row shows a series
  * of consecutive points. A new row begins:

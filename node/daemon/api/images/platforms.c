@@ -41,7 +41,7 @@ static struct platform_list find_hidden(const struct service *now, const struct 
     return (struct platform_list){ 0 };
 }
 
-/* The docker client and Shoal 0.1 fill the list in from the image; other clients then send it back with
+/* The docker client fills the list in from the image; other clients then send it back with
  * another image. */
 static bool are_left_over(const struct service *now, const struct task_spec *task)
 {

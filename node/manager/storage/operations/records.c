@@ -15,7 +15,7 @@
 
 static int derive_move(const struct operation_view *w, const struct volume *v, struct operation *op)
 {
-    /* An ended failover also answers as a move, as it did in 0.6, but is listed once. */
+    /* An ended failover also answers as a move, but is listed once. */
     if (w->is_listing && op->kind == OPERATION_MOVE && v->move == NULL && v->last_move.is_failover)
         return 0;
     return operation_of_move(op, v);

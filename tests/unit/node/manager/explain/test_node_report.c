@@ -123,14 +123,11 @@ TEST(test_a_full_list_of_refusals_says_that_there_may_be_more)
 
 TEST(test_a_port_counts_as_blocked_only_if_the_other_node_runs)
 {
-    char b[] = "b", *down[] = { b };
-    struct node_probe probes[] = { answered((struct node_report){ .peers_down = { down, 1 } }),
+    char b[] = "b";
+    struct node_probe probes[] = { answered((struct node_report){ .silent_addr = b }),
                                    answered((struct node_report){ 0 }) };
 
-    assert_int_equal(finding_of(probes, 2), NONE);
     probes[1].node = (struct id){ "b" };
-    assert_int_equal(finding_of(probes, 2), FINDING_TRAFFIC_BLOCKED);
-    probes[0] = answered((struct node_report){ .silent_addr = b });
     assert_int_equal(finding_of(probes, 2), FINDING_GOSSIP_BLOCKED);
     probes[1].result = PROBE_NO_ANSWER;
     assert_int_equal(finding_of(probes, 2), FINDING_NO_REPORT);

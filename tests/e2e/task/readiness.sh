@@ -23,7 +23,7 @@ expect_serving() { # NAME..
 
 say "-- a task is starting until it is ready"
 expect_exit 0 shoal 1 service create -d --name web --mode global --network back -p 8080:80 \
-    --env 'ME=old-{{.Node.Hostname}}' --mount "type=bind,source=$WORK/ready,target=/ready" \
+    --env 'ME=old-{{.Node.Hostname}}' --mount "type=bind,source=$WORK/ready,target=/ready,readonly" \
     --stop-signal KILL --update-order start-first --update-monitor 100ms \
     --ready-cmd 'cat /ready/$ME' --ready-interval 200ms --ready-timeout 20s \
     web:1 sh -c 'echo $ME >/tmp/index.html; exec httpd -f -h /tmp'

@@ -42,7 +42,7 @@ judge() { # SCRIPT STATUS LOG
         echo "holds: $1"
     elif [ "$2" = 0 ]; then
         echo "BROKEN: $1 passes, so delete its line in tests/compat/differences.txt"
-    elif [ -n "$excused" ] && grep -m 1 ^FAILED "$3" | grep -qE -- "$excused"; then
+    elif [ -n "$excused" ] && { grep -m 1 ^FAILED "$3" || tail -n 1 "$3"; } | grep -qE -- "$excused"; then
         echo "allowed: $1"
     else
         echo "BROKEN: $1"

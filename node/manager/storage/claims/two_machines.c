@@ -5,9 +5,18 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/release.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
+
+/* Old stored state can have a lost worker whose release knew no takeover. Its manager need not wait. */
+static bool could_take_over(const struct node *n)
+{
+    const release_number release = release_of(n->description.engine.version);
+
+    return n->spec.role == ROLE_WORKER && (release == 0 || release >= RELEASE(0, 15));
+}
 
 const struct node *two_machines_worker(const struct store *s, const struct volume *v)
 {
@@ -17,7 +26,7 @@ const struct node *two_machines_worker(const struct store *s, const struct volum
         !mirror_copy_is_made(&v->mirror->set.mirror))
         return NULL;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (n->spec.role == ROLE_WORKER &&
+        if (could_take_over(n) &&
             (id_equal(&n->id, &v->node_id) || id_equal(&n->id, &v->mirror->set.mirror.node_id)))
             return n;
     return NULL;

@@ -20,6 +20,8 @@ TEST(test_only_the_copy_of_the_one_worker_is_doubted)
         { "it has the mirror", "", "v1.of_mirror.is_in_doubt" },
         { "it holds the volume", SWAPPED, "v1.of_holder.is_in_doubt" },
         { "three machines", "h3", "" },
+        { "it is too old to take over", "h2.engine.version=0.14.0", "" },
+        { "it can take over", "h2.engine.version=0.15.0", "v1.of_mirror.is_in_doubt" },
         { "two managers", "h2.spec.role=manager", "" },
         { "the node is the manager", "h2.spec.role=manager h1.spec.role=worker", "" },
         { "it has no copy yet", "v1.set.mirror.key=", "" },

@@ -9,6 +9,7 @@ cd "$(dirname "$0")"
 need git dpkg-shlibdeps
 released=$(bash ../e2e/lib_build_released.sh newest) || { [ $? = 77 ] && skip "the git history lacks the newest release"; } ||
     fail "the newest release does not build"
+last=$("$released" --version | cut -d ' ' -f 2)
 
 run() { expect_exit 0 on h1 "$1"; }
 apt_install() { run "apt-get install -y /srv/shoal/$(package_file "$1")"; } # VERSION
@@ -39,12 +40,14 @@ make_released_package() { # with the programs, the libraries, the scripts and th
     commit=$(basename "${released%/*}")
     install -s "$released" "$WORK/deb/usr/bin/shoal"
     install -s "$released-mirror" "$WORK/deb/usr/lib/shoal/shoal-mirror"
-    for file in postinst prerm postrm; do git show "$commit:packaging/$file" >"$WORK/deb/DEBIAN/$file"; done
+    for file in preinst postinst prerm postrm; do
+        git show "$commit:packaging/$file" >"$WORK/deb/DEBIAN/$file" 2>/dev/null || rm "$WORK/deb/DEBIAN/$file"
+    done
     for file in shoal{,-containers}.service; do
         git -C ../.. archive "$commit" "*/$file" | tar -xO | sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' >"$WORK/deb/usr/lib/systemd/system/$file"
     done
     sed -i "s/^Depends: /&$libraries, /" "$WORK/deb/DEBIAN/control"
-    make_package 0
+    make_package "$last"
 }
 
 write_application() {
@@ -114,7 +117,7 @@ step purge: nothing stays
 expect_purge h1
 
 step upgrade from the last release
-apt_install 0
+apt_install "$last"
 run 'shoal init && shoal image import image.tar base:1'
 run "shoal service create --name old -p 8080:80 --mount source=old,target=/www --stop-grace-period 0s base:1 \
     sh -c 'echo old >/www/index.html; exec httpd -f -p 80 -h /www'"

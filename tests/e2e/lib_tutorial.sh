@@ -2,6 +2,7 @@
 # What tests of docs/start/tutorial.md share: its commands, and the images that it would pull, made of Debian's packages.
 
 TUTORIAL=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../../docs/start")
+TUTORIAL_RECIPES=$(sha256sum <"${BASH_SOURCE[0]}")
 
 tutorial_blocks() { # LANGUAGE SECTION: the text of those blocks in the section with that number
     awk -v language="$1" -v section="## $2." '
@@ -11,14 +12,14 @@ tutorial_blocks() { # LANGUAGE SECTION: the text of those blocks in the section 
 }
 
 # tutorial_images DIR: DIR/python.tar, postgres.tar and caddy.tar, archives of python:3-slim, postgres:15 and caddy:2.
-# They are made once for a DIR. Call it in a shell with `set -e`, and not as a condition.
+# They are made again if another version of this file has made them. Call it in a shell with `set -e`, and not as a condition.
 tutorial_images() {
     mkdir -p "$1"
-    [ ! -e "$1/done" ] || return 0
+    [ "$(cat "$1/done" 2>/dev/null)" != "$TUTORIAL_RECIPES" ] || return 0
     (
         cd "$1" || exit
         flock 9
-        [ ! -e ./done ] || exit 0
+        [ "$(cat ./done 2>/dev/null)" != "$TUTORIAL_RECIPES" ] || exit 0
         rm -rf work
         mkdir work
         cd work || exit
@@ -27,7 +28,7 @@ tutorial_images() {
         tutorial_caddy
         cd ..
         rm -rf work
-        : >./done
+        echo "$TUTORIAL_RECIPES" >./done
     ) 9>"$1/lock"
 }
 

@@ -62,3 +62,5 @@ expect_error 'must not contain a user or a password' shoal 1 image pull me:hush@
 expect_discreet
 expect_error . shoal 1 service create --envv=KEY=hush web:1
 expect_discreet
+expect_error 'does not exist' shoal 1 secret create mistaken hush
+expect_discreet

@@ -1,4 +1,5 @@
 /* Implements the commands for secrets and configs, which are the same for both. */
+#include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -30,7 +31,11 @@ static int read_all(const char *path, struct buf *out)
     int rc =
         strcmp(path, "-") == 0 ? file_read_fd(STDIN_FILENO, out) : file_read(AT_FDCWD, path, out);
 
-    if (rc < 0)
+    if (rc == -ENOENT || rc == -ENAMETOOLONG) /* the argument may be the secret itself */
+        (void)fputs("shoal: the file that follows the name does not exist; name a file, or give "
+                    "`-` and send the value to standard input\n",
+                    stderr);
+    else if (rc < 0)
         (void)fprintf(stderr, "shoal: %s: %s\n", path, err_text(rc));
     return rc;
 }

@@ -823,8 +823,9 @@ int main(void)
             test_a_reboot_takes_the_holder_of_a_volume_after_the_nodes_that_can_receive_it),
         cmocka_unit_test(test_messages_keep_their_bytes),
         cmocka_unit_test(test_order_of_versions),
-        cmocka_unit_test(test_an_upgrade_skips_no_release),
-        cmocka_unit_test(test_the_next_upgrade_waits_until_the_version_has_risen),
+        cmocka_unit_test_teardown(test_an_upgrade_skips_no_release, tear_down),
+        cmocka_unit_test_teardown(test_the_next_upgrade_waits_until_the_version_has_risen,
+                                  tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -31,5 +31,5 @@ struct release_name release_name(release_number r)
 
 bool release_skips(release_number from, release_number to)
 {
-    return from >> 16 == to >> 16 && to > from + 1;
+    return from != 0 && from >> 16 == to >> 16 && to > from + 1;
 }

@@ -32,6 +32,7 @@ TEST(test_the_name_of_a_release_has_both_numbers)
 TEST(test_a_skip_is_certain_only_within_one_first_number)
 {
     assert_true(release_skips(RELEASE(0, 15), RELEASE(0, 17)));
+    assert_false(release_skips(0, RELEASE(0, 17))); /* an unknown release */
     assert_false(release_skips(RELEASE(0, 16), RELEASE(0, 17)));
     assert_false(release_skips(RELEASE(0, 17), RELEASE(0, 17)));
     assert_false(release_skips(RELEASE(0, 17), RELEASE(0, 15)));

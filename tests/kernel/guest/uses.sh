@@ -47,6 +47,8 @@ expect_exit 0 shoal 1 volume mirror --size 64M data
 expect_prints "$task" rows 1 db
 expect_success '^[3-6][0-9]{7}$' sh -c 'echo $(($(stat -fc "%b * %S" "$0")))' "$(mounted_on 2)"
 echo after | dd of="$(mounted_on 2)/mirrored" conv=fsync status=none
+expect_exit 0 shoal 1 cp "$WORK/root/etc" db.1:/data/copied # syncfs(), and fsync() of a directory
+expect_exit 0 rmdir "$(mounted_on 2)/copied"
 expect_success 'both copies of volume data are intact$' shoal 1 volume verify data
 expect_exit 0 dd if="$(echo "$(volumes_of 2)"/.mirrors/*/image)" iflag=direct bs=4k count=1 of=/dev/null # as after a read error
 expect_exit 0 shoal 1 volume mirror --writes sync data

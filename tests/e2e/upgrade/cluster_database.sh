@@ -64,7 +64,7 @@ expect_within 120 grep -qx installed "$WORK/4/state/upgrade/job/result"
 expect_prints "$before" containers 4
 ip -n "$CLUSTER-4" link set eth0 down
 machine_reset 4
-expect_match_within 180 'is on h2' shoal 1 volume status rows
+expect_match_within 180 'volume rows is held on h2' shoal 1 volume status rows
 expect_within 180 running_off 1 db 1 4
 ip -n "$CLUSTER-4" link set eth0 up
 wait "$upgrade" || fail "the upgrade: $(cat "$WORK/upgrade")"

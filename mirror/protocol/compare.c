@@ -11,6 +11,9 @@
  * Catching up passes over the extents that are blank on both replicas. A full comparison looks for damage, which stored
  * zeros can have too. So it passes over a blank extent only if it is also unwritten: neither disk has ever stored it.
  *
+ * A mirror that has left may lack the space that discards have since freed on the holder. So in a thin image, it catches
+ * up in two passes. The first pass frees space: it compares only the extents that are blank on the holder.
+ *
  * A full comparison compares an extent a second time after it has sent blocks of it, and after both disks
  * have flushed them. Only the blocks that are equal then count as mended.
  *
@@ -113,10 +116,11 @@ static uint64_t first_unfinished(const struct comparison *c)
 /* Returns whether the mirror has the holder's data at `offset`, once it has applied what was sent. */
 bool compare_is_equal(const struct replica *r, uint64_t offset)
 {
+    const struct comparison *c = &r->session.comparison;
     const uint64_t extent = offset / extent_len(r);
 
     return r->session.stage == STAGE_CAUGHT_UP ||
-           extent < first_unfinished(&r->session.comparison) || !has_bit(r->to_compare, extent);
+           (!c->is_freeing && extent < first_unfinished(c)) || !has_bit(r->to_compare, extent);
 }
 
 static struct compared_extent *find_extent(struct comparison *c, uint64_t extent)
@@ -335,6 +339,11 @@ static void fill_window(struct replica *r, struct session *s)
             c->next++;
         if (ask_about_blanks(r, s))
             return;
+        if (c->is_freeing && !c->is_peer_written) {
+            skip_extents(r, s, 1);
+            replica_wake_at(r, r->now); /* the application's requests come in between */
+            return;
+        }
         c->window[c->count] = (struct compared_extent){ .extent = c->next++ };
         (void)load_extent(r, &c->window[c->count++]);
         c->is_peer_written = false;
@@ -419,6 +428,10 @@ void compare_step(struct replica *r, struct session *s)
     if (c->remaining > 0) {
         if (!r->repair.is_running)
             fill_window(r, s);
+    } else if (c->is_freeing) {
+        compare_abandon(r, s);
+        compare_begin(r, s, 0);
+        replica_wake_at(r, r->now);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
         /* All differences have been sent. Once the mirror confirms the flush below, the managers
          * may promote it to holder. So from now on, every flush must wait for the mirror, even if

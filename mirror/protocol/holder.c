@@ -372,6 +372,7 @@ static bool receive_ready(struct replica *r, struct session *s, const struct mes
     s->answered = r->requested;
     points_connected(r, s);
     compare_begin(r, s, 0);
+    s->comparison.is_freeing = is_thin(r) && s == &r->session && r->has_mirror_left;
     return true;
 }
 

@@ -150,6 +150,7 @@ struct comparison {
      * by hashes. */
     bool is_peer_written;
     bool is_full;
+    bool is_freeing; /* this is the first of two passes */
     mono_ns continue_at;
 };
 

@@ -100,6 +100,7 @@ say "-- a volume that fills its disk gets ENOSPC, leaves the node some space, an
 expect_within 60 in_db 'rm -f /db/promised /db/flood /db/photo'
 find_copies
 tasks=$(containers "$holder")
+fallocate -l 80M "$WORK/$mirror/state/ballast" # so that the mirror's disk is full first
 expect_error 'No space left' write flood 2000
 [ "$(disk_free "$holder")" -ge 10 ] || fail "h$holder has $(disk_free "$holder") MiB left"
 expect_match_within 30 'volume blog_db .*soon cannot grow' shoal 1 doctor
@@ -108,6 +109,7 @@ expect_exit 0 in_db 'rm /db/flood'
 expect_within 60 has_room_again
 expect_exit 0 write more 100
 expect_prints "$tasks" containers "$holder"
+find_copies # the mirror makes room for the new file by freeing the deleted one
 
 say "-- a size that the owner sets is reserved"
 expect_error 'choose a smaller size' shoal 1 volume mirror --size 10G blog_db

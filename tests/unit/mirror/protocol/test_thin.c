@@ -147,6 +147,38 @@ TEST(test_a_mirror_without_space_leaves_at_once_and_returns_when_it_has_some)
     assert_int_equal(pair.mirror.image[0], 7);
 }
 
+TEST(test_a_mirror_without_space_frees_what_was_discarded_before_it_asks_for_more)
+{
+    begin(true, REPLICA_PROTOCOL);
+    write_and_wait(4 * EXTENT_SECTORS, EXTENT_SECTORS);
+    write_and_wait(9 * EXTENT_SECTORS, EXTENT_SECTORS);
+    pair.mirror.allocation_error = -ENOSPC;
+    write_and_wait(0, 1);
+    write_and_wait(6 * EXTENT_SECTORS, 1);
+    discard(4 * EXTENT_LEN, EXTENT_LEN);
+    discard(9 * EXTENT_LEN, EXTENT_LEN);
+    pair_run(11000);
+    assert_int_equal(pair.mirror.costs.punched, 2 * EXTENT_LEN);
+    assert_true(MIRROR_STATUS.is_behind);
+    pair.mirror.allocation_error = 0;
+    pair_run(11000);
+    assert_false(MIRROR_STATUS.is_behind);
+    assert_memory_equal(pair.mirror.image, pair.holder.image, IMAGE_LEN);
+}
+
+TEST(test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_equal)
+{
+    begin(true, REPLICA_PROTOCOL);
+    write_and_wait(9 * EXTENT_SECTORS, EXTENT_SECTORS);
+    pair.mirror.allocation_error = -ENOSPC;
+    write_and_wait(0, 1);
+    discard(9 * EXTENT_LEN, EXTENT_LEN);
+    pair.mirror.stuck_verbs = 1 << VERB_READ;
+    pair_run(11000);
+    assert_int_equal(HOLDER_REPLICA->session.comparison.window[0].extent, 9);
+    assert_false(compare_is_equal(HOLDER_REPLICA, 0));
+}
+
 TEST(test_any_other_error_of_an_allocation_is_one_of_the_disk)
 {
     begin(true, REPLICA_PROTOCOL);
@@ -197,6 +229,10 @@ int main(void)
         cmocka_unit_test_teardown(test_a_holder_without_space_waits_and_then_resigns, pair_end),
         cmocka_unit_test_teardown(
             test_a_mirror_without_space_leaves_at_once_and_returns_when_it_has_some, pair_end),
+        cmocka_unit_test_teardown(
+            test_a_mirror_without_space_frees_what_was_discarded_before_it_asks_for_more, pair_end),
+        cmocka_unit_test_teardown(
+            test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_equal, pair_end),
         cmocka_unit_test_teardown(test_any_other_error_of_an_allocation_is_one_of_the_disk,
                                   pair_end),
         cmocka_unit_test_teardown(test_unused_extents_do_not_count_as_left_to_compare, pair_end),

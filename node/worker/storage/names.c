@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "node/shared/object/deletion.h"
 #include "node/worker/storage/copier_impl.h"
 #include "node/worker/storage/data_dir.h"
@@ -240,7 +241,7 @@ void names_remove_stand_in(struct background_job *bg, const char *volume)
 }
 
 /* Saves the files of a removed mirrored volume as a new volume that expires in a day. The files
- * must already have been copied out of the disk image. */
+ * must already have been copied out of the disk image. Without any files, no volume is made. */
 static int keep_removed(struct background_job *bg, const char *volume)
 {
     const struct copy *c = copy_of(bg);
@@ -249,7 +250,7 @@ static int keep_removed(struct background_job *bg, const char *volume)
     const bool was_stand_in = mirrored_is_stand_in(data_dir.text);
     int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
 
-    if (rc == ERR_NOT_FOUND) {
+    if (rc == ERR_NOT_FOUND || (rc == 1 && dir_check_empty(staging_files(c->dir.text).text) == 0)) {
         names_remove_stand_in(bg, volume);
         return 0;
     }

@@ -50,8 +50,10 @@ say "-- a move that fails leaves no files, and frees the name"
 touch "$FILMS/refuse"
 expect_error 'media has not moved to Shoal; it runs under Docker' import --timeout 5s
 expect_match 'starting the project again'
-expect_match_within 90 'media_films.removed-' shoal 1 volume ls
-expect_prints '' find "$(volumes_of 1)"/media_films.removed-*/_data -mindepth 1
+expect_within 90 has_no_images 1
+expect_within 90 has_no_copies 1
+expect_absent media_films shoal 1 volume ls
+expect_absent 'set aside as volume media_films' cat "$WORK/1/log"
 expect_within 90 prints_no 'media_films ' shoal 1 volume ls --cluster
 
 say "-- the move"

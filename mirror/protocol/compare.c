@@ -78,13 +78,16 @@ void compare_begin(struct replica *r, struct session *s, uint64_t extent)
 static void count_as_compared(const struct replica *r, struct comparison *c, uint64_t extent)
 {
     c->remaining--;
-    c->used_left -= c->used_left > 0 && thin_is_used(r, extent);
+    c->used_left -= !c->is_freeing && c->used_left > 0 && thin_is_used(r, extent);
 }
 
-/* The space that a thin image has never used takes no time, so it is left out. */
+/* The space that a thin image has never used takes no time, so it is left out. A first pass does not lower the figure,
+ * because the managers take only a new minimum for progress. */
 uint64_t compare_bytes_left(const struct replica *r, const struct session *s)
 {
-    return MIN(s->comparison.remaining, MAX(s->comparison.used_left, 1u)) * extent_len(r);
+    const struct comparison *c = &s->comparison;
+
+    return MIN(c->is_freeing ? c->end : c->remaining, MAX(c->used_left, 1u)) * extent_len(r);
 }
 
 /* Releases the comparison's buffers when the connection closes. */

@@ -100,11 +100,12 @@ say "-- a volume that fills its disk gets ENOSPC, leaves the node some space, an
 expect_within 60 in_db 'rm -f /db/promised /db/flood /db/photo'
 find_copies
 tasks=$(containers "$holder")
-fallocate -l 80M "$WORK/$mirror/state/ballast" # so that the mirror's disk is full first
+fallocate -l 120M "$WORK/$mirror/state/ballast" # so that the mirror's disk is full first
 expect_error 'No space left' write flood 2000
 [ "$(disk_free "$holder")" -ge 10 ] || fail "h$holder has $(disk_free "$holder") MiB left"
 expect_match_within 30 'volume blog_db .*soon cannot grow' shoal 1 doctor
 expect_within 60 stays_full # deleted points make room at first
+expect_volume "$other" blog_db Mirror.Set.InSync=false 'Mirror.OfMirror.Error=.* its disk is full.*'
 expect_exit 0 in_db 'rm /db/flood'
 expect_within 60 has_room_again
 expect_exit 0 write more 100

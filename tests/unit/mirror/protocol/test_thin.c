@@ -166,7 +166,7 @@ TEST(test_a_mirror_without_space_frees_what_was_discarded_before_it_asks_for_mor
     assert_memory_equal(pair.mirror.image, pair.holder.image, IMAGE_LEN);
 }
 
-TEST(test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_equal)
+TEST(test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_compared)
 {
     begin(true, REPLICA_PROTOCOL);
     write_and_wait(9 * EXTENT_SECTORS, EXTENT_SECTORS);
@@ -177,6 +177,7 @@ TEST(test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_equal)
     pair_run(11000);
     assert_int_equal(HOLDER_REPLICA->session.comparison.window[0].extent, 9);
     assert_false(compare_is_equal(HOLDER_REPLICA, 0));
+    assert_int_equal(HOLDER_STATUS.remaining, 2 * EXTENT_LEN);
 }
 
 TEST(test_any_other_error_of_an_allocation_is_one_of_the_disk)
@@ -232,7 +233,7 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_mirror_without_space_frees_what_was_discarded_before_it_asks_for_more, pair_end),
         cmocka_unit_test_teardown(
-            test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_equal, pair_end),
+            test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_compared, pair_end),
         cmocka_unit_test_teardown(test_any_other_error_of_an_allocation_is_one_of_the_disk,
                                   pair_end),
         cmocka_unit_test_teardown(test_unused_extents_do_not_count_as_left_to_compare, pair_end),

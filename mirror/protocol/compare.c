@@ -12,7 +12,8 @@
  * zeros can have too. So it passes over a blank extent only if it is also unwritten: neither disk has ever stored it.
  *
  * A mirror that has left may lack the space that discards have since freed on the holder. So in a thin image, it catches
- * up in two passes. The first pass frees space: it compares only the extents that are blank on the holder.
+ * up in two passes. The first pass frees space: it compares only the extents that are blank on the holder. New writes
+ * might need space, so none is sent during that pass. The second pass also compares their extents, which `recent` names.
  *
  * A full comparison compares an extent a second time after it has sent blocks of it, and after both disks
  * have flushed them. Only the blocks that are equal then count as mended.
@@ -122,8 +123,10 @@ bool compare_is_equal(const struct replica *r, uint64_t offset)
     const struct comparison *c = &r->session.comparison;
     const uint64_t extent = offset / extent_len(r);
 
-    return r->session.stage == STAGE_CAUGHT_UP ||
-           (!c->is_freeing && extent < first_unfinished(c)) || !has_bit(r->to_compare, extent);
+    if (c->is_freeing)
+        return !has_bit(r->to_compare, extent) && !has_bit(r->recent, extent);
+    return r->session.stage == STAGE_CAUGHT_UP || extent < first_unfinished(c) ||
+           !has_bit(r->to_compare, extent);
 }
 
 static struct compared_extent *find_extent(struct comparison *c, uint64_t extent)
@@ -387,6 +390,15 @@ static void advance_window(struct replica *r, struct session *s)
         r->scrub.next_extent = first_unfinished(c);
 }
 
+static void begin_second_pass(struct replica *r)
+{
+    for (size_t i = 0; i < bitmap_used(r); i++)
+        r->to_compare[i] |= r->recent[i];
+    compare_abandon(r, &r->session);
+    compare_begin(r, &r->session, 0);
+    replica_wake_at(r, r->now);
+}
+
 /* --- Full comparisons */
 
 /* Returns whether to start a requested comparison of the whole disk image.
@@ -432,9 +444,7 @@ void compare_step(struct replica *r, struct session *s)
         if (!r->repair.is_running)
             fill_window(r, s);
     } else if (c->is_freeing) {
-        compare_abandon(r, s);
-        compare_begin(r, s, 0);
-        replica_wake_at(r, r->now);
+        begin_second_pass(r);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
         /* All differences have been sent. Once the mirror confirms the flush below, the managers
          * may promote it to holder. So from now on, every flush must wait for the mirror, even if

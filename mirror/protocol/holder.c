@@ -318,8 +318,9 @@ bool holder_apply_write(struct replica *r, struct entry *e, wall_ns now)
     repair_note_write(r, e->message.at, e->message.data.len);
     r->paced_len += e->message.data.len;
     for (enum replica_link link = 0; link < LINK_COUNT; link++)
-        (e->is_hole ? send_hole : send_data)(r, session_of(r, link), e->message.at,
-                                             e->message.data);
+        if (!session_of(r, link)->comparison.is_freeing)
+            (e->is_hole ? send_hole : send_data)(r, session_of(r, link), e->message.at,
+                                                 e->message.data);
     return true;
 }
 

@@ -166,7 +166,8 @@ TEST(test_a_mirror_without_space_frees_what_was_discarded_before_it_asks_for_mor
     assert_memory_equal(pair.mirror.image, pair.holder.image, IMAGE_LEN);
 }
 
-TEST(test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_compared)
+/* The first pass waits for the mirror's disk at extent 9, and has passed over extent 0. */
+static void begin_freeing(void)
 {
     begin(true, REPLICA_PROTOCOL);
     write_and_wait(9 * EXTENT_SECTORS, EXTENT_SECTORS);
@@ -176,8 +177,41 @@ TEST(test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_compare
     pair.mirror.stuck_verbs = 1 << VERB_READ;
     pair_run(11000);
     assert_int_equal(HOLDER_REPLICA->session.comparison.window[0].extent, 9);
+}
+
+TEST(test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_compared)
+{
+    begin_freeing();
     assert_false(compare_is_equal(HOLDER_REPLICA, 0));
     assert_int_equal(HOLDER_STATUS.remaining, 2 * EXTENT_LEN);
+    assert_true(compare_is_equal(HOLDER_REPLICA, 20 * EXTENT_LEN));
+    write_and_wait(20 * EXTENT_SECTORS, 1);
+    assert_false(compare_is_equal(HOLDER_REPLICA, 20 * EXTENT_LEN));
+}
+
+TEST(test_a_write_while_freeing_is_compared_in_the_second_pass)
+{
+    begin_freeing();
+    write_and_wait(20 * EXTENT_SECTORS, 1);
+    pair.mirror.stuck_verbs = 0;
+    pair.mirror.allocation_error = 0;
+    pair_run(500);
+    assert_false(MIRROR_STATUS.is_behind);
+    assert_memory_equal(pair.mirror.image, pair.holder.image, IMAGE_LEN);
+}
+
+TEST(test_a_write_while_freeing_does_not_keep_the_mirror_from_making_room)
+{
+    begin_freeing();
+    write_and_wait(20 * EXTENT_SECTORS, 1);
+    assert_int_equal(replica_flushed(HOLDER_REPLICA), replica_accepted(HOLDER_REPLICA));
+    pair.mirror.stuck_verbs = 0;
+    pair_run(500);
+    assert_int_equal(pair.mirror.costs.punched, EXTENT_LEN);
+    pair.mirror.allocation_error = 0;
+    pair_run(11000);
+    assert_false(MIRROR_STATUS.is_behind);
+    assert_memory_equal(pair.mirror.image, pair.holder.image, IMAGE_LEN);
 }
 
 TEST(test_any_other_error_of_an_allocation_is_one_of_the_disk)
@@ -234,6 +268,10 @@ int main(void)
             test_a_mirror_without_space_frees_what_was_discarded_before_it_asks_for_more, pair_end),
         cmocka_unit_test_teardown(
             test_an_extent_that_was_passed_over_while_freeing_does_not_count_as_compared, pair_end),
+        cmocka_unit_test_teardown(
+            test_a_write_while_freeing_does_not_keep_the_mirror_from_making_room, pair_end),
+        cmocka_unit_test_teardown(test_a_write_while_freeing_is_compared_in_the_second_pass,
+                                  pair_end),
         cmocka_unit_test_teardown(test_any_other_error_of_an_allocation_is_one_of_the_disk,
                                   pair_end),
         cmocka_unit_test_teardown(test_unused_extents_do_not_count_as_left_to_compare, pair_end),

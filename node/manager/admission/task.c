@@ -9,6 +9,7 @@
 #include "node/shared/object/generic.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/sources.h"
 #include "runtime/spec/names.h"
 
 /* --- Sidecars */
@@ -124,6 +125,8 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
 
     if (rc == 0)
         rc = labels_check(&spec->labels, LABEL_ON_SERVICE | LABEL_ON_PROXY, a->err);
+    if (rc == 0)
+        rc = mount_marks_check(&spec->labels, a->err);
     if (rc == 0)
         rc = labels_check(&spec->task.container->labels, LABEL_ON_CONTAINER, a->err);
     if (rc == 0)

@@ -76,6 +76,7 @@ struct service_spec;
 #define LABEL_STACK_RECORD              "shoal.stack.record"
 #define LABEL_STACK_VERSION_OF          "shoal.stack.version-of"
 #define LABEL_STANDBY_EVERY             "shoal.standby.every"
+#define LABEL_MOUNTS                    "shoal.mounts"
 #define LABEL_PORTS_CLOSED              "shoal.ports-closed"
 #define LABEL_TAKE_PORTS                "shoal.take-ports"
 #define LABEL_VOLUME_CACHE              "shoal.volume.cache"
@@ -296,6 +297,10 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       LABEL_IS_CHOICE("compose", "compose"), .is_written_by_shoal = true) \
     X(LABEL_PORTS_CLOSED, LABEL_ON_SERVICE, "false", "", "", \
       "keep the ports in ingress mode closed until the first change of the service, as `stack import` does", LABEL_IS_FLAG) \
+    X(LABEL_MOUNTS, LABEL_ON_SERVICE, "", "", "", \
+      "a host's folder or a volume without a name, given by its path, is a cache, whose data may be " \
+      "lost, or a share, which has the same files on every node", \
+      LABEL_IS_LIST("PATH=cache or PATH=share")) \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
       "two tasks may safely write to the service's volumes and host paths at once, so start-first " \
       "also applies to a task that is their only writer", \

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/err.h"
+#include "base/text/scan.h"
 #include "base/utf8.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
@@ -171,4 +173,82 @@ const struct source_report *source_on(const struct node *n, const char *name)
         if (strcmp(str_or_empty(n->description.observed.sources.items[i].name), name) == 0)
             return &n->description.observed.sources.items[i];
     return NULL;
+}
+
+bool source_is_on_share(const struct node *n, const struct source *source)
+{
+    const struct source_report *found = source_on(n, source->name);
+
+    return source->kind == SOURCE_IS_SERVER || (found != NULL && !str_is_empty(found->server));
+}
+
+/* --- Where a task's data is */
+
+static struct slice without_last_slashes(struct slice path)
+{
+    while (path.len > 1 && path.ptr[path.len - 1] == '/')
+        path.len--;
+    return path;
+}
+
+/* Takes the next item from the value of LABEL_MOUNTS. A malformed item gives DATA_ON_NODE. */
+static enum data_place next_mark(struct slice *list, struct slice *out_path)
+{
+    struct slice kind = slice_cut(list, ',');
+
+    *out_path = without_last_slashes(slice_cut(&kind, '='));
+    if (out_path->len == 0 || out_path->ptr[0] != '/')
+        return DATA_ON_NODE;
+    if (slice_equal(kind, slice_of_str("cache")))
+        return DATA_NOWHERE;
+    return slice_equal(kind, slice_of_str("share")) ? DATA_ON_SHARE : DATA_ON_NODE;
+}
+
+enum data_place mount_mark(const struct str_map *labels, const char *path)
+{
+    for (struct slice list = slice_of_str(str_map_get(labels, LABEL_MOUNTS)), marked;
+         list.len > 0;) {
+        const enum data_place place = next_mark(&list, &marked);
+
+        if (slice_equal(marked, without_last_slashes(slice_of_str(path))))
+            return place;
+    }
+    return DATA_ON_NODE;
+}
+
+int mount_marks_check(const struct str_map *labels, struct errmsg *why)
+{
+    for (struct slice list = slice_of_str(str_map_get(labels, LABEL_MOUNTS)), path; list.len > 0;)
+        if (next_mark(&list, &path) == DATA_ON_NODE)
+            return errmsg_set(why, ERR_INVALID,
+                              "label " LABEL_MOUNTS
+                              ": must be PATH=cache or PATH=share, with commas "
+                              "and without spaces between several, such as /var/log/app=cache");
+    return 0;
+}
+
+enum data_place mount_place(const struct str_map *labels, const struct mount *m,
+                            const struct node *n)
+{
+    struct source source;
+    const bool is_outside = source_of_mount(m, &source);
+    enum data_place marked;
+
+    if (!source.keeps_data || (!is_outside && (m->type != MOUNT_VOLUME ||
+                                               strcmp(driver_option(m, "type"), "tmpfs") == 0)))
+        return DATA_NOWHERE;
+    /* A named volume has a label of its own, on which all services that mount it must agree. */
+    if (!is_outside && !str_is_empty(m->source))
+        return DATA_ON_NODE;
+    marked = mount_mark(labels, m->target);
+    if (!is_outside)
+        return marked == DATA_ON_NODE ? DATA_ON_NODE : DATA_NOWHERE;
+    if (marked == DATA_ON_NODE)
+        marked = mount_mark(labels, source.name);
+    if (marked != DATA_ON_NODE)
+        return marked;
+    return source_is_on_share(n, &source) ||
+                   (source.kind == SOURCE_IS_OTHER && m->type != MOUNT_BIND)
+               ? DATA_ON_SHARE
+               : DATA_ON_NODE;
 }

@@ -50,4 +50,26 @@ bool sources_differ(const struct task_spec *a, const struct task_spec *b);
 /* Returns the node's report on the source, or NULL if there is none. `n` may be NULL. */
 const struct source_report *source_on(const struct node *n, const char *name);
 
+/* Whether the node's report says that the source's files are on a server. `n` may be NULL. */
+bool source_is_on_share(const struct node *n, const struct source *source);
+
+/* --- Where a task's data is */
+
+enum data_place {
+    DATA_NOWHERE,  /* read-only, a tmpfs, a cache, a socket, a device or a system path */
+    DATA_ON_NODE,  /* a volume on the node's disk, with or without a name, or a host's folder */
+    DATA_ON_SHARE, /* every node that mounts it sees the same files */
+};
+
+/* `labels` are those of the service, whose LABEL_MOUNTS may name the mount's target or the host's path. Without a
+ * report of `n`, which may be NULL, a host's folder counts as being on the node. */
+enum data_place mount_place(const struct str_map *labels, const struct mount *m,
+                            const struct node *n);
+
+/* What LABEL_MOUNTS says about a path; DATA_ON_NODE if it does not name the path. */
+enum data_place mount_mark(const struct str_map *labels, const char *path);
+
+/* Checks the form of LABEL_MOUNTS.  ERR_INVALID */
+NODISCARD int mount_marks_check(const struct str_map *labels, struct errmsg *why);
+
 #endif /* NODE_SHARED_OBJECT_SOURCES_H */

@@ -55,10 +55,10 @@ struct clone_name stack_clone_name(const struct stack_clone *c, const char *name
 
 static bool is_kept(const struct stack_clone *c, const char *key)
 {
-    static const char *const harmless[] = {
-        LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD, LABEL_SIDECARS,
-        LABEL_VOLUME_CACHE,     LABEL_FILES,       LABEL_STACK_READING
-    };
+    static const char *const harmless[] = { LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD,
+                                            LABEL_SIDECARS,         LABEL_MOUNTS,
+                                            LABEL_VOLUME_CACHE,     LABEL_FILES,
+                                            LABEL_STACK_READING };
 
     /* Drop the labels of reverse proxies, which would route the original stack's host names to the
      * clone. */

@@ -25,14 +25,6 @@
 
 /* --- Mounts */
 
-/* Whether node `n` reports that the mount source is on a network share. `n` may be NULL. */
-static bool is_on_share(const struct node *n, const struct source *source)
-{
-    const struct source_report *found = source_on(n, source->name);
-
-    return found != NULL && !str_is_empty(found->server);
-}
-
 /* Returns whether the mount stores data on the task's node in a way that Shoal cannot mirror, as a
  * bind mount does. If so, fills in `reason` and `remedy`. `n` is the task's node, or NULL when
  * checking a spec that has not been applied yet. */
@@ -42,10 +34,7 @@ static bool describe_mount(struct plan *p, const struct service *s, const struct
     struct source source;
     const char *path = source_of_mount(m, &source) ? source.name : NULL;
 
-    if (m->read_only || mount_is_cache(m) ||
-        (path != NULL &&
-         (!source.keeps_data || source.kind == SOURCE_IS_SERVER ||
-          (source.kind == SOURCE_IS_OTHER && m->type != MOUNT_BIND) || is_on_share(n, &source))))
+    if (mount_place(&s->spec.labels, m, n) != DATA_ON_NODE)
         return false;
     if (path != NULL) {
         errmsg_set(reason, 0, "service %s writes to the host's path %.300s", s->spec.name, path);

@@ -1,6 +1,7 @@
 /* What a mount needs from its node, and the name under which nodes look for it. */
 #include <stdio.h>
 
+#include "base/err.h"
 #include "base/unconst.h"
 #include "node/shared/object/sources.h"
 #include "tests/support/unit.h"
@@ -71,11 +72,63 @@ TEST(test_each_name_of_all_containers_is_listed_once)
     str_map_clear(&c.labels);
 }
 
+TEST(test_a_writable_mount_has_data_unless_it_is_marked)
+{
+    static const struct {
+        enum mount_type type;
+        const char *source, *marks;
+        bool read_only;
+        enum data_place place;
+    } rows[] = {
+        { MOUNT_BIND, "/srv/db", "", false, DATA_ON_NODE },
+        { MOUNT_BIND, "/srv/db", "", true, DATA_NOWHERE },
+        { MOUNT_BIND, "/srv/{{.Task.Slot}}", "", false, DATA_ON_NODE },
+        { MOUNT_BIND, "/run/docker.sock", "", false, DATA_NOWHERE },
+        { MOUNT_BIND, "/nas", "", false, DATA_ON_SHARE },
+        { MOUNT_BIND, "/nas", "/nas=cache", false, DATA_NOWHERE },
+        { MOUNT_BIND, "/srv/db", "/logs=cache,/data/=share", false, DATA_ON_SHARE },
+        { MOUNT_BIND, "/srv/db/", "/srv/db=cache", false, DATA_NOWHERE },
+        { MOUNT_BIND, "/srv/db", "/srv=cache,/data/a=cache", false, DATA_ON_NODE },
+        { MOUNT_VOLUME, "", "", false, DATA_ON_NODE },
+        { MOUNT_VOLUME, "", "/data=cache", false, DATA_NOWHERE },
+        { MOUNT_VOLUME, "rows", "/data=cache", false, DATA_ON_NODE },
+        { MOUNT_TMPFS, "", "", false, DATA_NOWHERE },
+    };
+    struct source_report nas = { .name = unconst("/nas"), .server = unconst("192.0.2.1") };
+    const struct node n = { .description.observed.sources = { .items = &nas, .count = 1 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct str_map_item label = { unconst(LABEL_MOUNTS), unconst(rows[i].marks) };
+        const struct mount m = { .type = rows[i].type,
+                                 .source = unconst(rows[i].source),
+                                 .target = unconst("/data"),
+                                 .read_only = rows[i].read_only };
+
+        assert_int_equal(mount_marks_check(&(struct str_map){ &label, 1 }, &(struct errmsg){}), 0);
+        assert_int_equal(mount_place(&(struct str_map){ &label, 1 }, &m, &n), rows[i].place);
+    }
+}
+
+TEST(test_a_malformed_mark_is_refused)
+{
+    static const char *const values[] = { "/data", "data=cache", "/data=tmp", "/a=cache, /b=cache",
+                                          "=cache" };
+
+    for (size_t i = 0; i < ARRAY_LEN(values); i++) {
+        struct str_map_item label = { unconst(LABEL_MOUNTS), unconst(values[i]) };
+
+        assert_int_equal(mount_marks_check(&(struct str_map){ &label, 1 }, &(struct errmsg){}),
+                         ERR_INVALID);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_source_of_a_volume_follows_from_its_options),
         cmocka_unit_test(test_each_name_of_all_containers_is_listed_once),
+        cmocka_unit_test(test_a_writable_mount_has_data_unless_it_is_marked),
+        cmocka_unit_test(test_a_malformed_mark_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -183,6 +183,8 @@ expect_nothing_runs() { # NAME
 expect_purge() { # NAME
     expect_exit 0 on "$1" 'apt-get purge -y shoal'
     expect_nothing_runs "$1"
+    on "$1" 'cd /var/lib/shoal 2>/dev/null || exit 0; [ "$(echo * runtime/*)" = "runtime runtime/volumes" ] && rm -r /var/lib/shoal' ||
+        fail "the purge has kept more than the volumes"
     expect_prints '' on "$1" 'find / /run -xdev \( -path /srv/shoal -o -path /run/systemd \) -prune -o -iname "*shoal*" -print'
     expect_prints '' on "$1" 'systemctl list-units --all --no-legend "shoal*"'
 }

@@ -113,7 +113,7 @@ expect_nothing_runs h1
 apt_install "$NEWER~$SYSTEM"
 expect_within 120 serves kept
 
-step purge: nothing stays
+step purge: only the volumes stay
 expect_purge h1
 
 step upgrade from the last release

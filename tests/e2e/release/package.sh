@@ -111,7 +111,12 @@ start_daemon
 [ "$(state_of ExitCode)" = 3 ] || fail "the container did not stop by its signal, or was forgotten"
 within 20 ask 1 || fail "the node does not return to its cluster"
 
-say "-- purge: nothing is left"
+say "-- purge: only the volumes are left, and nothing if there are none"
+debian sh -ec 'mkdir -p /var/lib/shoal/runtime/volumes/kept/_data; cd /var/lib/shoal/runtime/volumes/kept; : >meta; echo row >_data/rows'
+expect_success 'volumes are kept in /var/lib/shoal/runtime/volumes' debian dpkg --no-triggers --purge shoal
+expect_prints $'runtime\nvolumes\nrow' debian sh -c 'cd /var/lib/shoal; ls -A; ls -A runtime; cat runtime/volumes/kept/_data/rows'
+debian rm -r /var/lib/shoal/runtime/volumes/kept
+expect_exit 0 debian dpkg --no-triggers -i /tmp/shoal_2.deb
 expect_exit 0 debian dpkg --no-triggers --purge shoal
 expect_absent . debian sh -c '[ ! -e /var/lib/shoal ] || ls /var/lib/shoal'
 left=$(comm -13 <(echo "$before") <(written) | grep -vE '^/var/(lib/(dpkg|systemd)|log|cache)/' || true)

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/time/time_text.h"
 #include "base/unconst.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/claim.h"
@@ -278,9 +279,17 @@ static int requested(struct step *s, struct takeover_copy *c, int rc)
 
 static int succeed(struct takeover_copy *c, const struct volume *v)
 {
+    char time[TIME_TEXT_MAX];
+
+    time_format(c->time - c->time % (wall_ns)NS_PER_S, time);
     if (v->mirror != NULL && c->kind != TAKEOVER_HOLDER && !str_is_empty(v->mirror->missing))
         return end(c, TAKEOVER_DONE, "volume %s is on %s; %s may be missing", v->name, v->node_name,
                    v->mirror->missing);
+    if (c->is_behind || c->kind == TAKEOVER_STANDBY)
+        return end(c, TAKEOVER_DONE,
+                   "volume %s is on %s; its copy was behind, and lacks what was written %s%s",
+                   v->name, v->node_name, c->time == 0 ? "last" : "after ",
+                   c->time == 0 ? "" : time);
     return end(c, TAKEOVER_DONE, "volume %s is on %s", v->name, v->node_name);
 }
 

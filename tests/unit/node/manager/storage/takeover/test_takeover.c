@@ -209,6 +209,35 @@ TEST(test_each_step_of_a_manager_follows_from_the_store)
     check_answers("h1.spec.role=manager", cases, fail_over);
 }
 
+static void say_result(struct plan *p)
+{
+    const struct id self = sketch_id("h1");
+    struct takeover_copy c = { .volume = (char[]){ "v1" },
+                               .kind = TAKEOVER_MIRROR,
+                               .time = NS_PER_S + 1,
+                               .is_behind = true,
+                               .state = TAKEOVER_CHOSEN };
+    const int rc = takeover_next(&(struct admit){ .store = p->store }, &self, /*is_patient=*/true,
+                                 &(struct takeover){ .copies = { &c, 1 } });
+
+    if (rc < 0)
+        p->err = rc;
+    else
+        say("%s", c.message);
+    str_clear(&c.message);
+}
+
+TEST(test_the_result_says_when_the_copy_lacks_writes)
+{
+    static const struct sketch_case cases[] = {
+        { "a mirror that was behind", "v1",
+          "volume v1 is on h1; its copy was behind, and lacks what was written after "
+          "1970-01-01T00:00:01Z" },
+    };
+
+    check_answers("h1.spec.role=manager", cases, say_result);
+}
+
 static void adopt(struct plan *p)
 {
     step(p, "v1.copied-aaaaaaaa");
@@ -231,6 +260,7 @@ TEST(test_only_the_chosen_copy_is_adopted_and_replaces_nothing)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_result_says_when_the_copy_lacks_writes),
         cmocka_unit_test(test_a_manager_with_a_leader_takes_over_only_from_a_worker_that_is_down),
         cmocka_unit_test(test_a_worker_takes_over_only_from_a_silent_only_manager),
         cmocka_unit_test(test_a_takeover_has_begun_once_the_lost_node_is_demoted_or_removed),

@@ -400,10 +400,10 @@
       "raise the label " LABEL_VOLUME_REWIND_SPACE ", or free space on its holder; `shoal volume points {VOLUME}` lists what is left") \
     F(FINDING_POINTS_KEEP_MIRROR, "volume_points", SEVERITY_WARNING, \
       "A drained node keeps a mirror, because its holder has no room for its points, and no other node could take them.", \
-      "free space on {NODE}. Or `shoal volume mirror {VOLUME} OTHER` moves the mirror to the node OTHER, and deletes the points that it cannot take") \
+      "free space on {NODE}. Or `shoal volume mirror --drop-points {VOLUME} OTHER` moves the mirror to the node OTHER, and deletes the points that it cannot take") \
     F(FINDING_POINTS_AWAY, "volume_points", SEVERITY_WARNING, \
       "Only a former mirror has the older points of a volume, and it is down or has a fault. The mirror is not replaced while they are awaited.", \
-      "start or repair {NODE}, or raise the label " LABEL_MIRROR_REPLACE_DELAY ". Or `shoal volume mirror {VOLUME} OTHER` moves the mirror to the node OTHER, and deletes those points") \
+      "start or repair {NODE}, or raise the label " LABEL_MIRROR_REPLACE_DELAY ". Or `shoal volume mirror --drop-points {VOLUME} OTHER` moves the mirror to the node OTHER, and deletes those points") \
     F(FINDING_POINTS_LACK_SPACE, "volume_points", SEVERITY_WARNING, \
       "At its present rate of writes, a volume cannot keep points for the configured time, because a label limits their disk space.", \
       "raise the label " LABEL_VOLUME_REWIND_SPACE " to {SIZE} or remove it. " \

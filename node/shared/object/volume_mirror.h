@@ -82,6 +82,7 @@ FIELDS_ENUM(spare_cause, SPARE_CAUSE_LIST);
     /* The mirror has points that the holder has given up, and that the spare lacks too. */ \
     /* With SPARE_FOR_RETURN, it is the spare that has them. */                             \
     X(S, 7, BOOL, ANY, needs_mirror, NULL, OPTIONAL)                                        \
+    X(S, 9, BOOL, ANY, may_drop_points, NULL, OPTIONAL) /* with SPARE_FOR_USER */           \
     X(S, 8, TIME, ANY, away_since, NULL, OPTIONAL) /* with SPARE_FOR_RETURN; 0: it can return */
 FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
 
@@ -166,10 +167,11 @@ FIELDS_ENUM(write_mode, WRITE_MODE_LIST);
     X(S, 2, U64, ANY, size, "Size", OPTIONAL)                                                             \
     X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL)                                          \
     X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                                                           \
-    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL)         /* only by itself */                         \
-    X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)          /* the same */                               \
-    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL)         /* with Fsck */                              \
-    X(S, 9, BOOL, ANY, frees_points, "FreePoints", OPTIONAL) /* only by itself */                         \
+    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL)          /* only by itself */                        \
+    X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)           /* the same */                              \
+    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL)          /* with Fsck */                             \
+    X(S, 9, BOOL, ANY, frees_points, "FreePoints", OPTIONAL)  /* only by itself */                        \
+    X(S, 12, BOOL, ANY, drops_points, "DropPoints", OPTIONAL) /* with Node */                             \
     X(S, 8, ENUM, write_mode, writes, "Writes", OPTIONAL)                                                 \
     /* The node on which a name without a claim becomes a thin volume, and the bytes that are to come. */ \
     X(S, 10, STR, LEN(256), holder, "Holder", OPTIONAL) /* only with Files */                             \

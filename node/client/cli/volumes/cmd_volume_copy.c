@@ -35,6 +35,9 @@ static const struct option_def mirror_options[] = {
       .placeholder = "MODE",
       .help = "sync: each write waits for both disks; async: it reaches the mirror within a second "
               "(default async)" },
+    { .name = "drop-points",
+      .kind = OPTION_FLAG,
+      .help = "move the mirror to NODE even if the volume loses its older points" },
     { .name = "off",
       .kind = OPTION_FLAG,
       .help = "delete the mirror, and keep the data as a plain volume" },
@@ -173,9 +176,10 @@ static int run_mirror(struct invocation *in)
         return EXIT_USAGE;
     }
     if (post(in, "mirror",
-             json_pack("{s:s,s:I,s:i,s:b,s:s*}", "Node",
+             json_pack("{s:s,s:I,s:i,s:b,s:s*,s:b}", "Node",
                        in->args.count > 1 ? in->args.positional[1] : "", "Size", (json_int_t)bytes,
-                       "MinCopies", (int)count, "Off", is_off, "Writes", writes),
+                       "MinCopies", (int)count, "Off", is_off, "Writes", writes, "DropPoints",
+                       args_flag(&in->args, "drop-points")),
              NULL) != EXIT_OK)
         return EXIT_ERROR;
     if (copies != NULL && writes == NULL && size == NULL && in->args.count == 1)

@@ -285,16 +285,27 @@ static void accept_old_holder(struct plan *p, struct volume *v, struct id node)
     str_clear(&holder->error);
 }
 
-/* A user's choice of a node deletes a former mirror that is awaited for its points. */
-static void note_points_given_up(struct plan *p, const struct group *g)
+/* Places the group's mirrors on the node that a user has named. That deletes a former mirror which is awaited
+ * for its points. */
+static int request_node(struct plan *p, const struct group *g, const struct id *node,
+                        bool drops_points, struct errmsg *why)
 {
     struct volume *v;
 
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++) {
+        if (!volume_is_mirrored(v))
+            continue;
+        if (!drops_points && spare_check_points(p, v, node, why) < 0)
+            return ERR_CONFLICT;
+        points_note_leaving_mirror(&v->mirror->points, spare_returns_with_points(v->mirror)
+                                                           ? v->mirror->set.spare.node_id
+                                                           : (struct id){ "" });
+    }
+    mirror_place_group(p, g, *node, SPARE_FOR_USER);
     for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++)
-        if (volume_is_mirrored(v))
-            points_note_leaving_mirror(&v->mirror->points, spare_returns_with_points(v->mirror)
-                                                               ? v->mirror->set.spare.node_id
-                                                               : (struct id){ "" });
+        if (volume_is_mirrored(v) && mirror_has_spare(v->mirror))
+            v->mirror->spare.may_drop_points = drops_points;
+    return 0;
 }
 
 int mirror_request(struct plan *p, const struct volume *seen, const struct node *on,
@@ -302,6 +313,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
 {
     const struct group g = group_by_tasks(p, seen);
     struct volume *v = plan_edit_volume(p, &seen->id);
+    bool is_choice;
     int rc;
 
     if (v == NULL)
@@ -341,15 +353,14 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return errmsg_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
     if (check_mounting_target(p, &g, on, why) < 0)
         return ERR_CONFLICT;
-    if (waits_for_choice(p, v->mirror))
+    is_choice = waits_for_choice(p, v->mirror);
+    if (is_choice)
         accept_old_holder(p, v, on->id);
     if (!mirror_may_be_replaced(p, v))
         return errmsg_set(
             why, ERR_CONFLICT,
             "its holder has a fault, so the mirror cannot be replaced; see `shoal volume status`");
-    note_points_given_up(p, &g);
-    mirror_place_group(p, &g, on->id, SPARE_FOR_USER);
-    return 0;
+    return request_node(p, &g, &on->id, r->drops_points || is_choice, why);
 }
 
 /* --- Phases */

@@ -52,6 +52,9 @@ bool spare_leaves_points_to_mirror(const struct store *s, const struct volume_mi
                                    const struct node *of_mirror);
 /* Whether the spare is such a mirror, which had to yield its place. */
 bool spare_returns_with_points(const struct volume_mirror *m);
+/* Fails with ERR_CONFLICT if it is known by now that a mirror on `node` would cost the volume points. */
+NODISCARD int spare_check_points(const struct plan *p, const struct volume *v,
+                                 const struct id *node, struct errmsg *why);
 /* Whether nothing else delays the exchange of `v`. It may be another volume of its group that has those points. */
 bool spare_awaits_only_room(struct plan *p, const struct volume *v);
 void spare_follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s);

@@ -79,12 +79,18 @@ static bool is_ready(const struct volume_mirror *m, const struct id *node)
            !(m->set.is_in_sync && m->spare.lacks_past && points_are_kept(&m->points));
 }
 
+/* Whether the spare has taken all the points that it will get, and the mirror has more. */
+static bool lacks_points_of_mirror(const struct volume_mirror *m)
+{
+    return m->spare.needs_mirror && m->set.is_spare_in_sync &&
+           !(m->set.is_in_sync && m->spare.lacks_past);
+}
+
 bool spare_leaves_points_to_mirror(const struct store *s, const struct volume_mirror *m,
                                    const struct node *of_mirror)
 {
-    return m->spare.needs_mirror && m->spare.cause == SPARE_FOR_FITNESS &&
-           m->set.is_spare_in_sync && drain_moves_copies(s, of_mirror) &&
-           !(m->set.is_in_sync && m->spare.lacks_past);
+    return m->spare.cause == SPARE_FOR_FITNESS && lacks_points_of_mirror(m) &&
+           drain_moves_copies(s, of_mirror);
 }
 
 static bool do_mirrors_work(const struct plan *p, const struct group *g)
@@ -273,6 +279,46 @@ static void give_up(struct plan *p, struct volume *v, const char *error)
     spare_discard(p, v);
 }
 
+int spare_check_points(const struct plan *p, const struct volume *v, const struct id *node,
+                       struct errmsg *why)
+{
+    const struct volume_mirror *m = v->mirror;
+    const bool is_holder_shorter =
+        points_are_kept(&m->points) && m->of_holder.points_shortage > m->of_mirror.points_shortage;
+
+    if (spare_returns_with_points(m) ||
+        (id_equal(&m->set.spare.node_id, node)
+             ? lacks_points_of_mirror(m)
+             : is_holder_shorter && !id_equal(&m->set.mirror.node_id, node) &&
+                   !spare_is_possible(p, v)))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "volume %s would lose its older points, because its holder has no room "
+                          "for them, and the new mirror cannot take them; free disk space there, "
+                          "or add --drop-points",
+                          v->name);
+    return 0;
+}
+
+/* Only the copy itself shows whether the new mirror has room. The mirrors of a group move together, or not at all. */
+static bool give_up_for_points(struct plan *p, const struct group *g, const struct id *node)
+{
+    struct errmsg why = { "" };
+    struct volume *v;
+
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++) {
+        if (!volume_is_mirrored(v) || !id_equal(&v->mirror->set.spare.node_id, node) ||
+            v->mirror->spare.cause != SPARE_FOR_USER || v->mirror->spare.may_drop_points)
+            continue;
+        points_follow_need(v->mirror);
+        IGNORE(spare_check_points(p, v, node, &why));
+    }
+    for (size_t i = 0; why.text[0] != '\0' && (v = group_edit(p, g, i)) != NULL; i++)
+        if (volume_is_mirrored(v) && id_equal(&v->mirror->set.spare.node_id, node) &&
+            mirror_may_be_replaced(p, v))
+            give_up(p, v, why.text);
+    return why.text[0] != '\0';
+}
+
 void spare_reconcile(struct plan *p, struct volume *v, bool is_needed)
 {
     struct volume_mirror *m = v->mirror;
@@ -285,6 +331,8 @@ void spare_reconcile(struct plan *p, struct volume *v, bool is_needed)
         return;
     }
     points_follow_need(m);
+    if (m->spare.cause == SPARE_FOR_USER && give_up_for_points(p, &g, &node))
+        return;
     if (is_wanted(v, is_needed) && check_spare(p, &g, m, &why) == 0) {
         /* Placing again reaches the volumes that have joined the group, or whose holder cannot have a spare. */
         if (!exchange_if_ready(p, &g, node))

@@ -1,6 +1,7 @@
 /* How a mirror is replaced by way of a spare. chaos/sim/cluster/mirror_moves.c adds the nodes and the faults. */
 #include <string.h>
 
+#include "base/err.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "tests/unit/node/manager/support_state.h"
@@ -256,10 +257,46 @@ static void leave_mirror_off(void)
     reconcile();
 }
 
+static int ask_for_third(bool drops_points)
+{
+    struct errmsg why = { "" };
+    const int rc = mirror_request(&plan, volume(), node(THIRD),
+                                  &(struct mirror_request){ .drops_points = drops_points }, &why);
+
+    assert_int_equal(strstr(why.text, "--drop-points") != NULL, rc < 0);
+    reconcile();
+    return rc;
+}
+
 static void name_the_node(void)
 {
-    spare_begin(&plan, volume(), state_id(THIRD), SPARE_FOR_USER);
-    reconcile();
+    assert_int_equal(ask_for_third(/*drops_points=*/false), ERR_CONFLICT);
+    assert_copies(MIRROR, THIRD);
+    assert_int_equal(ask_for_third(/*drops_points=*/true), 0);
+}
+
+TEST(test_a_mirror_that_a_user_moves_stays_if_its_successor_cannot_take_the_points)
+{
+    static const struct {
+        enum points_shortage holder, spare;
+        bool drops_points, stays;
+    } rows[] = {
+        { SHORT_OF_DISK, SHORT_OF_DISK, false, true },
+        { SHORT_OF_DISK, SHORT_OF_DISK, true, false },
+        { SHORT_OF_DISK, SHORT_OF_NOTHING, false, false },
+        { SHORT_OF_NOTHING, SHORT_OF_DISK, false, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        assert_int_equal(ask_for_third(rows[i].drops_points), 0);
+        fill_spare();
+        report_shortages(rows[i].holder, SHORT_OF_NOTHING, rows[i].spare);
+        assert_copies(rows[i].stays ? MIRROR : THIRD, 0);
+        assert_int_equal(strstr(str_or_empty(volume()->mirror->failure), "--drop-points") != NULL,
+                         rows[i].stays);
+        (void)end(state);
+        (void)begin(state);
+    }
 }
 
 TEST(test_a_mirror_that_stays_for_its_points_leaves_with_room_or_in_time_or_on_request)
@@ -522,7 +559,8 @@ static void assert_warns_of_points(bool warns)
 TEST(test_a_user_learns_that_the_named_node_could_not_take_the_points)
 {
     for (int is_short = 0; is_short <= 1; is_short++) {
-        assert_int_equal(mirror_request(&plan, volume(), node(THIRD), &(struct mirror_request){ 0 },
+        assert_int_equal(mirror_request(&plan, volume(), node(THIRD),
+                                        &(struct mirror_request){ .drops_points = true },
                                         &(struct errmsg){ "" }),
                          0);
         fill_spare();
@@ -553,6 +591,10 @@ TEST(test_a_user_learns_that_naming_a_node_gives_up_the_points_of_a_mirror_that_
         state_add_node(store, &fourth);
         volume()->mirror->points.is_short = true;
         assert_int_equal(mirror_request(&plan, volume(), node(named), &(struct mirror_request){ 0 },
+                                        &(struct errmsg){ "" }),
+                         ERR_CONFLICT);
+        assert_int_equal(mirror_request(&plan, volume(), node(named),
+                                        &(struct mirror_request){ .drops_points = true },
                                         &(struct errmsg){ "" }),
                          0);
         if (named != THIRD) {
@@ -600,6 +642,7 @@ TEST(test_the_process_of_an_older_release_gets_its_new_mirror_at_once)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        WITH_VOLUME(test_a_mirror_that_a_user_moves_stays_if_its_successor_cannot_take_the_points),
         WITH_VOLUME(
             test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_the_points),
         WITH_VOLUME(test_a_drain_warns_if_the_mirror_leaves_a_holder_that_is_short_of_points),

@@ -211,7 +211,11 @@ TEST(test_naming_a_mirror_warns_of_the_points_of_all_volumes_that_go_with_it)
     m.spare.needs_mirror = m.points.is_short = true;
     v.mirror = &m;
     store_as(OBJECT_VOLUME, volume_object(&v));
-    assert_int_equal(ask("a", (struct mirror_request){ .node = t.l.w.nodes[t.mirror].text }), 0);
+    assert_int_equal(ask("a", (struct mirror_request){ .node = t.l.w.nodes[t.mirror].text }),
+                     ERR_CONFLICT);
+    assert_int_equal(ask("a", (struct mirror_request){ .node = t.l.w.nodes[t.mirror].text,
+                                                       .drops_points = true }),
+                     0);
     assert_int_equal(operation_init(&op, OPERATION_MIRROR, "a", ""), 0);
     assert_int_equal(
         operation_of_volume(&(struct operation_view){ .store = t.l.w.store, .now = t.l.w.now.wall },

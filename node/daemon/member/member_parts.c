@@ -496,6 +496,7 @@ int member_activate(struct member *m)
     if (rc < 0)
         return rc;
     m->peer_server = (struct peer_server){ .loop = m->cfg.loop,
+                                           .state_dir = m->cfg.options->state_dir,
                                            .runtime = m->cfg.runtime,
                                            .images = m->images,
                                            .ctx = m,

@@ -389,5 +389,5 @@ int member_survey(void *member, struct survey *survey, void (*done)(void *owner)
             return -ENOMEM;
         p->result = PROBE_ANSWERED; /* there is no link to itself */
     }
-    return reports_collect(m->cfg.loop, links, survey, done, owner);
+    return reports_collect(m->cfg.loop, m->cfg.options->state_dir, links, survey, done, owner);
 }

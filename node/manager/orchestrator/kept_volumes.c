@@ -2,12 +2,14 @@
  * those that existing services with Compose semantics use. */
 #include "node/manager/orchestrator/kept_volumes.h"
 
+#include "base/err.h"
 #include "node/manager/plan/plan.h"
 
 int kept_volumes_name(const struct store *store, struct image_volumes in, struct service_spec *spec,
                       struct errmsg *why)
 {
     struct str_list taken = { 0 };
+    struct errmsg moved = { "" };
     struct store_iter it;
     int rc = 0;
 
@@ -17,8 +19,9 @@ int kept_volumes_name(const struct store *store, struct image_volumes in, struct
         if (rc == 0 && service_is_read_as_compose(&other->spec))
             rc = image_volumes_list(&other->spec, &taken);
     in.taken = &taken;
+    in.moved = &moved;
     if (rc == 0)
         rc = image_volumes_name(&in, spec, why);
     str_list_clear(&taken);
-    return rc;
+    return rc == 0 && moved.text[0] != '\0' ? errmsg_set(why, ERR_INVALID, "%s", moved.text) : rc;
 }

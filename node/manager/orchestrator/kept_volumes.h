@@ -7,7 +7,8 @@
 #include "node/shared/store/store.h"
 
 /* Gives names to the anonymous volumes of `spec`; see image_volumes_name(). To avoid clashes,
- * `in.taken` is replaced with the volume names of all existing services with Compose semantics. */
+ * `in.taken` is replaced with the volume names of all existing services with Compose semantics.
+ * ERR_INVALID: an image has moved a VOLUME that has data */
 NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes in,
                                 struct service_spec *spec, struct errmsg *why);
 

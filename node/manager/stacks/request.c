@@ -236,11 +236,14 @@ int admit_stack_specs(struct admit *a, const char *name, const struct stack_requ
 static int set_image(struct admit *a, struct stack_service *s, const char *image,
                      const struct str_list *volumes)
 {
+    const struct service *live = service_named(a->store, s->name);
+    const struct image_volumes in = { .now = live == NULL ? NULL : &live->spec,
+                                      .declared = { volumes } };
+
     if (image != NULL)
         return str_set(&s->spec->task.container->image, image) < 0
                    ? -ENOMEM
-                   : kept_volumes_name(a->store, (struct image_volumes){ .declared = { volumes } },
-                                       s->spec, a->err);
+                   : kept_volumes_name(a->store, in, s->spec, a->err);
     fields_deinit(&service_spec_type, s->spec);
     free(s->spec);
     s->spec = NULL;

@@ -34,6 +34,8 @@ struct clone_request;
     X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive", OPTIONAL)                                        \
     /* with RollbackTo: the volumes to rewind after the services are rolled back */                \
     X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)              \
+    /* the volumes that may start without the data that is expected; "*" stands for all */         \
+    X(S, 9, LIST_STR, COUNT(STACK_PARTS_MAX), start_empty, "StartEmpty", OPTIONAL)                 \
     /* idempotency token: a retry of the request has the same one */                               \
     X(S, 7, STR, LEN(64), token, "Token", OPTIONAL)
 FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);

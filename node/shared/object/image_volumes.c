@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/shared/object/project_files.h"
+#include "node/shared/object/sources.h"
 #include "node/shared/object/stack.h"
 
 #define ENDING       "_volume"
@@ -238,9 +239,71 @@ static int divide_among_slots(const struct naming *n, struct mount *m)
     return str_set(&m->source, name);
 }
 
-static int name_container(const struct naming *n, const struct str_list *declared)
+static bool has_path(const struct str_list *paths, const char *path)
+{
+    for (size_t i = 0; i < paths->count; i++)
+        if (is_same_path(paths->items[i], path))
+            return true;
+    return false;
+}
+
+static bool has_source(const struct task_container *c, const char *source)
+{
+    for (size_t i = 0; i < c->mounts.count; i++)
+        if (strcmp(str_or_empty(c->mounts.items[i].source), source) == 0)
+            return true;
+    return false;
+}
+
+/* Whether the data in `held` would go unused, because the image no longer declares its path. `added` is a
+ * new and empty volume of the image, or NULL. If the former image is unknown, it is taken to have declared the
+ * volumes that no file names, and those below the new one. */
+static bool is_left_behind(const struct naming *n, size_t index, const struct mount *held,
+                           const struct mount *added)
+{
+    const struct str_list *formerly = n->in->formerly[index];
+    const bool is_unnamed = is_named(held) && image_volumes_is_name(held->source);
+
+    if (mount_place(&n->spec->labels, held, NULL) == DATA_NOWHERE ||
+        has_path(n->in->declared[index], held->target))
+        return false;
+    if (formerly != NULL)
+        return has_path(formerly, held->target) &&
+               (added != NULL || (is_unnamed && !has_source(n->container, held->source)));
+    return added != NULL &&
+           (is_unnamed ||
+            (is_named(held) && strncmp(held->target, added->target, strlen(added->target)) == 0 &&
+             held->target[strlen(added->target)] == '/'));
+}
+
+/* The mounts from `first` on are those that the image has added. */
+static void note_move(const struct naming *n, size_t index, size_t first)
 {
     const struct mount_list *mounts = &n->container->mounts;
+    const struct mount *added = NULL;
+
+    for (size_t i = first; i < mounts->count; i++)
+        if (!is_named(mount_at(n->now, mounts->items[i].target)))
+            added = &mounts->items[i];
+    for (size_t i = 0; i < n->now->mounts.count; i++) {
+        const struct mount *held = &n->now->mounts.items[i];
+
+        if (is_left_behind(n, index, held, added))
+            errmsg_set(n->in->moved, 0,
+                       "service %s would start without its data, which is in %.*s: the new image "
+                       "declares %s%.100s instead of the VOLUME %.100s. Mount that data where the "
+                       "image expects it, or deploy the stack with `--start-empty %s`",
+                       n->spec->name, (int)MIN(strcspn(str_or_empty(held->source), "{"), 253u),
+                       str_or_empty(held->source), added == NULL ? "nothing" : "",
+                       added == NULL ? "" : added->target, held->target, n->spec->name);
+    }
+}
+
+static int name_container(const struct naming *n, size_t index)
+{
+    const struct str_list *declared = n->in->declared[index];
+    const struct mount_list *mounts = &n->container->mounts;
+    const size_t given = mounts->count;
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < mounts->count; i++)
@@ -250,6 +313,8 @@ static int name_container(const struct naming *n, const struct str_list *declare
         rc = keep_declared(n, declared->items[i]);
     for (size_t i = 0; rc == 0 && has_several_slots(n->spec) && i < mounts->count; i++)
         rc = divide_among_slots(n, &mounts->items[i]);
+    if (rc == 0 && declared != NULL && n->now != NULL && n->in->moved != NULL)
+        note_move(n, index, given);
     return rc;
 }
 
@@ -321,7 +386,7 @@ static int name_sidecars(struct naming *n, struct service_spec *spec, struct err
         n->now = now == NULL ? NULL : &now->container;
         n->main = s->no_volumes ? NULL : spec->task.container;
         n->container = &s->container;
-        rc = name_container(n, n->in->declared[i + 1]);
+        rc = name_container(n, i + 1);
     }
     if (rc == 0 && sidecars.count > 0)
         rc = sidecars_write(&sidecars, &spec->task);
@@ -348,7 +413,7 @@ int image_volumes_name(const struct image_volumes *in, struct service_spec *spec
     if (rc == 0 && in->now != NULL)
         rc = image_volumes_list(in->now, &taken);
     if (rc == 0)
-        rc = name_container(&n, in->declared[MAIN_CONTAINER]);
+        rc = name_container(&n, MAIN_CONTAINER);
     if (rc == 0)
         rc = name_sidecars(&n, spec, why);
     str_list_clear(&taken);

@@ -33,7 +33,11 @@ struct image_volumes {
     const struct service_spec *now; /* the service's current spec; may be NULL */
     /* For each container of the task: the normalized VOLUME paths of its image, or NULL. */
     const struct str_list *declared[TASK_CONTAINERS_MAX];
+    /* The same for the images of `now`; NULL: unknown. */
+    const struct str_list *formerly[TASK_CONTAINERS_MAX];
     const struct str_list *taken; /* names that a new volume must not get; may be NULL */
+    /* May be NULL. Gets the text of a refusal if an image has moved or dropped a VOLUME that has data. */
+    struct errmsg *moved;
 };
 
 static inline bool service_is_read_as_compose(const struct service_spec *spec)

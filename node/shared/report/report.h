@@ -147,7 +147,9 @@ FIELDS_STRUCT(docker_volume, DOCKER_VOLUME_FIELDS);
 #define DOCKER_VOLUMES_FIELDS(X, S)                                                           \
     X(S, 1, LIST, OF(docker_volume, DOCKER_VOLUMES_MAX), list, NULL, OPTIONAL)                \
     X(S, 2, LIST_STR, COUNT_LEN(ASKED_PATHS_MAX, ASKED_PATH_LEN_MAX), absent, NULL, OPTIONAL) \
-    X(S, 3, LIST_STR, COUNT_LEN(ASKED_PATHS_MAX, ASKED_PATH_LEN_MAX), away, NULL, OPTIONAL)
+    X(S, 3, LIST_STR, COUNT_LEN(ASKED_PATHS_MAX, ASKED_PATH_LEN_MAX), away, NULL, OPTIONAL)   \
+    /* Those of the names that Shoal's own volumes on that node have. */                      \
+    X(S, 4, LIST_STR, COUNT_LEN(DOCKER_VOLUMES_MAX, 253), of_shoal, NULL, OPTIONAL)
 FIELDS_STRUCT(docker_volumes, DOCKER_VOLUMES_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \

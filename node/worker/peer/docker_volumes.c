@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "base/check.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/worker/peer/absent_path.h"
+#include "runtime/volume/retired.h"
 
 /* The time limit for listing Docker's volumes. It is short, because a deploy waits for the list. */
 #define LIST_NS   NS_PER_S
@@ -107,8 +109,16 @@ static int read_volume(const char *data_root, const char *name, mono_ns deadline
     return str_set(&added->name, name);
 }
 
-int docker_volumes_read(const char *root, const struct docker_question *q, mono_ns deadline,
-                        struct docker_volumes *out)
+static bool has_own_volume(const char *state_dir, const char *name)
+{
+    const struct path data = path_of("%s/runtime/volumes/%.253s/_data", state_dir, name);
+
+    return strchr(name, '/') == NULL && access(data.text, F_OK) == 0 &&
+           !retired_is_vacant(data.text);
+}
+
+int docker_volumes_read(const char *root, const char *state_dir, const struct docker_question *q,
+                        mono_ns deadline, struct docker_volumes *out)
 {
     int rc = 0;
 
@@ -119,6 +129,9 @@ int docker_volumes_read(const char *root, const struct docker_question *q, mono_
         for (size_t k = 0; k < q->names.count && rc == 0; k++)
             rc = read_volume(data_root.text, str_or_empty(q->names.items[k]), deadline, out);
     }
+    for (size_t i = 0; i < q->names.count && rc == 0; i++)
+        if (has_own_volume(state_dir, str_or_empty(q->names.items[i])))
+            rc = str_list_append(&out->of_shoal, q->names.items[i]);
     for (size_t i = 0; i < q->paths.count && rc == 0; i++) {
         const enum path_presence found = path_presence(root, str_or_empty(q->paths.items[i]));
 
@@ -133,6 +146,7 @@ int docker_volumes_read(const char *root, const struct docker_question *q, mono_
 
 struct listing {
     uv_work_t work;
+    struct path state_dir;
     struct docker_question question;
     struct docker_volumes found;
     mono_ns deadline;
@@ -145,7 +159,7 @@ static void read_on_worker(uv_work_t *work)
 {
     struct listing *l = work->data;
 
-    l->err = docker_volumes_read("", &l->question, l->deadline, &l->found);
+    l->err = docker_volumes_read("", l->state_dir.text, &l->question, l->deadline, &l->found);
 }
 
 static void on_read(uv_work_t *work, int status)
@@ -158,16 +172,18 @@ static void on_read(uv_work_t *work, int status)
     free(l);
 }
 
-int docker_volumes_list(uv_loop_t *loop, const struct docker_question *q, docker_volumes_done done,
-                        void *owner)
+int docker_volumes_list(uv_loop_t *loop, const char *state_dir, const struct docker_question *q,
+                        docker_volumes_done done, void *owner)
 {
     struct listing *l = malloc(sizeof(*l));
 
     if (l == NULL)
         return -ENOMEM;
-    *l = (struct listing){
-        .work.data = l, .deadline = clock_mono() + LIST_NS, .done = done, .owner = owner
-    };
+    *l = (struct listing){ .work.data = l,
+                           .state_dir = path_of("%s", state_dir),
+                           .deadline = clock_mono() + LIST_NS,
+                           .done = done,
+                           .owner = owner };
     if (fields_copy(&docker_question_type, q, &l->question) < 0) {
         free(l);
         return -ENOMEM;

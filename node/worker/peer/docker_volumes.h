@@ -10,14 +10,16 @@
 
 /* Blocks. `root` is the machine's root directory: "", except in tests. After `deadline` (clock_mono), it counts
  * only one more entry of each volume. The caller owns *out, also after an error.  -ENOMEM */
-NODISCARD int docker_volumes_read(const char *root, const struct docker_question *q,
-                                  mono_ns deadline, struct docker_volumes *out);
+NODISCARD int docker_volumes_read(const char *root, const char *state_dir,
+                                  const struct docker_question *q, mono_ns deadline,
+                                  struct docker_volumes *out);
 
 /* Does that on a thread, for about a second at most. Copies `q`. `done` is called once from the loop, and may
  * take the contents of `found` and zero them.  -ENOMEM: it is not called */
 struct uv_loop_s;
 typedef void (*docker_volumes_done)(void *owner, int err, struct docker_volumes *found);
-NODISCARD int docker_volumes_list(struct uv_loop_s *loop, const struct docker_question *q,
-                                  docker_volumes_done done, void *owner);
+NODISCARD int docker_volumes_list(struct uv_loop_s *loop, const char *state_dir,
+                                  const struct docker_question *q, docker_volumes_done done,
+                                  void *owner);
 
 #endif /* NODE_WORKER_PEER_DOCKER_VOLUMES_H */

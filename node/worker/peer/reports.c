@@ -38,7 +38,8 @@ static void reply_with_volumes(void *reply, int err, struct docker_volumes *foun
 
 int reports_serve_docker(const struct peer_call *call)
 {
-    return docker_volumes_list(call->server->loop, call->request, reply_with_volumes, call->reply);
+    return docker_volumes_list(call->server->loop, call->server->state_dir, call->request,
+                               reply_with_volumes, call->reply);
 }
 
 int reports_serve_usage(const struct peer_call *call)
@@ -86,6 +87,7 @@ struct own_listing {
 
 struct collection {
     uv_timer_t deadline;
+    const char *state_dir;
     void (*done)(void *owner);
     void *owner;
     size_t count, open;
@@ -160,8 +162,9 @@ static int list_here(struct question *q)
 {
     struct own_listing *listing = malloc(sizeof(*listing));
 
-    if (listing == NULL || docker_volumes_list(q->collection->deadline.loop, q->probe->wants_docker,
-                                               on_own_listing, listing) < 0) {
+    if (listing == NULL ||
+        docker_volumes_list(q->collection->deadline.loop, q->collection->state_dir,
+                            q->probe->wants_docker, on_own_listing, listing) < 0) {
         free(listing);
         return -ENOMEM;
     }
@@ -191,13 +194,14 @@ static void ask(struct collection *c, struct links *links, struct node_probe *pr
         c->open++;
 }
 
-int reports_collect(uv_loop_t *loop, struct links *links, struct survey *survey,
-                    void (*done)(void *owner), void *owner)
+int reports_collect(uv_loop_t *loop, const char *state_dir, struct links *links,
+                    struct survey *survey, void (*done)(void *owner), void *owner)
 {
     struct collection *c = calloc(1, sizeof(*c) + survey->probes.count * sizeof(struct question));
 
     if (c == NULL)
         return -ENOMEM;
+    c->state_dir = state_dir;
     c->done = done;
     c->owner = owner;
     CHECK(uv_timer_init(loop, &c->deadline) == 0);

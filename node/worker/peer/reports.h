@@ -16,7 +16,7 @@ NODISCARD int reports_serve_usage(const struct peer_call *call);
 
 /* Asks the nodes of all unanswered probes at once, and fills in their answers. Borrows `survey` until
  * `done`, which is called once from the loop, within REPORTS_WAIT_MS.  -ENOMEM: it is not called */
-NODISCARD int reports_collect(struct uv_loop_s *loop, struct links *links, struct survey *survey,
-                              void (*done)(void *owner), void *owner);
+NODISCARD int reports_collect(struct uv_loop_s *loop, const char *state_dir, struct links *links,
+                              struct survey *survey, void (*done)(void *owner), void *owner);
 
 #endif /* NODE_WORKER_PEER_REPORTS_H */

@@ -145,6 +145,7 @@ struct peer_upgrade_agent {
 
 struct peer_server {
     uv_loop_t *loop;
+    const char *state_dir;
     struct runtime *runtime;
     struct images *images;
     void *ctx;

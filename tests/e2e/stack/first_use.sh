@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A deploy says which volumes start empty, and warns of data with their names in Docker or on another node.
+# A deploy says which volumes start empty. It is refused if one is external or has data in Docker, and warns of data on another node.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -24,12 +24,11 @@ for h in 1 2; do
         seq 1000 >/var/lib/docker/volumes/shop_data/_data/orders'
 done
 
-for command in diff deploy; do
-    expect_success '^\+ volume shop_data \(new, empty, on the node that gets its task\)' shoal 1 stack $command
-    for h in h1 h2; do
-        expect_match "warning: volume shop_data starts empty, although Docker on $h has .*kB, last written .*shoal stack import"
-    done
-done
+expect_success '^\+ volume shop_data \(new, empty, on the node that gets its task\)' shoal 1 stack diff
+expect_match 'warning: volume shop_data would start empty, although Docker on h[12] has .*kB, last written .*shoal stack import'
+expect_error 'Docker on h[12] has .*--start-empty shop_data' shoal 1 stack deploy
+expect_absent shop shoal 1 network ls
+expect_success '^\+ volume shop_data \(new, empty, on the node that gets its task\)' shoal 1 stack deploy --start-empty shop_data
 expect_match '^volume shop_data: new, empty, on h[12]$'
 other=$((3 - $(sed -n 's/^volume shop_data: .* on h//p' <<<"$OUT")))
 
@@ -45,4 +44,10 @@ expect_exit 0 shoal $other volume create shop_data
 echo 1 >"$(shoal $other volume inspect shop_data | jq -r '.[0].Mountpoint')/orders"
 expect_match_within 30 "has its data on h.*, but h$other has another .*volume adopt --node h$other shop_data" shoal 1 stack diff
 expect_exit 0 shoal 1 volume adopt --node h$other shop_data
+
+say "-- an external volume must exist"
+sed 's/data: {}/data: {external: true, name: outside}/' compose.yaml >external.yaml
+expect_error 'the external volume outside does not exist.*--start-empty outside' shoal 1 stack deploy -c external.yaml other
+expect_exit 0 shoal 2 volume create outside
+expect_exit 0 shoal 1 stack deploy -c external.yaml other
 say "no volume starts empty by surprise"

@@ -50,13 +50,16 @@ expect_success '\+ path my_shop_db:/data is declared as a VOLUME by the image, a
 expect_prints 'no changes' shoal 1 stack diff --with-registry-auth my_shop
 write 1 /data/my-shop-db-1 one
 
-say "-- a new image moves the volume, and a rollback returns to it"
+say "-- a new image that moves the volume needs an option, and a rollback returns to it"
 push 2 /moved
 write_file 2
 expect_success '\- path my_shop_db:/data is no longer .* my_shop_db-data_volume' shoal 1 stack diff --with-registry-auth my_shop
-expect_exit 0 shoal 1 service update my_shop_db --image "$REGISTRY/followed:2"
-expect_exit 0 has_mounts '/data /moved'
-expect_exit 0 shoal 1 service rollback my_shop_db
+expect_error 'declares /moved instead of the VOLUME /data.*--start-empty my_shop_db' deploy
+expect_error 'declares /moved instead of the VOLUME /data' shoal 1 service update my_shop_db --image "$REGISTRY/followed:2"
+expect_exit 0 has_mounts /data
+expect_exit 0 shoal 1 stack deploy --with-registry-auth --start-empty my_shop_db my_shop
+expect_exit 0 has_mounts /moved
+expect_exit 0 shoal 1 stack rollback --with-registry-auth my_shop
 expect_exit 0 has_mounts /data
 expect_within 60 has_file 1 /data/my-shop-db-1 one
 expect_success 'cannot find out which volumes the image .*:missing' shoal 1 service update -d my_shop_db --image "$REGISTRY/followed:missing"

@@ -86,6 +86,10 @@ static const struct option_def deploy_options[] = {
     { .name = "replace",
       .kind = OPTION_FLAG,
       .help = "replace a deploy that is in progress, instead of waiting for it" },
+    { .name = "start-empty",
+      .kind = OPTION_LIST,
+      .placeholder = "NAME",
+      .help = "let this volume or service start without the data that it is expected to have" },
     OPTIONS_END,
 };
 static const struct option_def value_options[] = {
@@ -266,6 +270,7 @@ static int run_deploy(struct invocation *in)
                                        .keeps_failure = args_flag(&in->args, "no-rollback") };
     struct stack_builds builds = { 0 };
     json_auto_t *wanted = NULL, *writers = NULL;
+    const struct str_list *empty = args_list(&in->args, "start-empty");
     bool is_deployed;
 
     if (!read_settings(&in->args, &settings) || !read_policy(&in->args, &builds.policy))
@@ -275,6 +280,8 @@ static int run_deploy(struct invocation *in)
         return EXIT_USAGE;
     }
     wanted = stack_read_wanted(&api, &in->args, &builds, &writers);
+    for (size_t i = 0; wanted != NULL && i < empty->count; i++)
+        (void)json_array_append_new(spec_array(wanted, "StartEmpty"), json_string(empty->items[i]));
     is_deployed = wanted != NULL && stack_adopt_networks(&api, wanted, /*is_dry=*/false) &&
                   stack_deploy(&api, wanted, &settings, &in->args);
     if (wanted == NULL)

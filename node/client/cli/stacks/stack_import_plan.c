@@ -288,6 +288,7 @@ static bool make_plan(struct import *m)
     if (m->stack == NULL)
         return false;
     import_add_identity(m->stack, m->project);
+    spec_put(m->stack, "StartEmpty", json_pack("[s]", "*")); /* the import fills the volumes */
     return true;
 }
 

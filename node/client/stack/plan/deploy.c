@@ -204,6 +204,7 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
     if (!plan->prunes && json_object_size(plan->removed) > 0)
         prune_only_renamed(plan, request);
     spec_put(request, "Created", json_incref(s->created));
+    spec_put(request, "StartEmpty", json_incref(spec_at(plan->wanted, "StartEmpty")));
     spec_put(request, "Sequence", json_integer((json_int_t)status->stack.sequence));
     spec_put(request, "Token", json_string(s->token));
     spec_put(request, "KnowsSurvive", json_boolean(PREVIOUS_EXPECTS));

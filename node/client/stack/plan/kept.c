@@ -168,6 +168,28 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
     return declared;
 }
 
+/* As look_up_volumes(), for the images that the containers of `spec` have now. It asks only where that can matter. */
+static json_t *look_up_former(const struct stack_cluster *cluster, const json_t *spec,
+                              const json_t *held_service, const json_t *declared)
+{
+    json_auto_t *containers = stack_containers(spec), *held = stack_containers(held_service);
+    json_t *formerly = json_array();
+
+    EACH_FIELD (c, containers) {
+        const json_t *now = json_object_get(held, c.key);
+        json_t *paths = json_array_get(declared, json_array_size(formerly));
+
+        if (json_equal(at(now, "Image"), at(c.value, "Image")))
+            paths = json_incref(paths);
+        else if (cluster != NULL && json_is_array(paths) && json_array_size(at(now, "Mounts")) > 0)
+            paths = look_up(cluster, text_at(now, "Image"));
+        else
+            paths = NULL;
+        (void)json_array_append_new(formerly, paths == NULL ? json_null() : paths);
+    }
+    return formerly;
+}
+
 static bool is_unnamed_in_files(const struct stack_plan *plan, const json_t *mount)
 {
     const char *source = text_at(mount, "Source");
@@ -321,12 +343,27 @@ static void keep_restored(const struct stack_plan *plan, json_t *spec)
     }
 }
 
-bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared)
+/* Only a deploy is refused. A diff warns, and a rollback returns to the data. */
+static bool check_move(const struct stack_plan *plan, const json_t *spec, const char *moved)
+{
+    if (moved[0] == '\0' || plan->is_rollback)
+        return true;
+    EACH_ITEM (name, at(plan->wanted, "StartEmpty")) {
+        if (json_equal(name.value, at(spec, "Name")))
+            return true;
+    }
+    (void)stack_report("%s%s", plan->is_deploy ? "" : "warning: ", moved);
+    return !plan->is_deploy;
+}
+
+bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared,
+                        const json_t *formerly)
 {
     json_auto_t *given = NULL, *before = NULL, *held = NULL, *wanted = NULL;
     struct str_list paths[TASK_CONTAINERS_MAX] = { { 0 } }, taken = { 0 };
-    struct image_volumes in = { .taken = &taken };
-    struct errmsg why = { "out of memory" };
+    struct str_list former_paths[TASK_CONTAINERS_MAX] = { { 0 } };
+    struct errmsg why = { "out of memory" }, moved = { "" };
+    struct image_volumes in = { .taken = &taken, .moved = &moved };
     size_t count = 0;
     int rc;
 
@@ -348,6 +385,10 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
         in.declared[count] = &paths[count];
         rc = list_paths(plan, json_array_get(declared, count), json_object_get(held, c.key),
                         &paths[count]);
+        if (rc == 0 && json_is_array(json_array_get(formerly, count))) {
+            in.formerly[count] = &former_paths[count];
+            rc = list_paths(plan, json_array_get(formerly, count), NULL, &former_paths[count]);
+        }
         count++;
     }
     if (rc == 0)
@@ -356,10 +397,13 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
     EACH_FIELD (c, wanted)
         note_changes(plan, c.key, json_object_get(given, c.key), json_object_get(held, c.key),
                      c.value);
-    while (count > 0)
-        str_list_clear(&paths[--count]);
+    while (count-- > 0) {
+        str_list_clear(&paths[count]);
+        str_list_clear(&former_paths[count]);
+    }
     str_list_clear(&taken);
-    return rc == 0 || stack_report("%s: %s", text_at(spec, "Name"), why.text);
+    return rc == 0 ? check_move(plan, spec, moved.text)
+                   : stack_report("%s: %s", text_at(spec, "Name"), why.text);
 }
 
 /* --- Rollbacks */
@@ -400,7 +444,7 @@ bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan
 {
     json_t *spec = stack_get(plan->wanted, "services", name),
            *held = stack_get(plan->current, "services", name);
-    json_auto_t *declared = NULL;
+    json_auto_t *declared = NULL, *formerly = NULL;
 
     if (json_object_get(done, name) != NULL)
         return true;
@@ -416,7 +460,8 @@ bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan
         cluster->carry_over(cluster->api, held, spec);
     stack_keep_names(plan, spec);
     declared = look_up_volumes(cluster, plan, spec);
-    return stack_keep_volumes(plan, spec, declared);
+    formerly = look_up_former(cluster, spec, spec_with_volumes(plan, spec), declared);
+    return stack_keep_volumes(plan, spec, declared, formerly);
 }
 
 bool stack_plan_complete_new(json_t *wanted)

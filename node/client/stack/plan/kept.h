@@ -17,9 +17,11 @@ void stack_share_volumes(const json_t *source, bool is_read_only, json_t *spec);
 
 /* Gives names to the service's anonymous volumes and to those that its images declare, so that
  * their data is kept. Describes any changes in plan->notes. `declared` has one item per
- * container: an array of the image's VOLUME paths, or null if they are unknown. Returns false
- * after printing an error. */
-bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared);
+ * container: an array of the image's VOLUME paths, or null if they are unknown. `formerly` has the
+ * same for the images that are deployed now. Returns false after printing an error, such as that an image
+ * has moved a VOLUME that has data. */
+bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *declared,
+                        const json_t *formerly);
 
 /* For a rollback: gives `spec` the volumes of a later conversion, as the managers do (kept_mounts.h), so
  * that the plan shows them. Returns false after printing an error. */

@@ -12,17 +12,23 @@ struct inquiry {
     struct request *request;
     struct survey survey;
     struct first_uses uses;
+    bool is_of_stack;
 };
 
 static void on_surveyed(void *owner)
 {
     struct inquiry *q = owner;
     struct request *r = q->request;
+    struct stack_inquiry *of_stack = q->is_of_stack ? r->state : NULL;
     struct str_list warnings = { 0 };
     bool goes_on = !request_is_over(r);
 
     IGNORE(survey_warn_of_ports(&q->survey, &warnings)); /* then there are fewer */
     IGNORE(survey_warn_of_docker(&q->survey, &q->uses, clock_wall(), &warnings));
+    if (of_stack != NULL) {
+        IGNORE(first_uses_check(&q->uses, &q->survey, clock_wall(), &of_stack->refusal));
+        of_stack->warning_count = json_array_size(r->warnings) + warnings.count;
+    }
     fields_deinit(&survey_type, &q->survey);
     fields_deinit(&first_uses_type, &q->uses);
     free(q);
@@ -42,7 +48,7 @@ static bool should_ask(const struct request *r)
     return r->attempts == 0 && r->api->cfg.backend.survey != NULL;
 }
 
-/* Takes `survey` and `uses`. False: it was not started. The nodes protect their ports without it, so that is no
+/* Takes `survey` and `uses`, which is NULL for a service. False: it was not started. The nodes protect their ports without it, so that is no
  * reason to refuse the change. */
 static bool start(struct request *r, struct survey *survey, struct first_uses *uses, int rc)
 {
@@ -50,14 +56,17 @@ static bool start(struct request *r, struct survey *survey, struct first_uses *u
     struct inquiry *q = rc < 0 || survey->probes.count == 0 ? NULL : malloc(sizeof(*q));
 
     if (q != NULL) {
-        *q = (struct inquiry){ .request = r, .survey = *survey, .uses = *uses };
+        *q = (struct inquiry){ .request = r, .survey = *survey, .is_of_stack = uses != NULL };
+        if (uses != NULL)
+            q->uses = *uses;
         if (b->survey(b->ctx, &q->survey, on_surveyed, q) == 0) {
             request_hold(r);
             return true;
         }
     }
     fields_deinit(&survey_type, survey);
-    fields_deinit(&first_uses_type, uses);
+    if (uses != NULL)
+        fields_deinit(&first_uses_type, uses);
     free(q);
     return false;
 }
@@ -67,8 +76,8 @@ bool port_warnings_of_service(struct request *r, const struct service *now,
 {
     struct survey survey = { 0 };
 
-    if (!should_ask(r) || !start(r, &survey, &(struct first_uses){ 0 },
-                                 survey_plan_ports(request_store(r), now, spec, &survey)))
+    if (!should_ask(r) ||
+        !start(r, &survey, NULL, survey_plan_ports(request_store(r), now, spec, &survey)))
         return true;
     fields_deinit(&service_spec_type, spec);
     return false;
@@ -80,8 +89,14 @@ static bool ask_for_stack(struct request *r, struct stack_request *request, stru
 {
     struct first_uses uses = { 0 };
 
+    if (r->state == NULL && request_state(r, sizeof(struct stack_inquiry)) == NULL) {
+        fields_deinit(&survey_type, survey);
+        fields_deinit(&stack_request_type, request);
+        return false;
+    }
     if (rc == 0 && should_ask(r))
         rc = first_uses_find(request_store(r), &request->services, clock_wall(), &uses);
+    first_uses_allow(&uses, &request->start_empty);
     if (rc == 0)
         rc = survey_plan_docker(request_store(r), &uses, survey);
     if (!start(r, survey, &uses, rc))

@@ -12,7 +12,15 @@
  * handler is called again with the warnings. That counts as an attempt; only the first one asks. */
 bool port_warnings_of_service(struct request *r, const struct service *now,
                               struct service_spec *spec);
-bool port_warnings_of_stack(struct request *r, struct stack_request *request); /* the same */
+
+/* The state of a request about a stack. */
+struct stack_inquiry {
+    size_t warning_count;  /* of the survey */
+    struct errmsg refusal; /* because a volume would start empty; "": none */
+};
+
+/* The same, and it sets r->state. */
+bool port_warnings_of_stack(struct request *r, struct stack_request *request);
 /* The same, but it asks only about the volumes. */
 bool docker_warnings_of_stack(struct request *r, struct stack_request *request);
 

@@ -201,20 +201,20 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     return rc < 0 && rc != -ENOMEM ? errmsg_prefix(&r->err, rc, "%s", s->name) : rc;
 }
 
-/* Drops those of an attempt that lost a race; those about ports came before the first. False: answered. */
-static bool reset_warnings(struct request *r)
+/* Drops those of an attempt that lost a race; those of the survey came before the first. */
+static void reset_warnings(struct request *r)
 {
-    size_t *kept = r->state;
+    const size_t kept = ((const struct stack_inquiry *)r->state)->warning_count;
 
-    if (kept == NULL) {
-        kept = request_state(r, sizeof(*kept));
-        if (kept == NULL)
-            return false;
-        *kept = json_array_size(r->warnings);
-    }
-    while (json_array_size(r->warnings) > *kept)
-        (void)json_array_remove(r->warnings, *kept); /* it is there */
-    return true;
+    while (json_array_size(r->warnings) > kept)
+        (void)json_array_remove(r->warnings, kept); /* it is there */
+}
+
+/* Returns why the deploy must not begin, or "". A rollback returns to what has run before. */
+static const char *refusal_of(const struct request *r, const struct stack_request *request)
+{
+    return request->rollback_to != NULL ? ""
+                                        : ((const struct stack_inquiry *)r->state)->refusal.text;
 }
 
 /* Fills the request's transaction. The scope comes before the specs, whose refusals may name other objects. */
@@ -288,6 +288,11 @@ void handle_stack_check(struct request *r)
     rc = admit_request(r, &request, &revision);
     if (rc == 0)
         rc = describe_volumes(r, &request, volumes);
+    if (rc == 0 && refusal_of(r, &request)[0] != '\0' &&
+        !request_warn(r, refusal_of(r, &request))) {
+        fields_deinit(&stack_request_type, &request);
+        return;
+    }
     fields_deinit(&stack_request_type, &request);
     if (rc < 0)
         reply_error(r, rc, r->err.text);
@@ -305,11 +310,10 @@ void handle_stack_deploy(struct request *r)
 
     if (!request_parse(r, &stack_request_type, &request) || !port_warnings_of_stack(r, &request))
         return;
-    if (!reset_warnings(r)) {
-        fields_deinit(&stack_request_type, &request);
-        return;
-    }
+    reset_warnings(r);
     rc = admit_request(r, &request, &revision);
+    if (rc == 0 && refusal_of(r, &request)[0] != '\0')
+        rc = errmsg_set(&r->err, ERR_INVALID, "%s", refusal_of(r, &request));
     if (rc == 0)
         rc = describe_volumes(r, &request, volumes);
     fields_deinit(&stack_request_type, &request);

@@ -6,9 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/claims/recovery.h"
 #include "node/manager/storage/claims/stray.h"
 #include "node/manager/storage/volumes/findings.h"
@@ -244,6 +246,27 @@ static void look_at_claim(struct search *f, const struct volume *v)
         warn_of_others(f, use, v, holder);
 }
 
+/* A stack labels the volumes that it defines. A name from a template cannot be expected to exist. */
+static int match_external(void *first_use, const struct mount *m)
+{
+    struct first_use *use = first_use;
+
+    if (strcmp(m->source, use->name) == 0 && !mount_has_options(m) &&
+        (m->volume_options == NULL || str_map_get(&m->volume_options->labels, STACK_LABEL) == NULL))
+        use->is_external = true;
+    return 0;
+}
+
+static bool is_on_any_node(const struct store *s, const char *name)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (node_copy(n, name) != NULL)
+            return true;
+    return false;
+}
+
 /* `v` is NULL, or a claim that does not tie this task. */
 static void look_at_copies(struct search *f, const struct wanted_volume *w, const struct volume *v,
                            uint64_t slot)
@@ -260,6 +283,11 @@ static void look_at_copies(struct search *f, const struct wanted_volume *w, cons
     if (use == NULL)
         return;
     use->is_per_node = w->is_shared;
+    use->is_elsewhere = source == NULL && is_on_any_node(f->p.store, w->name);
+    /* Whoever unbinds a volume has chosen to do without its data. */
+    use->may_be_empty = w->is_cache || (v != NULL && v->state == VOLUME_UNBOUND);
+    if (volumes_each_mount(&f->next.spec.task, match_external, use) < 0)
+        f->p.err = -ENOMEM;
     if (source != NULL)
         use->filled_on = source->id;
     if (source == NULL || is_tied)
@@ -372,27 +400,27 @@ int survey_plan_docker(const struct store *s, const struct first_uses *uses, str
     return 0;
 }
 
-static int warn_of_docker(const struct first_use *use, const char *node,
-                          const struct docker_volume *found, wall_ns now, struct str_list *out)
+static struct errmsg describe_docker(const struct docker_volume *found, wall_ns now)
 {
     const struct data_facts facts =
         data_facts_of(MAX(found->size, (uint64_t)1), found->is_partial ? "written" : "last written",
                       found->written_at, now);
-    const char *bound = found->is_partial ? "at least " : "";
     struct errmsg text;
 
-    if (first_use_is_new(use))
-        errmsg_set(&text, 0,
-                   "volume %s starts empty, although Docker on %s has a volume of that name "
-                   "(%s%s); to move in with that data, remove the stack and its new volumes, and "
-                   "run `shoal stack import` on %s",
-                   use->name, node, bound, facts.text, node);
-    else
-        errmsg_set(&text, 0,
-                   "volume %s has its data on %s (%s), but Docker on %s has another volume of that "
-                   "name (%s%s); to use Docker's data instead, which lacks what was written in the "
-                   "cluster, remove the stack and its volumes, and run `shoal stack import` on %s",
-                   use->name, use->node, use->facts, node, bound, facts.text, node);
+    errmsg_set(&text, 0, "%s%s", found->is_partial ? "at least " : "", facts.text);
+    return text;
+}
+
+static int warn_of_docker(const struct first_use *use, const char *node,
+                          const struct docker_volume *found, wall_ns now, struct str_list *out)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0,
+               "volume %s has its data on %s (%s), but Docker on %s has another volume of that "
+               "name (%s); to use Docker's data instead, which lacks what was written in the "
+               "cluster, remove the stack and its volumes, and run `shoal stack import` on %s",
+               use->name, use->node, use->facts, node, describe_docker(found, now).text, node);
     return str_list_append(out, text.text);
 }
 
@@ -429,9 +457,68 @@ int survey_warn_of_docker(const struct survey *survey, const struct first_uses *
             const struct docker_volume *found = &p->docker.list.items[k];
             const struct first_use *use = use_named(uses, str_or_empty(found->name));
 
-            if (use != NULL && warn_of_docker(use, str_or_empty(p->name), found, now, out) < 0)
+            if (use != NULL && !first_use_is_new(use) &&
+                warn_of_docker(use, str_or_empty(p->name), found, now, out) < 0)
                 return -ENOMEM;
         }
+    }
+    return 0;
+}
+
+/* --- Refusals */
+
+void first_uses_allow(struct first_uses *uses, const struct str_list *names)
+{
+    for (size_t i = 0; i < uses->list.count; i++)
+        if (str_list_has(names, uses->list.items[i].name) || str_list_has(names, "*"))
+            uses->list.items[i].may_be_empty = true;
+}
+
+/* A node may have a volume for a moment before the managers hear of it. */
+static bool is_just_created(const struct first_use *use, const struct survey *survey)
+{
+    for (size_t i = 0; i < survey->probes.count && !use->is_elsewhere; i++)
+        if (str_list_has(&survey->probes.items[i].docker.of_shoal, use->name))
+            return true;
+    return false;
+}
+
+static int check_use(const struct first_use *use, const struct survey *survey, wall_ns now,
+                     struct errmsg *why)
+{
+    for (size_t i = 0; i < survey->probes.count; i++) {
+        const struct node_probe *p = &survey->probes.items[i];
+
+        for (size_t k = 0; k < p->docker.list.count; k++)
+            if (strcmp(str_or_empty(p->docker.list.items[k].name), use->name) == 0)
+                return errmsg_set(why, ERR_INVALID,
+                                  "volume %s would start empty, although Docker on %s has a volume "
+                                  "of that name (%s); to move in with that data, run `shoal stack "
+                                  "import` on %s. To do without it, deploy with `--start-empty %s`",
+                                  use->name, p->name,
+                                  describe_docker(&p->docker.list.items[k], now).text, p->name,
+                                  use->name);
+    }
+    if (!use->is_external)
+        return 0;
+    return errmsg_set(why, ERR_INVALID,
+                      "the external volume %s %s; check its name, create it with `shoal volume "
+                      "create`, or deploy with `--start-empty %s`",
+                      use->name,
+                      use->is_elsewhere ? "is on no node on which its service may run"
+                                        : "does not exist",
+                      use->name);
+}
+
+int first_uses_check(const struct first_uses *uses, const struct survey *survey, wall_ns now,
+                     struct errmsg *why)
+{
+    for (size_t i = 0; i < uses->list.count; i++) {
+        const struct first_use *use = &uses->list.items[i];
+
+        if (first_use_is_new(use) && !use->may_be_empty && !is_just_created(use, survey) &&
+            check_use(use, survey, now, why) < 0)
+            return ERR_INVALID;
     }
     return 0;
 }

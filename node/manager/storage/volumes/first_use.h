@@ -17,7 +17,10 @@
     X(S, 3, BOOL, ANY, is_per_node, "PerNode", OPTIONAL) /* each node gets its own directory */   \
     X(S, 4, STR, ANY, facts, NULL, OPTIONAL) /* the size and age of the data; empty: it is new */ \
     X(S, 5, ID, ANY, filled_on, NULL,                                                             \
-      OPTIONAL) /* the node on which a user has put the data there */
+      OPTIONAL) /* the node on which a user has put the data there */                             \
+    X(S, 6, BOOL, ANY, is_external, NULL, OPTIONAL)  /* the stack does not define it */           \
+    X(S, 7, BOOL, ANY, is_elsewhere, NULL, OPTIONAL) /* a node has it, but not for this task */   \
+    X(S, 8, BOOL, ANY, may_be_empty, NULL, OPTIONAL)
 FIELDS_STRUCT(first_use, FIRST_USE_FIELDS);
 
 #define FIRST_USES_FIELDS(X, S)                                        \
@@ -39,7 +42,14 @@ NODISCARD int first_uses_find(const struct store *s, const struct stack_service_
 NODISCARD int survey_plan_docker(const struct store *s, const struct first_uses *uses,
                                  struct survey *out);
 
-/* Appends a warning for each volume that those probes have found.  -ENOMEM */
+/* Lets the volumes with these names start empty. "*" stands for all. */
+void first_uses_allow(struct first_uses *uses, const struct str_list *names);
+
+/* Fails with ERR_INVALID if a volume would start empty, although it is external or Docker has data in it. */
+NODISCARD int first_uses_check(const struct first_uses *uses, const struct survey *survey,
+                               wall_ns now, struct errmsg *why);
+
+/* Appends a warning if those probes have found other data for a volume that has some, or got no answer.  -ENOMEM */
 NODISCARD int survey_warn_of_docker(const struct survey *survey, const struct first_uses *uses,
                                     wall_ns now, struct str_list *out);
 

@@ -211,17 +211,60 @@ TEST(test_each_volume_that_no_file_names_is_kept)
         json_auto_t *declared = parse(rows[i].declared), *lines = NULL;
 
         print_message("  %s\n", rows[i].why);
-        assert_true(stack_keep_volumes(&plan, spec, declared));
+        assert_true(stack_keep_volumes(&plan, spec, declared, NULL));
         assert_string_equal(mounts_of(spec), rows[i].mounts);
         assert_int_equal(json_array_size(plan.notes) > 0, rows[i].note != NULL);
         assert_non_null(
             strstr(text_at(json_array_get(plan.notes, 0), ""), str_or_empty(rows[i].note)));
 
         next = plan_with(json_incref(spec)); /* the same files again */
-        assert_true(stack_keep_volumes(&next, again, declared));
+        assert_true(stack_keep_volumes(&next, again, declared, NULL));
         lines = stack_diff_service(spec, again, DIFF_SHOWS_ALL);
         assert_int_equal(json_array_size(lines) + json_array_size(next.notes), 0);
         stack_plan_deinit(&next);
+        stack_plan_deinit(&plan);
+    }
+}
+
+TEST(test_a_deploy_is_refused_if_the_image_has_moved_a_volume_that_has_data)
+{
+    static const struct {
+        const char *why, *held, *given, *formerly, *declared;
+        bool is_refused;
+    } rows[] = {
+        { "moved", VOLUME("s_db-a_volume", "/a"), "", "[['/a']]", "[['/b']]", true },
+        { "dropped", VOLUME("s_db-a_volume", "/a"), "", "[['/a']]", "[[]]", true },
+        { "moved from a named volume", VOLUME("v", "/a"), VOLUME("v", "/a"), "[['/a']]", "[['/b']]",
+          true },
+        { "the former image is gone", VOLUME("s_db-a_volume", "/a"), "", "[null]", "[['/b']]",
+          true },
+        { "and the new path is above", VOLUME("v", "/a/b"), VOLUME("v", "/a/b"), "[null]",
+          "[['/a']]", true },
+        { "and the new path is apart", VOLUME("v", "/ab"), VOLUME("v", "/ab"), "[null]", "[['/a']]",
+          false },
+        { "the data has moved too", VOLUME("v", "/a"), VOLUME("v", "/b"), "[['/a']]", "[['/b']]",
+          false },
+        { "dropped, but still mounted", VOLUME("v", "/a"), VOLUME("v", "/a"), "[['/a']]", "[[]]",
+          false },
+        { "added", VOLUME("s_db-a_volume", "/a"), "", "[['/a']]", "[['/a','/b']]", false },
+        { "the files drop it", VOLUME("s_db-a_volume", "/a"), "", "[[]]", "[[]]", false },
+        { "a tmpfs", "{'Type':'tmpfs','Target':'/a'}", "", "[['/a']]", "[['/b']]", false },
+    };
+
+    for (size_t i = 0; i < 2 * ARRAY_LEN(rows); i++) {
+        const size_t n = i / 2;
+        const bool is_allowed = i % 2 == 1;
+        json_auto_t *held = json_sprintf(MOUNTS("%s"), rows[n].held),
+                    *given = json_sprintf(MOUNTS("%s"), rows[n].given);
+        json_auto_t *spec = service(text_at(given, ""), NULL), *declared = parse(rows[n].declared),
+                    *formerly = parse(rows[n].formerly);
+        struct stack_plan plan = plan_with(service(text_at(held, ""), NULL));
+
+        print_message("  %s\n", rows[n].why);
+        plan.is_deploy = true;
+        spec_put(plan.wanted, "StartEmpty", parse(is_allowed ? "['s_db']" : "['other']"));
+        assert_int_equal(stack_keep_volumes(&plan, spec, declared, formerly),
+                         is_allowed || !rows[n].is_refused);
         stack_plan_deinit(&plan);
     }
 }
@@ -290,7 +333,7 @@ TEST(test_a_new_volume_does_not_take_the_name_of_one_that_another_service_has_de
 
     spec_put(plan.current, "services.s_db-a",
              service(MOUNTS(VOLUME("s_db-a-b_volume", "/b")), NULL));
-    assert_true(stack_keep_volumes(&plan, spec, declared));
+    assert_true(stack_keep_volumes(&plan, spec, declared, NULL));
     assert_string_equal(mounts_of(spec), "s_db-a-b_volume2:/a/b");
     stack_plan_deinit(&plan);
 }
@@ -520,6 +563,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_volume_that_no_file_names_is_kept),
         cmocka_unit_test(test_volumes_from_shares_all_but_what_the_service_mounts_itself),
+        cmocka_unit_test(test_a_deploy_is_refused_if_the_image_has_moved_a_volume_that_has_data),
         cmocka_unit_test(test_a_slot_keeps_its_host_name),
         cmocka_unit_test(test_long_host_names_fit_the_dns_and_stay_apart),
         cmocka_unit_test(

@@ -31,7 +31,8 @@ static size_t look(const char *name, mono_ns deadline)
     char *names[] = { unconst(name) };
 
     fields_deinit(&docker_volumes_type, &found);
-    assert_int_equal(docker_volumes_read(root, &(struct docker_question){ .names = { names, 1 } },
+    assert_int_equal(docker_volumes_read(root, root,
+                                         &(struct docker_question){ .names = { names, 1 } },
                                          deadline, &found),
                      0);
     return found.list.count;
@@ -85,9 +86,19 @@ TEST(test_the_settings_of_docker_say_where_its_data_is)
     assert_int_equal(look("db", UINT64_MAX), 1);
 }
 
+TEST(test_the_answer_names_the_volumes_that_shoal_has_on_the_node)
+{
+    assert_int_equal(look("db", MONO_NEVER) + found.of_shoal.count, 0);
+    assert_int_equal(dir_make(path_of("%s/runtime/volumes/db/_data", root).text, 0700), 0);
+    assert_int_equal(look("db", MONO_NEVER), 0);
+    assert_true(str_list_has(&found.of_shoal, "db"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_the_answer_names_the_volumes_that_shoal_has_on_the_node, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_volume_is_measured_without_a_trace, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_an_empty_volume_and_a_path_are_not_reported, set_up,

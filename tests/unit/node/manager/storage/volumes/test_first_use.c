@@ -1,4 +1,5 @@
 /* Before a deploy, the managers tell which volumes will start empty, and where other data has their names. */
+#include "base/unconst.h"
 #include "node/manager/storage/volumes/findings.h"
 #include "node/manager/storage/volumes/first_use.h"
 #include "tests/support/unit.h"
@@ -152,9 +153,7 @@ TEST(test_a_node_that_does_not_answer_is_named_for_a_new_volume)
 TEST(test_data_in_docker_is_named_unless_it_was_copied_in)
 {
     static const struct sketch_case cases[] = {
-        { "the volume is new", "",
-          "volume v1 starts empty, although Docker on h1 has a volume of that name (5.0 MB, last "
-          "written 2 minutes ago);" },
+        { "a new volume is refused instead", "", "" },
         { "a first try has left a claim", CLAIMED,
           "volume v1 has its data on h1 (2.0 kB, created 1 hour ago), but Docker on h1 has another "
           "volume of that name (5.0 MB, last written 2 minutes ago);" },
@@ -163,6 +162,72 @@ TEST(test_data_in_docker_is_named_unless_it_was_copied_in)
     };
 
     check_answers(BASELINE "h2.state=down", cases, say_docker);
+}
+
+static void say_refusal(struct plan *p, bool has_docker, bool is_created, const char *allowed)
+{
+    struct docker_volume found = { (char[]){ "v1" }, 5000000, STATE_NOW - 120 * (int64_t)NS_PER_S,
+                                   false };
+    char *name = unconst(allowed);
+    struct node_probe answered = { .name = (char[]){ "h1" },
+                                   .docker = { .list = { &found, has_docker },
+                                               .of_shoal = { &found.name, is_created } } };
+    struct first_uses uses;
+    struct errmsg why;
+
+    if (find(p, &uses)) {
+        first_uses_allow(&uses, &(struct str_list){ &name, 1 });
+        if (first_uses_check(&uses, &(struct survey){ { &answered, 1 } }, STATE_NOW, &why) < 0)
+            say("%.*s;", (int)strcspn(why.text, ";"), why.text);
+    }
+    fields_deinit(&first_uses_type, &uses);
+}
+
+static void refuse_alone(struct plan *p)
+{
+    say_refusal(p, false, false, "v2");
+}
+
+static void refuse_beside_docker(struct plan *p)
+{
+    say_refusal(p, true, false, "v2");
+}
+
+static void refuse_after_creation(struct plan *p)
+{
+    say_refusal(p, true, true, "v2");
+}
+
+static void refuse_with_option(struct plan *p)
+{
+    say_refusal(p, true, false, "v1");
+}
+
+#define OWN " s2.mounts.0.volume_options.labels[" STACK_LABEL "]=s "
+
+TEST(test_a_volume_that_is_expected_to_have_data_does_not_start_empty_unasked)
+{
+    static const struct sketch_case alone[] = {
+        { "the stack defines it", OWN, "" },
+        { "it is external", "", "the external volume v1 does not exist;" },
+        { "a node has it", SMALL(h1), "" },
+        { "it is a share", SMALL(h1) ".has_options", "" },
+        { "the task cannot get there", SMALL(h1) ON_H2,
+          "the external volume v1 is on no node on which its service may run;" },
+        { "each slot has its own", "s2.mounts.0.source=d{{.Task.Slot}}", "" },
+    };
+    static const struct sketch_case beside_docker[] = {
+        { "only Docker has it", OWN,
+          "volume v1 would start empty, although Docker on h1 has a volume of that name (5.0 MB, "
+          "last written 2 minutes ago);" },
+        { "it was copied in", OWN SMALL(h1), "" },
+    };
+    static const struct sketch_case passing[] = { { "nothing is listed", "", "" } };
+
+    check_answers(BASELINE, alone, refuse_alone);
+    check_answers(BASELINE, beside_docker, refuse_beside_docker);
+    check_answers(BASELINE, passing, refuse_after_creation);
+    check_answers(BASELINE, passing, refuse_with_option);
 }
 
 static void say_findings(struct plan *p)
@@ -201,6 +266,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_is_new_unless_its_task_will_get_data),
         cmocka_unit_test(test_data_of_that_name_that_the_task_will_not_get_is_named),
         cmocka_unit_test(test_data_in_docker_is_named_unless_it_was_copied_in),
+        cmocka_unit_test(test_a_volume_that_is_expected_to_have_data_does_not_start_empty_unasked),
         cmocka_unit_test(test_a_node_that_does_not_answer_is_named_for_a_new_volume),
         cmocka_unit_test(test_advice_about_a_copy_describes_both_sides_and_what_would_be_lost),
     };

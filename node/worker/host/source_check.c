@@ -58,10 +58,26 @@ static bool is_in_folder(const char *path, const char *folder)
     return strncmp(path, folder, len) == 0 && (len == 1 || path[len] == '\0' || path[len] == '/');
 }
 
-/* If the path is on an NFS or CIFS mount, copies the file server's address from the mount option
- * "addr" to c->server. If several mounts contain the path, the last one counts, because it hides
- * the earlier ones. */
-static void find_server(struct source_check *c)
+bool source_type_is_shared(const char *type)
+{
+    static const char *const shared[] = {
+        "9p",      "afs",       "beegfs",    "ceph",  "ceph-fuse", "cifs",     "davfs",
+        "gcsfuse", "gfs2",      "glusterfs", "gpfs",  "juicefs",   "lizardfs", "lustre",
+        "mfs",     "moosefs",   "nfs",       "nfs4",  "ocfs2",     "pvfs2",    "rclone",
+        "s3fs",    "seaweedfs", "smb3",      "sshfs", "vboxsf",    "virtiofs",
+    };
+    const char *name = strncmp(type, "fuse.", 5) == 0 ? type + 5 : type;
+
+    for (size_t i = 0; i < ARRAY_LEN(shared); i++)
+        if (strcmp(name, shared[i]) == 0)
+            return true;
+    return false;
+}
+
+/* Notes whether the path is on a share, and copies the file server's address from the mount option
+ * "addr", which NFS and CIFS have. If several mounts contain the path, the last one counts, because it
+ * hides the earlier ones. */
+static void find_share(struct source_check *c)
 {
     char *path = realpath(c->name, NULL), line[8192];
     FILE *mounts = path == NULL ? NULL : setmntent("/proc/self/mounts", "re");
@@ -72,6 +88,7 @@ static void find_server(struct source_check *c)
 
         if (!is_in_folder(path, m.mnt_dir))
             continue;
+        c->report.is_shared = source_type_is_shared(m.mnt_type);
         option = option == NULL ? "" : option + strlen("addr=");
         (void)snprintf(c->server, sizeof(c->server), "%.*s", (int)strcspn(option, ","), option);
     }
@@ -86,7 +103,7 @@ static enum source_state check_path(struct source_check *c)
 
     if (stat(c->name, &st) < 0)
         return SOURCE_MISSING;
-    find_server(c);
+    find_share(c);
     return !S_ISDIR(st.st_mode) ? SOURCE_FILE : has_entries(c->name) ? SOURCE_FOLDER : SOURCE_EMPTY;
 }
 

@@ -17,4 +17,7 @@ const struct source_report *source_check_result(const struct source_check *c);
 /* Releases the check. May be called while the check runs; accepts NULL. */
 void source_check_free(struct source_check *c);
 
+/* Whether other machines may mount the same files as a file system of this type, as /proc/mounts names it. */
+bool source_type_is_shared(const char *type);
+
 #endif /* NODE_WORKER_HOST_SOURCE_CHECK_H */

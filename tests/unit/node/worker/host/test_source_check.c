@@ -19,6 +19,7 @@ static void expect(const char *name, enum source_state state, const char *server
     assert_string_equal(source_check_result(c)->name, name);
     assert_int_equal(source_check_result(c)->state, state);
     assert_string_equal(source_check_result(c)->server, server);
+    assert_false(source_check_result(c)->is_shared);
     source_check_free(c);
 }
 
@@ -35,6 +36,22 @@ TEST(test_a_path_is_missing_empty_a_folder_or_a_file)
     assert_int_equal(unlink(path_of("%s/link", dir).text), 0);
     assert_int_equal(rmdir(dir), 0);
     expect("vendor.example/none=0", SOURCE_MISSING, "");
+}
+
+TEST(test_network_and_cluster_file_systems_are_shared)
+{
+    static const char *const shared[] = { "nfs4",     "cifs",           "fuse.glusterfs",
+                                          "ceph",     "fuse.ceph-fuse", "ocfs2",
+                                          "gfs2",     "lustre",         "9p",
+                                          "virtiofs", "fuse.sshfs" };
+    static const char *const local[] = { "ext4",    "xfs",           "btrfs", "zfs",
+                                         "tmpfs",   "overlay",       "nfsd",  "fuse",
+                                         "fuseblk", "fuse.mergerfs", "fuse.", "" };
+
+    for (size_t i = 0; i < ARRAY_LEN(shared); i++)
+        assert_true(source_type_is_shared(shared[i]));
+    for (size_t i = 0; i < ARRAY_LEN(local); i++)
+        assert_false(source_type_is_shared(local[i]));
 }
 
 TEST(test_a_server_must_accept_a_connection)
@@ -59,6 +76,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_path_is_missing_empty_a_folder_or_a_file),
+        cmocka_unit_test(test_network_and_cluster_file_systems_are_shared),
         cmocka_unit_test(test_a_server_must_accept_a_connection),
     };
 

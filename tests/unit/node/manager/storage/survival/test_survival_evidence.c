@@ -113,7 +113,9 @@ TEST(test_a_manager_whose_daemon_is_stopped_may_not_vote)
 static void report_source(size_t node, const char *name, int state, const char *server)
 {
     struct node_description d = description_of(node);
-    struct source_report report = { unconst(name), (uint32_t)state, unconst(server) };
+    struct source_report report = { .name = unconst(name),
+                                    .state = (uint32_t)state,
+                                    .server = unconst(server) };
 
     d.observed.sources = (struct source_report_list){ &report, state != SILENT };
     describe_as(node, &d);

@@ -126,7 +126,11 @@ static inline uint64_t disk_room_margin(uint64_t reported)
     /* Tag 6 is reserved. The next field is for a cluster of one manager and one worker. */        \
     /* The worker has started its own cluster with `shoal recover --take-over`, and the manager */ \
     /* has verified this. */                                                                       \
-    X(S, 7, BOOL, ANY, has_taken_over, NULL, OPTIONAL)
+    X(S, 7, BOOL, ANY, has_taken_over, NULL, OPTIONAL)                                             \
+    /* It is down, and the leases of its tasks have certainly ended. */                            \
+    X(S, 8, BOOL, ANY, have_leases_ended, NULL, OPTIONAL)                                          \
+    /* It went down with another node, which may still be extending those leases. */               \
+    X(S, 9, BOOL, ANY, was_lost_with_others, NULL, OPTIONAL)
 FIELDS_STRUCT(node_status, NODE_STATUS_FIELDS);
 
 #define MANAGER_STATUS_FIELDS(X, S)                                                              \

@@ -66,19 +66,21 @@ FIELDS_STRUCT(fetch_command, FETCH_COMMAND_FIELDS);
     X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, NULL, DIAGNOSTIC(OPTIONAL))
 FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
 
-#define TASK_STATUS_FIELDS(X, S)                                                            \
-    X(S, 1, TIME, ANY, timestamp, "Timestamp", OPTIONAL)                                    \
-    X(S, 2, ENUM, task_state, state, "State", ALWAYS)                                       \
-    X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))        \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, "Err", DIAGNOSTIC(OPTIONAL))                \
-    X(S, 5, OPT, container_status, container, "ContainerStatus", OPTIONAL)                  \
-    X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                               \
-    X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */     \
-    X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */             \
-    X(S, 9, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */              \
-    /* why it has failed, in its own words: its health check's output, or its last lines */ \
-    X(S, 10, STR, LEN(OBJECT_TEXT_LEN_MAX), last_words, NULL, DIAGNOSTIC(OPTIONAL))         \
-    X(S, 11, STR, LEN(OBJECT_TEXT_LEN_MAX), cause_path, NULL, DIAGNOSTIC(OPTIONAL))         \
+#define TASK_STATUS_FIELDS(X, S)                                                                   \
+    X(S, 1, TIME, ANY, timestamp, "Timestamp", OPTIONAL)                                           \
+    X(S, 2, ENUM, task_state, state, "State", ALWAYS)                                              \
+    X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))               \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, "Err", DIAGNOSTIC(OPTIONAL))                       \
+    X(S, 5, OPT, container_status, container, "ContainerStatus", OPTIONAL)                         \
+    X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                                      \
+    X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */            \
+    X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */                    \
+    X(S, 9, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */                     \
+    /* why it has failed, in its own words: its health check's output, or its last lines */        \
+    X(S, 10, STR, LEN(OBJECT_TEXT_LEN_MAX), last_words, NULL, DIAGNOSTIC(OPTIONAL))                \
+    X(S, 11, STR, LEN(OBJECT_TEXT_LEN_MAX), cause_path, NULL, DIAGNOSTIC(OPTIONAL))                \
+    X(S, 12, U64, ANY, lease, NULL, OPTIONAL) /* the number of the lease that its node enforces */ \
+    X(S, 13, BOOL, ANY, has_lease_ended, NULL, OPTIONAL)                                           \
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
@@ -129,6 +131,15 @@ enum task_order {
     TASK_ORDER_RESTART = 2, /* a task follows at once */
 };
 
+/* What a task must stop writing to when its node is cut off: docs/decisions/leases.md. */
+#define TASK_LEASE_FIELDS(X, S)                                                                   \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL) /* rises with each change, and with each renewal */ \
+    X(S, 2, BOOL, ANY, guards_share, NULL, OPTIONAL)                                              \
+    X(S, 3, BOOL, ANY, guards_mirror, NULL, OPTIONAL)                                             \
+    /* The task writes to a share, but has never been told to start. */                           \
+    X(S, 4, BOOL, ANY, is_held, NULL, OPTIONAL)
+FIELDS_STRUCT(task_lease, TASK_LEASE_FIELDS);
+
 #define TASK_FIELDS(X, S)                                                                     \
     OBJECT_HEAD_FIELDS(X, S)                                                                  \
     X(S, 5, STRUCT, task_spec, spec, "Spec", ALWAYS)                                          \
@@ -161,6 +172,7 @@ enum task_order {
     X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                  \
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
+    X(S, 46, STRUCT, task_lease, lease, NULL, OPTIONAL)                                       \
     X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                     \
     X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* see task_order.h */
 FIELDS_STRUCT(task, TASK_FIELDS);

@@ -179,7 +179,8 @@ bool source_is_on_share(const struct node *n, const struct source *source)
 {
     const struct source_report *found = source_on(n, source->name);
 
-    return source->kind == SOURCE_IS_SERVER || (found != NULL && !str_is_empty(found->server));
+    return source->kind == SOURCE_IS_SERVER ||
+           (found != NULL && (found->is_shared || !str_is_empty(found->server)));
 }
 
 /* --- Where a task's data is */

@@ -86,7 +86,8 @@ static struct verdict judge_path(const struct judgement *j, const struct source 
     /* Check whether the task's current files would be missing on the new node. */
     if ((here->state > SOURCE_EMPTY && there->state != here->state) ||
         (source->keeps_data &&
-         strcmp(str_or_empty(here->server), str_or_empty(there->server)) != 0))
+         (strcmp(str_or_empty(here->server), str_or_empty(there->server)) != 0 ||
+          (str_is_empty(here->server) && here->is_shared != there->is_shared))))
         return verdict_costing(
             COST_DATA, remedy,
             "service %s would start on %s without the files that it now has in %.300s", service, to,

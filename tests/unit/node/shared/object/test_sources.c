@@ -85,6 +85,7 @@ TEST(test_a_writable_mount_has_data_unless_it_is_marked)
         { MOUNT_BIND, "/srv/{{.Task.Slot}}", "", false, DATA_ON_NODE },
         { MOUNT_BIND, "/run/docker.sock", "", false, DATA_NOWHERE },
         { MOUNT_BIND, "/nas", "", false, DATA_ON_SHARE },
+        { MOUNT_BIND, "/gluster", "", false, DATA_ON_SHARE },
         { MOUNT_BIND, "/nas", "/nas=cache", false, DATA_NOWHERE },
         { MOUNT_BIND, "/srv/db", "/logs=cache,/data/=share", false, DATA_ON_SHARE },
         { MOUNT_BIND, "/srv/db/", "/srv/db=cache", false, DATA_NOWHERE },
@@ -94,8 +95,9 @@ TEST(test_a_writable_mount_has_data_unless_it_is_marked)
         { MOUNT_VOLUME, "rows", "/data=cache", false, DATA_ON_NODE },
         { MOUNT_TMPFS, "", "", false, DATA_NOWHERE },
     };
-    struct source_report nas = { .name = unconst("/nas"), .server = unconst("192.0.2.1") };
-    const struct node n = { .description.observed.sources = { .items = &nas, .count = 1 } };
+    struct source_report shares[] = { { .name = unconst("/nas"), .server = unconst("192.0.2.1") },
+                                      { .name = unconst("/gluster"), .is_shared = true } };
+    const struct node n = { .description.observed.sources = { shares, ARRAY_LEN(shares) } };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct str_map_item label = { unconst(LABEL_MOUNTS), unconst(rows[i].marks) };

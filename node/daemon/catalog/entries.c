@@ -64,6 +64,7 @@ int entries_list(const struct backup_history *catalog, const char *stack,
             return -ENOMEM;
         row->time = time_of(s);
         row->size = leading_uint(snapshot_tag(s, TAG_SIZE));
+        row->is_incomplete = has_tag(s, TAG_INCOMPLETE, "1");
     }
     if (out->count > 1)
         qsort(out->items, out->count, sizeof(*out->items), compare_rows);
@@ -268,5 +269,21 @@ void entries_expire_parts(struct backup_history *volume, const struct backup_his
         s->is_expired = has_seen_known && has_tag(s, TAG_PART, cluster->text) &&
                         !is_needed(catalog, TAG_BACKUP, backup) &&
                         !str_list_has(unfinished, backup);
+    }
+}
+
+void entries_spare_complete(struct backup_history *own)
+{
+    size_t owed = 0;
+
+    for (size_t i = own->list.count; i-- > 0;) {
+        struct snapshot_record *s = &own->list.items[i];
+
+        if (has_tag(s, TAG_INCOMPLETE, "1")) {
+            owed += !s->is_expired;
+        } else if (s->is_expired && owed > 0) {
+            s->is_expired = false;
+            owed--;
+        }
     }
 }

@@ -19,8 +19,9 @@
  * snapshot with those images. */
 #define TAG_USES "uses-"
 /* A backup has one such tag for each volume without a claim; see entries_copy_tag(). */
-#define TAG_COPY    "copy-"
-#define TAG_MISSING "missing-" /* followed by the number of the manifest's records in `missing` */
+#define TAG_INCOMPLETE "incomplete-" /* followed by 1: the manifest has a gap */
+#define TAG_COPY       "copy-"
+#define TAG_MISSING    "missing-" /* followed by the number of the manifest's records in `missing` */
 
 struct copy_tag {
     char text[sizeof(TAG_COPY) + 16];
@@ -47,6 +48,10 @@ NODISCARD int entries_choose(const struct catalog_row_list *all, const struct ca
  * the time of the latest one, or 0 if there is none. */
 wall_ns entries_other_cluster(const struct backup_history *catalog,
                               const struct catalog_row *chosen);
+
+/* An incomplete backup does not count for the retention. So for each that stays, this keeps one more of the complete
+ * backups before it. `own` has the backups of one stack. */
+void entries_spare_complete(struct backup_history *own);
 
 /* Returns the value of TAG_SINCE that the backups of `stack` by `cluster` have so far, or 0 if there
  * are none. For backups before 0.16 it is the time of the oldest. */

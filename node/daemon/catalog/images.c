@@ -167,8 +167,7 @@ static int note_missing(struct catalog_job *j, const char *reference)
                others.text[0] == '\0' ? "" : " and ", image_short_name(reference).text);
     errmsg_set(&text, 0, "the backup leaves out the image %s, so its tasks need its registry",
                image_short_name(reference).text);
-    if (j->manifest.omissions.count < STACK_PARTS_MAX)
-        rc = str_list_append(&j->manifest.omissions, text.text);
+    rc = stack_manifest_omit(&j->manifest, text.text, /*is_gap=*/false);
     return rc < 0 ? rc : 1;
 }
 

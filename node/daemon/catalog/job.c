@@ -173,7 +173,8 @@ static int store_outcome(struct admit *a, void *outcome)
                                       &(struct catalog_result){
                                           o->j->work, o->j->id, error.text, o->j->snapshot,
                                           o->j->left_out.text, o->j->remark, o->j->rival_at,
-                                          o->j->missing.text, missing_has_news(&o->j->manifest) });
+                                          o->j->missing.text, missing_has_news(&o->j->manifest),
+                                          o->j->manifest.gap });
 }
 
 int job_run(struct background_job *bg)

@@ -121,7 +121,8 @@ int missing_follow(struct stack_manifest *m, const struct stack_manifest *previo
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < previous->volumes.count; i++)
-        if (!id_is_none(&previous->volumes.items[i].stand_in))
+        if (!id_is_none(&previous->volumes.items[i].stand_in) &&
+            !previous->volumes.items[i].is_share)
             rc = judge(m, &previous->volumes.items[i], previous->taken_at, restored_from);
     for (size_t i = 0; rc == 0 && i < previous->missing.count; i++) {
         const struct missing_volume *v = &previous->missing.items[i];
@@ -183,8 +184,9 @@ static struct errmsg sentence_of(const struct stack_manifest *m, const struct mi
     errmsg_set(&text, 0,
                "volume %.200s%s%.100s on node %.64s %s; restore its data with `--at %.19sZ` (that "
                "backup stays%s%.10s)",
-               has_path ? part->path : name_of(part), has_path ? " of service " : "",
-               has_path ? part->services.items[0] : "", str_or(part->node_name, part->node_id.text),
+               has_path ? part->path : str_or(part->folder, name_of(part)),
+               has_path ? " of service " : "", has_path ? part->services.items[0] : "",
+               str_or(part->node_name, part->node_id.text),
                is_replaced ? "was replaced by another, which may have started empty"
                            : "is no longer saved",
                last, v->until == 0 ? "" : " at least until ", v->until == 0 ? "" : until);

@@ -85,17 +85,13 @@ static int leave_out(struct catalog_job *j, const struct saved_volume *v)
 {
     struct errmsg text;
 
-    j->remark = "a volume without a claim was left out, because its node does not see the same "
-                "storage as the leader; a restore names it";
     j->bg.errmsg.text[0] = '\0';
     errmsg_set(
         &text, 0,
         "the backup leaves out %s, because its node did not see the same storage as the leader",
-        v->name);
-    if (stack_manifest_add_unsaved(&j->manifest, v) < 0)
-        return -ENOMEM;
-    return j->manifest.omissions.count < STACK_PARTS_MAX &&
-                   str_list_append(&j->manifest.omissions, text.text) < 0
+        str_or(v->folder, v->name));
+    return stack_manifest_add_unsaved(&j->manifest, v) < 0 ||
+                   stack_manifest_omit(&j->manifest, text.text, /*is_gap=*/true) < 0
                ? -ENOMEM
                : 1;
 }
@@ -134,6 +130,7 @@ static int find_part(struct catalog_job *j, struct saved_volume *v, struct backu
             "damaged files; move them out of it, run `restic rebuild-index`, and back up again",
             v->name);
     v->files = leading_uint(snapshot_tag(s, TAG_SIZE));
+    v->form = (uint32_t)MIN(leading_uint(snapshot_tag(s, TAG_FORM)), (uint64_t)SAVED_NOTHING);
     return str_set(&v->snapshot, s->id);
 }
 
@@ -200,8 +197,10 @@ static int add_manifest(struct catalog_job *j, wall_ns since, const char *damage
                         str_or(m->images_snapshot, "none"), since,
                         damage[0] == '\0' ? "" : "," TAG_DAMAGED, damage);
     for (size_t i = 0; rc == 0 && i < m->volumes.count; i++)
-        if (!id_is_none(&m->volumes.items[i].stand_in))
+        if (!id_is_none(&m->volumes.items[i].stand_in) && !m->volumes.items[i].is_share)
             rc = buf_printf(&tags, ",%s", entries_copy_tag(&m->volumes.items[i]).text);
+    if (rc == 0 && !str_is_empty(m->gap))
+        rc = buf_printf(&tags, "," TAG_INCOMPLETE "1");
     if (rc == 0 && m->missing.count > 0)
         rc = buf_printf(&tags, "," TAG_MISSING "%zu", m->missing.count);
     if (rc == 0)
@@ -320,6 +319,7 @@ static int mark_expired(struct catalog_job *j, struct backup_history *catalog, w
             &j->restic, j->record.settings, &j->cluster,
             path_of(TAG_CLUSTER "%s," TAG_STACK "%s", j->cluster.text, j->manifest.stack).text,
             &own);
+    entries_spare_complete(&own);
     history_spare_shrinks(&own, &j->cluster);
     if (rc == 0)
         rc = missing_spare(&own, &j->manifest);
@@ -383,7 +383,8 @@ static int conclude(struct catalog_job *j, struct backup_history *catalog,
                           "cannot be read; move that file out of the folder " CATALOG_NAME
                           "/snapshots of the repository",
                           catalog->unreadable);
-    return j->shortfall.text[0] != '\0' || !str_is_empty(j->record.trial.stack)
+    return j->shortfall.text[0] != '\0' || !str_is_empty(j->manifest.gap) ||
+                   !str_is_empty(j->record.trial.stack)
                ? 0
                : remove_old(j, catalog, volumes, saved->time);
 }

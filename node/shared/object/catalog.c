@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/shared/object/volume_copy.h"
 
 #define SNAPSHOT_ID_LEN 64
 
@@ -66,6 +67,13 @@ int stack_manifest_read(struct slice bytes, struct stack_manifest *out, struct e
                : errmsg_set(why, ERR_MALFORMED,
                             "the manifest of this backup is invalid: %.300s; choose another backup",
                             fault);
+}
+
+int stack_manifest_omit(struct stack_manifest *m, const char *sentence, bool is_gap)
+{
+    if (is_gap && str_is_empty(m->gap) && copy_error_set(&m->gap, sentence) < 0)
+        return -ENOMEM;
+    return m->omissions.count < STACK_PARTS_MAX ? str_list_append(&m->omissions, sentence) : 0;
 }
 
 int stack_manifest_add_unsaved(struct stack_manifest *m, const struct saved_volume *part)

@@ -57,7 +57,9 @@ FIELDS_STRUCT(missing_volume, MISSING_VOLUME_FIELDS);
     /* The volumes without a claim that the stack has, and that their nodes have not saved. */     \
     X(S, 16, LIST, OF(saved_volume, STACK_PARTS_MAX), unsaved, NULL, OPTIONAL)                     \
     /* As in stack_fetch. A restore sets it, and no repository has it. */                          \
-    X(S, 17, LIST_STR, COUNT(SAVED_VOLUMES_MAX), outdated, NULL, OPTIONAL)
+    X(S, 17, LIST_STR, COUNT(SAVED_VOLUMES_MAX), outdated, NULL, OPTIONAL)                         \
+    /* The first omission that no user has asked for. A backup that has one has failed. */         \
+    X(S, 18, STR, LEN(BACKUP_ERROR_MAX), gap, "Gap", OPTIONAL)
 FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
 
 /* Decodes a manifest and validates it, including the rules that STACK_MANIFEST_FIELDS cannot
@@ -65,6 +67,9 @@ FIELDS_STRUCT(stack_manifest, STACK_MANIFEST_FIELDS);
  * ERR_MALFORMED, ERR_UNSUPPORTED (a later format), -ENOMEM */
 NODISCARD int stack_manifest_read(struct slice bytes, struct stack_manifest *out,
                                   struct errmsg *why);
+
+/* Records an omission, and with `is_gap` that the backup has failed.  -ENOMEM */
+NODISCARD int stack_manifest_omit(struct stack_manifest *m, const char *sentence, bool is_gap);
 
 /* Copies `part` into `m->unsaved`, if there is room.  -ENOMEM */
 NODISCARD int stack_manifest_add_unsaved(struct stack_manifest *m, const struct saved_volume *part);
@@ -107,7 +112,8 @@ NODISCARD int catalog_request_check(const struct catalog_request *r, struct errm
     X(S, 2, STR, ANY, stack, "Stack", ALWAYS)                  \
     X(S, 3, TIME, ANY, time, "Time", ALWAYS)                   \
     /* The total size of the files in the backup's volumes. */ \
-    X(S, 4, U64, ANY, size, "Size", ALWAYS)
+    X(S, 4, U64, ANY, size, "Size", ALWAYS)                    \
+    X(S, 5, BOOL, ANY, is_incomplete, "Incomplete", OPTIONAL)
 FIELDS_STRUCT(catalog_row, CATALOG_ROW_FIELDS);
 
 #define CATALOG_ANSWER_FIELDS(X, S)                                                             \

@@ -30,8 +30,10 @@ struct service_spec;
 #define LABEL_AUTOSCALE_WARM_UP         "shoal.autoscale.warm-up"
 #define LABEL_BACKUP_PREFIX             "shoal.backup."
 #define LABEL_BACKUP_CREDENTIALS_SECRET "shoal.backup.credentials-secret"
+#define LABEL_BACKUP_EXCLUDE            "shoal.backup.exclude"
 #define LABEL_BACKUP_HOOK               "shoal.backup.hook"
 #define LABEL_BACKUP_HOST_KEY           "shoal.backup.host-key"
+#define LABEL_BACKUP_INCLUDE            "shoal.backup.include"
 #define LABEL_BACKUP_KEEP_DAILY         "shoal.backup.keep-daily"
 #define LABEL_BACKUP_KEEP_LAST          "shoal.backup.keep-last"
 #define LABEL_BACKUP_KEEP_MONTHLY       "shoal.backup.keep-monthly"
@@ -348,6 +350,12 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_BACKUP_TRIAL_TIMEOUT, LABEL_ON_SERVICE, "10m", "backup-trial-timeout", "TIME", \
       "time after which a trial restore has failed", \
       LABEL_IS_DELAY, .topic = TOPIC_PROTECTION) \
+    X(LABEL_BACKUP_EXCLUDE, LABEL_ON_SERVICE, "", "", "", \
+      "data that the backups of the stack do without", \
+      LABEL_IS_LIST("a volume, a host's path or SERVICE:PATH"), .topic = TOPIC_PROTECTION) \
+    X(LABEL_BACKUP_INCLUDE, LABEL_ON_SERVICE, "", "", "", \
+      "shares and read-only paths that the backups of the stack also save", \
+      LABEL_IS_LIST("a volume or a host's path"), .topic = TOPIC_PROTECTION) \
     X(LABEL_BACKUP_STACK, LABEL_ON_SERVICE, "", "", "", \
       "the service is included in its stack's backups, " \
       "which `x-shoal` configures", \

@@ -10,6 +10,15 @@
 
 #define SAVED_VOLUMES_MAX 1024
 
+#define PART_SERVICES_MAX 32
+
+/* What a node has found at a path of its host. A number in the manifest, because later releases may add some. */
+enum saved_form {
+    SAVED_DIRECTORY = 0,
+    SAVED_FILE = 1,    /* the snapshot has a directory with that one file */
+    SAVED_NOTHING = 2, /* a socket, a device or a pipe */
+};
+
 #define SAVED_VOLUME_FIELDS(X, S)                                                     \
     X(S, 1, STR, LEN(1, 253), name, "Name", REQUIRED)                                 \
     X(S, 2, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                             \
@@ -18,7 +27,7 @@
     X(S, 4, U64, ANY, size, "Size", OPTIONAL)                                         \
     /* Volumes that must share a node have the same group number. */                  \
     X(S, 5, U32, ANY, group, NULL, OPTIONAL)                                          \
-    X(S, 6, LIST_STR, COUNT(32), services, NULL, OPTIONAL)                            \
+    X(S, 6, LIST_STR, COUNT(PART_SERVICES_MAX), services, NULL, OPTIONAL)             \
     /* In a restore: the volume's name in the repository. */                          \
     X(S, 7, STR, LEN(253), source, NULL, OPTIONAL)                                    \
     /* The job that saves or fetches the volume; it runs on `node_id`. */             \
@@ -36,7 +45,11 @@
     X(S, 14, STR, LEN(512), mounted_as, NULL, OPTIONAL)                               \
     /* If it is anonymous: its name on the node, which is another for each task. */   \
     X(S, 15, STR, LEN(253), anonymous, NULL, OPTIONAL)                                \
-    X(S, 16, STR, LEN(253), node_name, NULL, OPTIONAL) /* if it has no claim */
+    X(S, 16, STR, LEN(253), node_name, NULL, OPTIONAL) /* if it has no claim */       \
+    /* If it is a folder (saved_folders.h): its source. */                            \
+    X(S, 17, STR, LEN(253), folder, "Folder", OPTIONAL)                               \
+    X(S, 18, BOOL, ANY, is_share, NULL, OPTIONAL) /* one node saves it for all */     \
+    X(S, 19, U32, ANY, form, NULL, OPTIONAL)      /* enum saved_form */
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
 /* Holds changed backup settings until they have passed a test. The test opens the backup repository
@@ -82,7 +95,9 @@ FIELDS_ENUM(saving_phase, SAVING_PHASE_LIST);
     /* The nodes on which an earlier attempt failed to save a volume without a claim, and the */ \
     /* last failure in words that every role may see. This attempt leaves those volumes out. */  \
     X(S, 10, LIST_ID, COUNT(SAVED_VOLUMES_MAX), skipped_nodes, NULL, OPTIONAL)                   \
-    X(S, 11, STR, LEN(BACKUP_ERROR_MAX), skipped_for, NULL, OPTIONAL)
+    X(S, 11, STR, LEN(BACKUP_ERROR_MAX), skipped_for, NULL, OPTIONAL)                            \
+    /* The same for folders, of which each is left out by itself. */                             \
+    X(S, 12, LIST, OF(saved_volume, SAVED_VOLUMES_MAX), skipped_folders, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
 
 /* The state of trial restores. A trial tests the last backup by restoring it as a temporary

@@ -64,6 +64,8 @@ static const struct {
     { "it lacks the certificates", "the backup is saved, but lacks the HTTPS certificates" },
     { "all nodes must see the same", "the nodes do not see the same repository" },
     { "were not frozen together", "the volumes could not be captured at the same moment" },
+    { "contains the state directory", "it contains Shoal's state directory" },
+    { "has another file system mounted", "another file system is mounted inside it" },
     { "the hook ", "the hook has failed" },
     { "earlier backups are not found", "its earlier backups are not found" },
     { "create or mount it", "the directory of its repository is missing" },

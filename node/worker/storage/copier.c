@@ -59,6 +59,8 @@
 
 struct path copy_data_dir(const struct copy *c, const char *volume)
 {
+    if (volume[0] == '/' && c->report.command.action == COPY_SAVE)
+        return path_of("%s/.", volume); /* the host's path may be a link */
     return path_of("%s/%s/_data", c->copier->volumes_dir.text, volume);
 }
 

@@ -97,6 +97,7 @@ struct copy {
     /* A backup's point or btrfs snapshot has all writes from before `synced_at`, and none from after
      * `captured_at`. Both are 0 if the backup reads a copy. */
     wall_ns synced_at, captured_at;
+    int form; /* the enum saved_form of what a backup saves */
 
     /* A mirrored copy */
     struct process_child server, mounter, loss_finder, write_back, trimmer;

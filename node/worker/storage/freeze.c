@@ -12,6 +12,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/shared/object/labels.h"
+#include "node/shared/object/saved_folders.h"
 #include "node/worker/storage/copier_impl.h"
 #include "runtime/change.h"
 #include "runtime/volume/mirrored.h"
@@ -35,12 +36,25 @@ struct freeze {
     struct errmsg errmsg;
 };
 
+/* A backup may name a path of the host in place of a volume. */
+static bool uses(const struct container_info *c, const char *volume)
+{
+    for (size_t i = 0; volume[0] == '/' && i < c->spec->mounts.count; i++) {
+        const struct container_mount *m = &c->spec->mounts.items[i];
+
+        if (m->kind == CONTAINER_MOUNT_BIND && !m->read_only &&
+            folder_rest(volume, m->source) != NULL)
+            return true;
+    }
+    return container_mounts_volume(c, volume);
+}
+
 static bool is_user(const struct container_info *c, const struct freeze_request *request)
 {
     for (size_t i = 0; i < request->others.count; i++)
-        if (container_mounts_volume(c, request->others.items[i]))
+        if (uses(c, request->others.items[i]))
             return true;
-    return container_mounts_volume(c, request->volume);
+    return uses(c, request->volume);
 }
 
 /* --- On the loop */
@@ -211,7 +225,8 @@ int freeze_during(struct background_job *bg, const struct freeze_request *reques
     for (size_t i = 0; i <= request->others.count; i++) {
         const char *volume = i == 0 ? request->volume : request->others.items[i - 1];
 
-        if (mirrored_check(copy_data_dir(copy_of(bg), volume).text, &bg->errmsg) < 0)
+        if (volume[0] != '/' &&
+            mirrored_check(copy_data_dir(copy_of(bg), volume).text, &bg->errmsg) < 0)
             return errmsg_prefix(&bg->errmsg, ERR_UNAVAILABLE, "volume %s", volume);
     }
     if (request->limit != 0)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A stack's backup has the volumes without a claim: each node's of a global service, and those that an image declares.
-# A node that cannot save them does not cost the backup.
+# A node that cannot save them fails the backup, which still saves the rest.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -41,12 +41,12 @@ complete=$(api 1 GET /stacks/shop | jq -r .Backups.GoodAt)
 say "-- a worker has another folder at the repository's path, or cannot write there"
 on_worker() { nsenter -t "$(cat "$WORK/2/mounts.pid")" -m "$@"; }
 expect_exit 0 on_worker mount -t tmpfs other "$WORK/repository"
-expect_success 'was left out, because its node does not see the same storage' shoal 1 stack backup shop
+expect_error 'lacks some data.*its node did not see the same storage' shoal 1 stack backup shop
 expect_exit 0 on_worker mount -o remount,ro "$WORK/repository"
-expect_success 'volume shop_state was left out' shoal 1 stack backup shop
-expect_match_within 30 'is backed up, but volume shop_state was left out' shoal 1 doctor
+expect_error 'lacks some data.*saving shop_state has failed on node h2' shoal 1 stack backup shop
+expect_match_within 30 'backups of stack shop fail: .*leave out shop_state on node h2' shoal 1 doctor
 expect_exit 0 on_worker umount "$WORK/repository"
-expect_success 'leave out shop_state on node h2' shoal 1 stack restore --as copy shop
+expect_success 'leave out shop_state on node h2' shoal 1 stack restore --as copy --at 0s shop
 expect_match "shop_state on node h2 is no longer saved.*--at ${complete:0:19}Z"
 
 say "-- all comes back on one machine"

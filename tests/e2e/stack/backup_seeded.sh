@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Stacks made at random from every kind of mount and source of images are backed up. Then the cluster, the project, the
-# host's folders and the registry are lost. Only caches and the host's folders are left out, and the restore names them.
+# host's folders and the registry are lost. Only caches and the host's read-only folders are left out, and the restore names them.
 # All else must be equal. Each seed gives one stack; SEEDS="$(seq 30)" is the long run.
 set -eu
 cd "$(dirname "$0")"
@@ -131,7 +131,7 @@ check_stack() { # STACK
         while read -r kind pattern; do
             [[ $kind = *read_only || ${MODE_OF[$1]} = stopped ]] && file=$1 || file=$task
             case $kind.${SURVIVES[$1]} in
-            cache.* | host.* | project*.0) grep -qE "leave out [^ ]*($pattern)" <<<"$warnings" || fail "$1: $kind is not named: $warnings" ;;
+            cache.* | project_read_only.0) grep -qE "leave out [^ ]*($pattern)" <<<"$warnings" || fail "$1: $kind is not named: $warnings" ;;
             *)
                 ! grep -E "leave out [^ ]*($pattern)" <<<"$warnings" || fail "$1: $kind is left out"
                 expect_prints "$1 $kind" inside 2 "$task" "cat /$kind/$file"

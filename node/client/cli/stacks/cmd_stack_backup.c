@@ -226,7 +226,8 @@ static int print_backups(struct invocation *in, const struct catalog_row_list *a
         else
             listing_addf(&t, "%.19sZ", exact_time(row->time).text);
         listing_add(&t, ago(exact_time(row->time).text, age, sizeof(age)));
-        listing_addf(&t, "%.1f MB", (double)row->size / 1e6);
+        listing_addf(&t, "%.1f MB%s", (double)row->size / 1e6,
+                     row->is_incomplete ? " (incomplete)" : "");
     }
     return print_listing(in, &t);
 }

@@ -9,6 +9,7 @@
 #include "node/client/stack/plan/renames.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/kept_mounts.h"
+#include "node/shared/object/saved_folders.h"
 #include "node/shared/object/slot_name.h"
 
 #define HOSTNAME STACK_CONTAINER ".Hostname"
@@ -343,6 +344,44 @@ static void keep_restored(const struct stack_plan *plan, json_t *spec)
     }
 }
 
+static void keep_stand_ins_of(const char *stack, const json_t *held, json_t *container)
+{
+    EACH_ITEM (m, at(container, "Mounts")) {
+        const json_t *now = mount_at(held, m.value);
+        json_auto_t *is_read_only = json_incref(spec_at(m.value, "ReadOnly"));
+
+        if (!text_is(now, "Type", "volume") ||
+            !restored_stands_for(stack, text_at(now, "Source"), text_at(m.value, "Source")))
+            continue;
+        (void)json_object_clear(m.value);
+        (void)json_object_update_new(m.value, json_deep_copy(now));
+        spec_put(m.value, "ReadOnly", json_incref(is_read_only));
+    }
+}
+
+/* A restore mounts a volume in place of a host's folder, or of another node's volume. The files still name
+ * those, and the service would start without its data on them. */
+static void keep_stand_ins(const struct stack_plan *plan, json_t *spec)
+{
+    const char *stack = stack_label(spec, STACK_LABEL);
+    const json_t *held = held_spec(plan, spec);
+    json_auto_t *held_sidecars = NULL;
+    json_t *sidecars = stack_get_sidecars(spec);
+
+    if (held == NULL)
+        held = stack_get(plan->wanted, "Former", text_at(spec, "Name"));
+    held_sidecars = stack_get_sidecars(held);
+    keep_stand_ins_of(stack, at(held, STACK_CONTAINER), spec_at(spec, STACK_CONTAINER));
+    EACH_ITEM (sidecar, sidecars) {
+        EACH_ITEM (other, held_sidecars) {
+            if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
+                keep_stand_ins_of(stack, at(other.value, "ContainerSpec"),
+                                  spec_at(sidecar.value, "ContainerSpec"));
+        }
+    }
+    stack_put_sidecars(spec, sidecars);
+}
+
 /* Only a deploy is refused. A diff warns, and a rollback returns to the data. */
 static bool check_move(const struct stack_plan *plan, const json_t *spec, const char *moved)
 {
@@ -367,6 +406,7 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
     size_t count = 0;
     int rc;
 
+    keep_stand_ins(plan, spec);
     if (!is_read_as_compose(spec)) {
         keep_restored(plan, spec);
         return true;

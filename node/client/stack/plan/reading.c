@@ -148,7 +148,8 @@ json_t *stack_reading_read(struct stack_api *api, const struct compose_host *hos
 
     *out_services = choose_with_override(api, &remembering, request, converts);
     stack = *out_services == NULL ? NULL : stack_read_counting_warnings(&remembering, request);
-    if (at(stack, "Dir") != NULL && !stack_add_former(api, *out_services, stack)) {
+    if (stack != NULL && (at(stack, "Dir") != NULL || json_object_size(*out_services) == 0) &&
+        !stack_add_former(api, *out_services, stack)) {
         json_decref(stack);
         return NULL;
     }

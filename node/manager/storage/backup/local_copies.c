@@ -5,11 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/previous/previous.h"
+#include "base/text/scan.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/image_volumes.h"
+#include "node/shared/object/saved_folders.h"
 #include "node/shared/object/text/template.h"
 
 struct search {
@@ -30,13 +33,63 @@ bool volume_is_left_out(const struct volume *v)
     return v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL;
 }
 
-const char *local_copy_obstacle(const struct local_copy *c)
+/* Whether `item` is `name`, with or without the prefix of the stack. */
+static bool is_name(struct slice item, const char *stack, const char *name)
 {
-    struct errmsg why;
+    const size_t len = strlen(stack);
 
-    if (check_copies(c->node, &why) < 0)
-        return "that node is down";
-    return c->is_known ? NULL : "that node has not listed the volume yet";
+    while (item.len > 1 && item.ptr[item.len - 1] == '/')
+        item.len--;
+    return slice_equal(item, slice_of_str(name)) ||
+           (name[0] == '/' && item.len + 1 == strlen(name) && name[item.len] == '/' &&
+            memcmp(item.ptr, name, item.len) == 0) ||
+           (strncmp(name, stack, len) == 0 && name[len] == '_' &&
+            slice_equal(item, slice_of_str(name + len + 1)));
+}
+
+bool backup_names(const struct service_spec *spec, const char *key, const char *source)
+{
+    for (struct slice list = slice_of_str(str_map_get(&spec->labels, key)); list.len > 0;)
+        if (is_name(slice_cut(&list, ','), stack_of(spec), str_or_empty(source)) &&
+            !str_is_empty(source))
+            return true;
+    return false;
+}
+
+bool backup_excludes_path(const struct service_spec *settings, const char *service,
+                          const char *path)
+{
+    struct errmsg one, all;
+
+    errmsg_set(&one, 0, "%s:%s", service, path);
+    errmsg_set(&all, 0, "%s:*", service);
+    return backup_names(settings, LABEL_BACKUP_EXCLUDE, one.text) ||
+           backup_names(settings, LABEL_BACKUP_EXCLUDE, all.text);
+}
+
+bool mount_is_folder(const struct plan *p, const struct mount *m)
+{
+    return m->type == MOUNT_BIND || mount_has_options(m) ||
+           (mount_is_named_volume(m) && !volume_may_be_claimed(p, m->source));
+}
+
+/* The options of an external volume are known only to its nodes. */
+enum data_place folder_place(const struct service_spec *spec, const struct mount *m,
+                             const struct node *n)
+{
+    const enum data_place place = mount_place(&spec->labels, m, n);
+
+    return place == DATA_ON_NODE && m->type == MOUNT_VOLUME && !mount_has_options(m) ? DATA_ON_SHARE
+                                                                                     : place;
+}
+
+const char *local_copy_obstacle(const struct plan *p, const struct local_copy *c)
+{
+    if (c->is_share && !backup_names(&c->service->spec, LABEL_BACKUP_INCLUDE, c->source))
+        return NAME_THE_SHARE;
+    if (c->folder != NULL && previous_may_run(cluster_version(p->store)))
+        return "folders are saved only once the cluster's upgrade is finished";
+    return check_copies(c->node, &(struct errmsg){ "" }) < 0 ? "that node is down" : NULL;
 }
 
 /* Returns the name that the task gets for `source` on node `n`, or NULL if it gets none. */
@@ -69,19 +122,20 @@ static void add(struct search *q, struct local_copy c)
     struct local_copy *added;
 
     c.is_held = v != NULL && id_equal(&v->node_id, &c.node->id);
-    if (volume_is_left_out(v) || (listed != NULL && listed->has_options) ||
+    if (volume_is_left_out(v) || backup_names(&q->s->spec, LABEL_BACKUP_EXCLUDE, c.volume) ||
         (c.is_held && (v->state != VOLUME_BOUND || parts_include(q->p, stack_of(&q->s->spec), v))))
         return;
     for (size_t i = 0; i < q->all->count; i++) {
         struct local_copy *other = &q->all->items[i];
 
-        if (id_equal(&other->node->id, &c.node->id) && strcmp(other->volume, c.volume) == 0) {
+        if (other->service == q->s && id_equal(&other->node->id, &c.node->id) &&
+            strcmp(other->volume, c.volume) == 0 && other->is_only_read == c.is_only_read) {
             other->is_in_use = other->is_in_use || c.is_in_use;
+            other->since = MIN(other->since, c.since);
             return;
         }
     }
     c.service = q->s;
-    c.is_known = c.path != NULL || node_copy(c.node, c.volume) != NULL;
     c.size = listed == NULL ? 0 : listed->size;
     if ((added = LIST_ADD(q->all)) == NULL)
         q->p->err = -ENOMEM;
@@ -137,6 +191,7 @@ static void add_listed(struct search *q, const struct mount *m, uint64_t slot)
             !schedule_allows(q->s->spec.task.placement, n))
             continue;
         c = named_copy(q, m, name, n);
+        c.since = node_copy(n, name)->made_at;
         if (may_be_mounted(q, &c))
             add(q, c);
     }
@@ -148,7 +203,8 @@ static int add_mount(void *search, const struct mount *m)
     const uint64_t slots = strstr(m->source, "{{") == NULL ? 1 : parts_slots_of(&q->s->spec);
     struct store_iter it;
 
-    if (mount_has_options(m) || mount_is_left_out(&q->s->spec, m))
+    if (mount_is_folder(q->p, m) || mount_is_left_out(&q->s->spec, m) ||
+        backup_names(&q->s->spec, LABEL_BACKUP_EXCLUDE, m->source))
         return 0;
     STORE_EACH_OF_SERVICE (&it, q->p->store, &q->s->id, t) {
         const struct node *n = node_of(q->p, t);
@@ -159,6 +215,7 @@ static int add_mount(void *search, const struct mount *m)
             continue;
         c = named_copy(q, m, name, n);
         c.is_in_use = true;
+        c.since = t->created_at;
         add(q, c);
     }
     if (service_is_global(&q->s->spec))
@@ -168,11 +225,97 @@ static int add_mount(void *search, const struct mount *m)
     return 0;
 }
 
+/* --- Folders */
+
+static const char *keep_text(struct plan *p, const char *text)
+{
+    char *kept = arena_alloc(&p->arena, strlen(text) + 1, 1);
+
+    if (kept == NULL)
+        p->err = -ENOMEM;
+    return kept == NULL ? "" : memcpy(kept, text, strlen(text) + 1);
+}
+
+/* `folder` may be NULL. `t` is NULL if no task runs, and the node then finds the files at `path`. */
+static void add_folder_on(struct search *q, const struct mount *m, const char *folder,
+                          const char *path, const struct node *n, const struct task *t)
+{
+    const struct service_spec *spec = &q->s->spec;
+    const enum data_place place = folder_place(spec, m, n);
+
+    if (folder == NULL)
+        return;
+    add(q,
+        (struct local_copy){
+            .name = keep_text(q->p, folder_volume_name(stack_of(spec), slice_of_str(folder)).text),
+            .volume = path == NULL ? folder : keep_text(q->p, path),
+            .node = n,
+            .folder = folder,
+            .source = keep_text(q->p, m->source),
+            .since = t == NULL ? 0 : t->created_at,
+            .is_share = place == DATA_ON_SHARE,
+            .is_only_read =
+                place == DATA_NOWHERE && !backup_names(spec, LABEL_BACKUP_INCLUDE, m->source),
+            .is_per_node = service_is_global(spec) || service_replicas(spec) > 1,
+            .is_in_use = t != NULL });
+}
+
+/* Without a running task, the data may be on each node that has files at the path. */
+static void add_folder(struct search *q, const struct mount *m)
+{
+    bool is_in_use = false;
+    struct store_iter it;
+    struct source source;
+
+    if (str_is_empty(m->source) || !mount_is_folder(q->p, m) ||
+        backup_names(&q->s->spec, LABEL_BACKUP_EXCLUDE, m->source))
+        return;
+    STORE_EACH_OF_SERVICE (&it, q->p->store, &q->s->id, t) {
+        const struct node *n = node_of(q->p, t);
+
+        if (n != NULL)
+            add_folder_on(q, m, expand(q->p, m->source, t, n), NULL, n, t);
+        is_in_use = is_in_use || n != NULL;
+    }
+    if (is_in_use || !source_of_mount(m, &source) || source.kind != SOURCE_IS_BIND ||
+        MAX(strlen(source.name), strlen(m->source)) > VOLUME_NAME_LEN_MAX)
+        return;
+    STORE_EACH (&it, q->p->store, OBJECT_NODE, struct node, n) {
+        const struct source_report *found = source_on(n, source.name);
+
+        if (found != NULL && found->state > SOURCE_EMPTY &&
+            schedule_allows(q->s->spec.task.placement, n))
+            add_folder_on(q, m, keep_text(q->p, m->source), source.name, n, NULL);
+    }
+}
+
+static void add_folders(struct search *q)
+{
+    const struct task_spec *task = &q->s->spec.task;
+    struct sidecar_list sidecars;
+
+    if (sidecars_read(task, &sidecars, &(struct errmsg){ "" }) == -ENOMEM)
+        q->p->err = -ENOMEM;
+    for (size_t i = 0; i <= sidecars.count; i++) {
+        const struct task_container *c =
+            i == 0 ? task->container : &sidecars.items[i - 1].container;
+
+        for (size_t k = 0; k < c->mounts.count; k++)
+            add_folder(q, &c->mounts.items[k]);
+    }
+    sidecars_clear(&sidecars);
+}
+
 /* --- Anonymous volumes */
 
 /* Whether the spec has its own use for the anonymous volume at `path`, or none for its data. */
-static bool is_excluded(const struct task_container *c, const char *path)
+static bool is_excluded(const struct service_spec *spec, const char *path)
 {
+    const struct task_container *c = spec->task.container;
+
+    if (mount_mark(&spec->labels, path) != DATA_ON_NODE ||
+        backup_excludes_path(spec, spec->name, path))
+        return true;
     for (size_t i = 0; i < c->mounts.count; i++) {
         const struct mount *m = &c->mounts.items[i];
 
@@ -193,12 +336,13 @@ static void add_anonymous(struct search *q, const struct task *t, const struct n
         struct local_copy c = { .volume = paths->items[i].value,
                                 .node = n,
                                 .path = paths->items[i].key,
+                                .since = t->created_at,
                                 .is_per_node = is_global,
                                 .is_in_use = true };
         const size_t room = VOLUME_NAME_LEN_MAX + sizeof(IMAGE_VOLUME_OF_SLOT);
         char *source;
 
-        if (is_excluded(q->s->spec.task.container, c.path))
+        if (is_excluded(&q->s->spec, c.path))
             continue;
         source = arena_alloc(&q->p->arena, room, 1);
         rc = source == NULL ? -ENOMEM : image_volumes_choose(&q->s->spec, c.path, &taken);
@@ -224,6 +368,7 @@ void local_copies_add(struct plan *p, const struct service *s, struct local_copi
         return;
     if (volumes_each_mount(&s->spec.task, add_mount, &q) < 0)
         p->err = -ENOMEM;
+    add_folders(&q);
     STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
         if (!service_is_job(&s->spec) && node_of(p, t) != NULL && t->status.container != NULL)
             add_anonymous(&q, t, node_of(p, t));

@@ -20,6 +20,7 @@
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/image_volumes.h"
+#include "node/shared/object/saved_folders.h"
 #include "node/shared/object/volume_mirror.h"
 
 /* --- Beginning */
@@ -39,12 +40,18 @@ static bool is_saved_with(const struct service *s, const char *stack)
     return protection_is_of_stack(&s->spec) && strcmp(stack_of(&s->spec), stack) == 0;
 }
 
+static bool is_saved_for(struct plan *p, const struct service *s, const struct volume *v)
+{
+    return protection_has_data_in(p, s, v) &&
+           !backup_names(&s->spec, LABEL_BACKUP_EXCLUDE, v->name);
+}
+
 bool parts_include(struct plan *p, const char *stack, const struct volume *v)
 {
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
-        if (is_saved_with(s, stack) && protection_has_data_in(p, s, v))
+        if (is_saved_with(s, stack) && is_saved_for(p, s, v))
             return is_worth_saving(v);
     return false;
 }
@@ -68,7 +75,7 @@ static struct group volumes_of_stack(struct plan *p, const char *stack)
             g.services[g.service_count++] = s->id;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         for (size_t i = 0; i < g.service_count && is_worth_saving(v); i++)
-            if (protection_has_data_in(p, store_service(p->store, &g.services[i]), v)) {
+            if (is_saved_for(p, store_service(p->store, &g.services[i]), v)) {
                 g.volumes[g.count++] = v->id;
                 break;
             }
@@ -183,11 +190,15 @@ static int check_copy_is_idle(const struct plan *p, const struct local_copy *c, 
 }
 
 /* Of the copies with one name, the first in this order keeps the name. The order should change
- * seldom, because each name has its own repository. */
+ * seldom, because each name has its own repository. A folder comes after those that contain it. */
 static int compare_copies(const void *a_, const void *b_)
 {
     const struct local_copy *a = a_, *b = b_;
 
+    if (a->is_only_read != b->is_only_read)
+        return a->is_only_read ? 1 : -1;
+    if (strcmp(str_or_empty(a->folder), str_or_empty(b->folder)) != 0)
+        return strcmp(str_or_empty(a->folder), str_or_empty(b->folder));
     if (strcmp(a->name, b->name) != 0)
         return strcmp(a->name, b->name);
     if (a->is_in_use != b->is_in_use)
@@ -196,7 +207,8 @@ static int compare_copies(const void *a_, const void *b_)
         return a->is_held ? -1 : 1;
     if (a->size != b->size && (!a->is_in_use || a->size == 0 || b->size == 0))
         return a->size > b->size ? -1 : 1;
-    return id_cmp(&a->node->id, &b->node->id);
+    return a->node == b->node ? strcmp(a->service->spec.name, b->service->spec.name)
+                              : id_cmp(&a->node->id, &b->node->id);
 }
 
 static bool has_part(const struct saved_volume_list *all, const char *name)
@@ -215,34 +227,64 @@ static void name_part(const struct saved_volume_list *all, const struct local_co
     path_words(node_name(c->node), host);
     (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%s", c->name);
     if (has_part(all, out))
-        (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s.on-%s", c->name, host);
+        (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s" FURTHER_COPY_INFIX "%s", c->name,
+                       host);
     for (unsigned number = 2; has_part(all, out); number++)
-        (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s.on-%s-%u", c->name, host, number);
+        (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s" FURTHER_COPY_INFIX "%s-%u", c->name,
+                       host, number);
 }
 
-static bool is_of_service(const struct saved_volume *part, const char *service)
+bool part_has_copy(const struct saved_volume *part, const struct local_copy *c)
 {
-    for (size_t i = 0; i < part->services.count; i++)
-        if (strcmp(part->services.items[i], service) == 0)
+    if (!id_equal(&part->node_id, &c->node->id) &&
+        !(part->is_share && (c->is_share || c->is_only_read)))
+        return false;
+    return c->folder != NULL ? folder_rest(str_or_empty(part->folder), c->folder) != NULL
+                             : strcmp(str_or(part->copy_of, part->name), c->name) == 0;
+}
+
+static bool runs_on(const struct plan *p, const struct service *s, const struct id *node)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+        if (task_is_live(t) && id_equal(&t->node_id, node))
             return true;
     return false;
 }
 
-/* Puts the last part into one group with the volumes that its service has on the same node. */
-static void join_group(const struct saved_volume_list *all, const char *service)
+/* A restore mounts only one volume of each name in a service: the first of those that it has used. */
+static bool is_first_of_service(const struct plan *p, const struct saved_volume_list *all,
+                                const struct saved_volume *part, const struct local_copy *c)
 {
-    const struct saved_volume *last = &all->items[all->count - 1];
+    for (const struct saved_volume *v = all->items; v < part; v++)
+        if (strcmp(str_or(v->copy_of, v->name), str_or_empty(part->copy_of)) == 0 &&
+            (!c->is_in_use || str_list_has(&v->services, c->service->spec.name) ||
+             runs_on(p, c->service, &v->node_id)))
+            return false;
+    return true;
+}
 
-    for (size_t i = 0; i + 1 < all->count; i++) {
+/* Records that a restore gives the part to the copy's service, and puts it into one group with the volumes that
+ * this service has on the same node. */
+static int add_user(const struct plan *p, const struct saved_volume_list *all,
+                    struct saved_volume *part, const struct local_copy *c)
+{
+    const char *service = c->service->spec.name;
+
+    if (str_list_has(&part->services, service) || !is_first_of_service(p, all, part, c))
+        return 0;
+    for (size_t i = 0; i < all->count; i++) {
         const uint32_t former = all->items[i].group;
 
-        if (!id_equal(&all->items[i].node_id, &last->node_id) ||
-            !is_of_service(&all->items[i], service))
+        if (!id_equal(&all->items[i].node_id, &part->node_id) ||
+            !str_list_has(&all->items[i].services, service))
             continue;
-        for (size_t k = 0; k + 1 < all->count; k++)
+        for (size_t k = 0; k < all->count; k++)
             if (all->items[k].group == former)
-                all->items[k].group = last->group;
+                all->items[k].group = part->group;
     }
+    return part->services.count < PART_SERVICES_MAX ? str_list_append(&part->services, service) : 0;
 }
 
 static int begin_copy(struct plan *p, const struct backup_settings *of_stack,
@@ -251,7 +293,6 @@ static int begin_copy(struct plan *p, const struct backup_settings *of_stack,
     char name[VOLUME_NAME_LEN_MAX + 1], record[sizeof(STAND_IN_PREFIX) + ID_LEN];
     struct backup_command command = { .settings = *of_stack,
                                       .part = { .of = saving->id, .source = name } };
-    char *service = c->service->spec.name;
     const uint32_t group = (uint32_t)saving->volumes.count;
     struct saved_volume *part;
     struct volume *v;
@@ -273,7 +314,6 @@ static int begin_copy(struct plan *p, const struct backup_settings *of_stack,
         &saved_volume_type,
         &(struct saved_volume){ .name = name,
                                 .group = group,
-                                .services = { &service, !is_further },
                                 .job = v->backup.job->id,
                                 .node_id = c->node->id,
                                 .stand_in = v->id,
@@ -282,19 +322,35 @@ static int begin_copy(struct plan *p, const struct backup_settings *of_stack,
                                 .anonymous = c->path != NULL ? unconst(c->volume) : NULL,
                                 .node_name = unconst(node_name(c->node)),
                                 .path = unconst(c->path),
-                                .mounted_as = unconst(c->mounted_as) },
+                                .mounted_as = unconst(c->mounted_as),
+                                .folder = unconst(c->folder),
+                                .is_share = c->is_share },
         part);
-    if (rc == 0 && !is_further)
-        join_group(&saving->volumes, service);
-    return rc;
+    return rc < 0 ? rc : add_user(p, &saving->volumes, part, c);
 }
 
-static bool is_skipped(const struct stack_saving *saving, const struct local_copy *c)
+static bool is_skipped(const struct plan *p, const struct stack_saving *saving,
+                       const struct local_copy *c)
 {
     for (size_t i = 0; i < saving->skipped_nodes.count; i++)
         if (id_equal(&saving->skipped_nodes.items[i], &c->node->id))
             return true;
-    return local_copy_obstacle(c) != NULL || saving->volumes.count == SAVED_VOLUMES_MAX;
+    for (size_t i = 0; i < saving->skipped_folders.count; i++)
+        if (id_equal(&saving->skipped_folders.items[i].node_id, &c->node->id) &&
+            strcmp(saving->skipped_folders.items[i].folder, str_or_empty(c->folder)) == 0)
+            return true;
+    return c->is_only_read || local_copy_obstacle(p, c) != NULL ||
+           saving->volumes.count == SAVED_VOLUMES_MAX;
+}
+
+/* Several services may use one copy, and a folder may lie in another. */
+static int save_copy(struct plan *p, const struct backup_settings *of_stack,
+                     const struct local_copy *c, struct stack_saving *saving, struct errmsg *why)
+{
+    for (size_t i = 0; i < saving->volumes.count; i++)
+        if (part_has_copy(&saving->volumes.items[i], c))
+            return add_user(p, &saving->volumes, &saving->volumes.items[i], c);
+    return is_skipped(p, saving, c) ? 0 : begin_copy(p, of_stack, c, saving, why);
 }
 
 /* Lists the local copies of the group's services in the order of compare_copies(). */
@@ -366,15 +422,14 @@ static int begin_all(struct plan *p, const struct stack *st, const struct group 
             return errmsg_prefix(why, rc, "volume %s", seen->name);
     }
     for (size_t i = 0; i < copies->count; i++)
-        if (!is_skipped(saving, &copies->items[i]) &&
+        if (!is_skipped(p, saving, &copies->items[i]) &&
             (rc = check_copy_is_idle(p, &copies->items[i], why)) < 0)
             return errmsg_prefix(why, rc, "volume %s", copies->items[i].name);
     for (size_t i = 0; (v = group_edit(p, all, i)) != NULL; i++)
         if ((rc = begin_part(p, v, group_number(p, all, v), saving, why)) < 0)
             return errmsg_prefix(why, rc, "volume %s", v->name);
     for (size_t i = 0; i < copies->count; i++)
-        if (!is_skipped(saving, &copies->items[i]) &&
-            (rc = begin_copy(p, st->backups.settings, &copies->items[i], saving, why)) < 0)
+        if ((rc = save_copy(p, st->backups.settings, &copies->items[i], saving, why)) < 0)
             return errmsg_prefix(why, rc, "volume %s", copies->items[i].name);
     return 0;
 }
@@ -423,13 +478,19 @@ static const char *error_of(const struct plan *p, const struct saved_volume *par
 const struct saved_volume *
 parts_find_failed_copy(const struct plan *p, const struct stack_saving *saving, const char **error)
 {
+    const struct saved_volume *found = NULL;
+
     for (size_t i = 0; i < saving->volumes.count; i++) {
         const struct saved_volume *part = &saving->volumes.items[i];
+        const char *own = id_is_none(&part->stand_in) ? "" : error_of(p, part);
 
-        if (!id_is_none(&part->stand_in) && (*error = error_of(p, part))[0] != '\0')
-            return part;
+        /* The failure of one job ends the others of its node. */
+        if (own[0] != '\0' && (found == NULL || strstr(own, " of the same task") == NULL)) {
+            found = part;
+            *error = own;
+        }
     }
-    return NULL;
+    return found;
 }
 
 bool parts_have_met_growth(const struct plan *p, const struct stack_saving *saving)

@@ -22,7 +22,10 @@ bool parts_include(struct plan *p, const char *stack, const struct volume *v);
 uint64_t parts_slots_of(const struct service_spec *spec);
 /* Returns the record that has or had the part's job, or NULL. */
 const struct volume *part_record(const struct store *s, const struct saved_volume *part);
-/* Returns the first part without a claim (local_copies.h) whose job has failed, and sets *error.
+struct local_copy;
+/* Whether the part has the data of that local copy (local_copies.h). */
+bool part_has_copy(const struct saved_volume *part, const struct local_copy *c);
+/* Returns a part without a claim whose job has failed, and sets *error.
  * NULL: there is none. */
 const struct saved_volume *
 parts_find_failed_copy(const struct plan *p, const struct stack_saving *saving, const char **error);

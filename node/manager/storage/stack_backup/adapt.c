@@ -10,8 +10,123 @@
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/scheduler/fit.h"
 #include "node/manager/storage/stack_backup/impl.h"
+#include "node/shared/object/saved_folders.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/stack_clone.h"
+
+/* --- Mounts of data that is restored under another name than it had */
+
+/* Nothing on a host is overwritten: the service gets a volume with the folder's files instead. */
+static int mount_in_place(const char *stack, const struct saved_volume *v, const char *rest,
+                          struct mount *m)
+{
+    struct str_map_item label = { unconst(STACK_LABEL), unconst(stack) };
+    struct volume_options options = { .no_copy = true, .labels = { &label, 1 } };
+    struct mount next = { .type = MOUNT_VOLUME,
+                          .source = v->name,
+                          .target = m->target,
+                          .read_only = m->read_only,
+                          .volume_options = &options },
+                 copy;
+
+    if (v->form == SAVED_FILE && strrchr(v->folder, '/') != NULL)
+        options.subpath = strrchr(v->folder, '/') + 1;
+    else if (m->type == MOUNT_BIND)
+        options.subpath = unconst(rest);
+    else if (m->volume_options != NULL)
+        options.subpath = m->volume_options->subpath;
+    if (fields_copy(&mount_type, &next, &copy) < 0)
+        return -ENOMEM;
+    fields_deinit(&mount_type, m);
+    *m = copy;
+    return 0;
+}
+
+/* Returns the number of mounts that it has changed, or an error. */
+static int mount_part(const char *stack, const struct saved_volume *v, struct service_spec *spec,
+                      struct errmsg *why)
+{
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, why), count = 0;
+
+    for (size_t i = 0; rc == 0 && i <= sidecars.count; i++) {
+        struct task_container *c = i == 0 ? spec->task.container : &sidecars.items[i - 1].container;
+
+        for (size_t k = 0; rc == 0 && k < c->mounts.count; k++) {
+            struct mount *m = &c->mounts.items[k];
+            const char *rest = folder_rest(str_or(v->folder, v->copy_of), str_or_empty(m->source));
+
+            if (rest == NULL)
+                continue;
+            rc = str_is_empty(v->folder) ? str_set(&m->source, v->name)
+                                         : mount_in_place(stack, v, rest, m);
+            count++;
+        }
+    }
+    if (rc == 0 && count > 0 && sidecars.count > 0)
+        rc = sidecars_write(&sidecars, &spec->task);
+    sidecars_clear(&sidecars);
+    return rc < 0 ? rc : count;
+}
+
+static int warn_of_part(const struct saved_volume *v, const char *name, struct str_list *warnings)
+{
+    const char *source = str_or(v->folder, v->copy_of), *node = str_or_empty(v->node_name);
+    struct errmsg text;
+
+    if (v->services.count > 0)
+        errmsg_set(&text, 0,
+                   "%s of node %s is restored as the volume %s, which its services mount in its "
+                   "place, also after later deploys",
+                   source, node, name);
+    else if (!str_is_empty(v->folder))
+        errmsg_set(&text, 0,
+                   "%s of node %s is restored as the volume %s, which no service mounts; `shoal "
+                   "volume extract` copies its files out",
+                   source, node, name);
+    else
+        return 0;
+    utf8_repair(text.text);
+    return str_list_append(warnings, text.text);
+}
+
+/* A share may have outlived the cluster, and others may use it, so the stack itself stays on it. */
+int adapt_mounts(struct restore *r, struct errmsg *why)
+{
+    struct stack_manifest *m = r->manifest;
+    const struct stack_clone names = { .from = m->stack, .to = r->answer->stack };
+    const bool is_copy = strcmp(names.from, names.to) != 0;
+    int rc = 0;
+
+    for (size_t i = m->volumes.count; i-- > 0;)
+        if (m->volumes.items[i].form >= SAVED_NOTHING) {
+            fields_deinit(&saved_volume_type, &m->volumes.items[i]);
+            m->volumes.items[i] = m->volumes.items[--m->volumes.count];
+        }
+    for (size_t i = 0; rc >= 0 && i < m->volumes.count; i++) {
+        struct saved_volume *v = &m->volumes.items[i];
+        bool is_mounted = false;
+
+        if (str_is_empty(v->folder) && str_is_empty(v->copy_of))
+            continue;
+        for (size_t k = 0; rc >= 0 && (is_copy || !v->is_share) && k < m->services.count; k++) {
+            if (!str_list_has(&v->services, m->services.items[k].name))
+                continue;
+            rc = mount_part(m->stack, v, m->services.items[k].spec, why);
+            is_mounted = is_mounted || rc > 0;
+            /* The services of a share may have been apart, and must now meet at its volume. */
+            if (v->is_share && v->services.count > 1 &&
+                m->services.items[k].spec->task.placement != NULL)
+                str_list_clear(&m->services.items[k].spec->task.placement->constraints);
+        }
+        if (!is_mounted)
+            str_list_clear(&v->services);
+        if (rc >= 0)
+            rc = warn_of_part(v, is_copy ? stack_clone_name(&names, v->name).text : v->name,
+                              &r->answer->warnings);
+    }
+    return MIN(rc, 0);
+}
 
 /* --- A copy under another name */
 

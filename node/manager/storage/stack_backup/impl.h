@@ -38,7 +38,8 @@ NODISCARD int saving_advance(struct backup_pass *b);
 /* Fails while a scheduled backup would make a shared volume's older data the stack's newest. */
 NODISCARD int saving_check_outdated(const struct store *s, const struct stack *st,
                                     struct errmsg *why);
-NODISCARD int saving_end(struct backup_pass *b, const char *error, const char *snapshot);
+NODISCARD int saving_end(struct backup_pass *b, const char *error, const char *snapshot,
+                         bool has_gap);
 NODISCARD int saving_drop_content(struct admit *a, const struct stack_saving *saving);
 
 /* --- trial.c */
@@ -71,7 +72,7 @@ NODISCARD int manifest_add_references(const struct store *s, const struct servic
 
 /* --- omissions.c */
 
-/* Whether the mount leads to a folder or share of the host, which no backup has. */
+/* Whether the mount leads to a folder or share of the host, which a disaster takes away. */
 bool omissions_is_of_host(const struct mount *m);
 /* Names in the manifest what the service mounts and the manifest's volumes lack. */
 NODISCARD int omissions_record(const struct store *s, const struct service_spec *spec,
@@ -91,8 +92,13 @@ bool restore_is_same_key(const struct bytes *a, const struct bytes *b);
 NODISCARD int restore_begin_replacing(struct admit *a, struct restore *r);
 NODISCARD int restore_step_replacing(struct admit *a, struct restore *r);
 
-/* --- adapt.c: both change the manifest of a restore, and add warnings to its answer */
+/* Fails if the backup lacks data, unless the request has chosen it by its time. */
+NODISCARD int restore_check_gap(struct admit *a, const struct restore *r);
 
+/* --- adapt.c: these change the manifest of a restore, and add warnings to its answer */
+
+/* Mounts the restored volumes in place of the folders and of the other nodes' volumes that they were saved from. */
+NODISCARD int adapt_mounts(struct restore *r, struct errmsg *why);
 NODISCARD int adapt_to_copy(struct restore *r, struct errmsg *why);
 NODISCARD int adapt_to_nodes(const struct store *s, struct restore *r);
 

@@ -1,4 +1,5 @@
-/* Names what a stack's backups leave out: all that a service mounts, minus what is saved. */
+/* Names what a stack's backups leave out: all that a service mounts, minus what is saved. An omission is a
+ * gap, which fails the backup, unless a user has asked for it or it holds no data. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,28 +14,48 @@
 #include "node/manager/storage/stack_backup/impl.h"
 #include "node/shared/object/sidecar.h"
 
-#define HAS_OPTIONS "that volume has driver options (`driver_opts`)"
-#define NOT_IN_FILE "that service is not in the stack's Compose file"
+/* Why something is left out. Zeros: it is not. */
+struct reason {
+    const char *text;
+    bool is_gap;
+};
+
+#define HARMLESS(text) ((struct reason){ text, false })
+#define GAP(text)      ((struct reason){ text, true })
+#define IS_SAVED       HARMLESS(NULL)
+#define IS_EXCLUDED    HARMLESS("`backup.exclude` names it")
 
 struct survey {
     struct plan plan;
     struct service service;                /* borrows */
+    const struct service_spec *settings;   /* has the stack's labels, which the service may lack */
     const struct saved_volume_list *saved; /* by one backup; NULL: the next backup is meant */
     bool is_forecast;                      /* the spec is about to be deployed */
     struct local_copies copies;
     struct str_list *out;
-    struct stack_manifest *manifest; /* of that backup */
+    struct stack_manifest *manifest; /* of that backup, in place of `out` */
 };
 
-static int omit(const struct service_spec *spec, const char *source, const char *reason,
-                struct str_list *out)
+static int omit(struct survey *s, const char *source, struct reason reason)
 {
     struct errmsg text;
 
-    errmsg_set(&text, 0, "the stack's backups leave out %.300s (mounted by service %s), because %s",
-               source, spec->name, reason);
+    if (reason.text == NULL)
+        return 0;
+    errmsg_set(&text, 0,
+               "the stack's backups leave out %.300s (mounted by service %s)%s, because %s", source,
+               s->service.spec.name, reason.is_gap ? " and fail" : "", reason.text);
     utf8_repair(text.text);
-    return out->count < STACK_PARTS_MAX ? str_list_append(out, text.text) : 0;
+    if (s->manifest != NULL)
+        return stack_manifest_omit(s->manifest, text.text, reason.is_gap);
+    return s->out->count < STACK_PARTS_MAX ? str_list_append(s->out, text.text) : 0;
+}
+
+/* A service that has backups of its own has left those of the stack on purpose. */
+static struct reason not_in_file(const struct survey *s)
+{
+    return (struct reason){ "that service is not in the stack's Compose file",
+                            str_map_get(&s->service.spec.labels, LABEL_BACKUP_REPOSITORY) == NULL };
 }
 
 /* Returns whether the path belongs to the operating system or is a socket. Every machine provides
@@ -72,18 +93,25 @@ static bool has_copy(const struct survey *s, const char *name)
     return false;
 }
 
+static bool is_copy_saved(const struct survey *s, const struct local_copy *c)
+{
+    for (size_t i = 0; s->saved != NULL && i < s->saved->count; i++)
+        if (part_has_copy(&s->saved->items[i], c))
+            return true;
+    return false;
+}
+
 static const char *why_copy_is_omitted(const struct survey *s, const struct local_copy *c)
 {
-    if (s->saved == NULL)
-        return c->is_known ? local_copy_obstacle(c) : NULL;
-    for (size_t i = 0; i < s->saved->count; i++) {
-        const struct saved_volume *part = &s->saved->items[i];
+    const char *obstacle = local_copy_obstacle(&s->plan, c);
 
-        if (strcmp(str_or(part->copy_of, part->name), c->name) == 0 &&
-            id_equal(&part->node_id, &c->node->id))
-            return NULL;
-    }
-    return str_or(local_copy_obstacle(c), "that node has not saved the volume");
+    if (c->is_only_read)
+        return NULL;
+    if (s->saved == NULL)
+        return obstacle;
+    if (is_copy_saved(s, c) || c->since > s->manifest->taken_at)
+        return NULL;
+    return str_or(obstacle, "that node has not saved it");
 }
 
 static int omit_copies(struct survey *s)
@@ -99,8 +127,9 @@ static int omit_copies(struct survey *s)
 
         if (reason == NULL)
             continue;
-        errmsg_set(&what, 0, "%.200s on node %.64s", str_or(c->path, c->name), node_name(c->node));
-        if (omit(&s->service.spec, what.text, reason, s->out) < 0 ||
+        errmsg_set(&what, 0, "%.200s on node %.64s", str_or(c->folder, str_or(c->path, c->name)),
+                   node_name(c->node));
+        if (omit(s, what.text, GAP(reason)) < 0 ||
             (s->manifest != NULL && stack_manifest_add_unsaved(s->manifest, &part) < 0))
             return -ENOMEM;
     }
@@ -119,24 +148,24 @@ static bool is_on_any_node(const struct store *s, const char *volume)
     return false;
 }
 
-/* Returns NULL only for a volume that is saved, is about to be, or does not exist, and for one that
- * omit_copies() judges. */
-static const char *why_volume_is_omitted(struct survey *s, const char *name)
+/* Gives no reason for a volume that is saved, is about to be, or does not exist, nor for one that omit_copies() or
+ * why_folder_is_omitted() judges. */
+static struct reason why_volume_is_omitted(struct survey *s, const char *name)
 {
     const struct volume *v = volume_named(&s->plan, name);
 
-    if (is_saved(s, name) || has_copy(s, name))
-        return NULL;
-    if (!protection_is_of_stack(&s->service.spec))
-        return NOT_IN_FILE;
-    if (!volume_may_be_claimed(&s->plan, name))
-        return HAS_OPTIONS;
+    if (is_saved(s, name) || has_copy(s, name) || !volume_may_be_claimed(&s->plan, name))
+        return IS_SAVED;
+    if (backup_names(s->settings, LABEL_BACKUP_EXCLUDE, name))
+        return IS_EXCLUDED;
     if (volume_is_left_out(v))
-        return "`shoal volume backup --off` has excluded that volume";
+        return HARMLESS("`shoal volume backup --off` has excluded that volume");
+    if (!protection_is_of_stack(&s->service.spec))
+        return not_in_file(s);
     if (s->is_forecast ||
         ((v == NULL || v->state == VOLUME_NEW) && !is_on_any_node(s->plan.store, name)))
-        return NULL;
-    return "no task of the stack has used that volume yet; start one";
+        return IS_SAVED;
+    return HARMLESS("no task of the stack has used that volume yet; start one");
 }
 
 /* omit_mounts() names the caches. */
@@ -150,12 +179,10 @@ static int omit_volumes(struct survey *s)
         has_own = false;
         for (size_t i = 0; i < all.count; i++) {
             const struct wanted_volume *w = &all.items[i];
-            const char *reason = w->is_cache || (slot > 1 && w->is_of_replicas)
-                                     ? NULL
-                                     : why_volume_is_omitted(s, w->name);
+            const bool is_judged = w->is_cache || (slot > 1 && w->is_of_replicas);
 
             has_own = has_own || !w->is_of_replicas;
-            if (reason != NULL && omit(&s->service.spec, w->name, reason, s->out) < 0)
+            if (!is_judged && omit(s, w->name, why_volume_is_omitted(s, w->name)) < 0)
                 return -ENOMEM;
         }
     }
@@ -169,37 +196,86 @@ bool omissions_is_of_host(const struct mount *m)
     return m->type == MOUNT_BIND ? !is_path_of_system(m->source) : mount_has_options(m);
 }
 
-static const char *why_mount_is_omitted(struct survey *s, const struct mount *m, bool is_of_sidecar)
+/* Whether the nodes have said that none of them has files at the path. */
+static bool is_empty_everywhere(const struct store *store, const struct mount *m)
+{
+    bool is_reported = false;
+    struct store_iter it;
+    struct source source;
+
+    if (!source_of_mount(m, &source) || source.kind != SOURCE_IS_BIND ||
+        strlen(source.name) > VOLUME_NAME_LEN_MAX)
+        return false;
+    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
+        is_reported = is_reported || source_on(n, source.name) != NULL;
+    return is_reported;
+}
+
+static struct reason why_folder_is_omitted(struct survey *s, const struct mount *m)
+{
+    const struct service_spec *spec = &s->service.spec;
+    const enum data_place place = folder_place(spec, m, NULL);
+    const bool is_included = backup_names(s->settings, LABEL_BACKUP_INCLUDE, m->source);
+
+    for (const struct local_copy *c = s->copies.items;
+         c != NULL && c < s->copies.items + s->copies.count; c++)
+        if (strcmp(str_or_empty(c->source), str_or(m->source, "/")) == 0 &&
+            (!c->is_only_read || is_copy_saved(s, c)))
+            return IS_SAVED; /* or omit_copies() names it */
+    if (backup_names(s->settings, LABEL_BACKUP_EXCLUDE, m->source) ||
+        (str_is_empty(m->source) && backup_excludes_path(s->settings, spec->name, m->target)))
+        return IS_EXCLUDED;
+    if (place == DATA_NOWHERE && !is_included)
+        return m->type == MOUNT_BIND && is_path_of_system(m->source)
+                   ? IS_SAVED
+                   : HARMLESS("it is read-only, a cache or a path of the system; `backup.include` "
+                              "can name it");
+    if (!protection_is_of_stack(spec))
+        return not_in_file(s);
+    if (str_is_empty(m->source))
+        return GAP("it has mount options and no name; give it one");
+    if (place == DATA_ON_SHARE && !is_included)
+        return GAP(NAME_THE_SHARE);
+    return s->is_forecast || is_empty_everywhere(s->plan.store, m)
+               ? IS_SAVED
+               : GAP("no running task shows where it is, or its path is too long; `backup.exclude` "
+                     "can name it");
+}
+
+static struct reason why_mount_is_omitted(struct survey *s, const struct mount *m,
+                                          bool is_of_sidecar)
 {
     const struct service_spec *spec = &s->service.spec;
 
-    if (m->type == MOUNT_BIND)
-        return is_path_of_system(m->source) ? NULL : "it is a bind mount from the host";
+    if (mount_is_folder(&s->plan, m))
+        return why_folder_is_omitted(s, m);
     if (m->type != MOUNT_VOLUME)
-        return NULL;
-    if (mount_has_options(m))
-        return HAS_OPTIONS;
+        return IS_SAVED;
     if (mount_is_left_out(spec, m))
         return is_saved(s, str_or_empty(m->source))
-                   ? NULL
-                   : "that volume has the label " LABEL_VOLUME_CACHE;
-    if (str_is_empty(m->source) && (is_of_sidecar || service_is_job(spec)))
-        return "it is an anonymous volume of a job or a sidecar; mount a named volume there";
-    if (str_is_empty(m->source))
-        return protection_is_of_stack(spec) ? NULL : NOT_IN_FILE;
-    return mount_is_cache(m) || mount_is_per_node(&s->plan, &s->service, m)
-               ? why_volume_is_omitted(s, m->source)
-               : NULL;
+                   ? IS_SAVED
+                   : HARMLESS("that volume has the label " LABEL_VOLUME_CACHE);
+    if (!str_is_empty(m->source))
+        return mount_is_cache(m) || mount_is_per_node(&s->plan, &s->service, m)
+                   ? why_volume_is_omitted(s, m->source)
+                   : IS_SAVED;
+    if (backup_excludes_path(s->settings, spec->name, m->target))
+        return IS_EXCLUDED;
+    if (mount_place(&spec->labels, m, NULL) == DATA_NOWHERE)
+        return m->read_only ? IS_SAVED : HARMLESS("the label " LABEL_MOUNTS " names it");
+    if (service_is_job(spec))
+        return HARMLESS("it is an anonymous volume of a job; mount a named volume there");
+    if (is_of_sidecar)
+        return GAP("it is an anonymous volume of a sidecar; mount a named volume there");
+    return protection_is_of_stack(spec) ? IS_SAVED : not_in_file(s);
 }
 
 static int omit_mounts(struct survey *s, const struct task_container *c, bool is_of_sidecar)
 {
     for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
         const struct mount *m = &c->mounts.items[i];
-        const char *reason = why_mount_is_omitted(s, m, is_of_sidecar);
 
-        if (reason != NULL &&
-            omit(&s->service.spec, str_or(m->source, m->target), reason, s->out) < 0)
+        if (omit(s, str_or(m->source, m->target), why_mount_is_omitted(s, m, is_of_sidecar)) < 0)
             return -ENOMEM;
     }
     return 0;
@@ -207,27 +283,29 @@ static int omit_mounts(struct survey *s, const struct task_container *c, bool is
 
 /* Names the volumes that an image declares and that are no local copies. Only a task's node knows
  * them, and it reports neither those of sidecars nor more than STATUS_VOLUMES_MAX. */
-static int omit_declared(const struct store *store, const struct service *s, struct str_list *out)
+static int omit_declared(struct survey *s)
 {
+    const struct service_spec *spec = &s->service.spec;
     const struct container_status *status = NULL;
     struct store_iter it;
 
-    STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
+    STORE_EACH_OF_SERVICE (&it, s->plan.store, &s->service.id, t)
         if (task_is_live(t) && t->status.container != NULL)
             status = t->status.container;
-    if (status == NULL)
+    if (status == NULL || backup_excludes_path(s->settings, spec->name, "*"))
         return 0;
     if (status->sidecar_has_volumes &&
-        omit(&s->spec, "the anonymous volumes of a sidecar",
-             "they have no name; mount named volumes where the sidecar's image declares them",
-             out) < 0)
+        omit(
+            s, "the anonymous volumes of a sidecar",
+            GAP("they have no name; mount named volumes where the sidecar's image declares them")) <
+            0)
         return -ENOMEM;
-    if (status->volumes.count > 0 && !protection_is_of_stack(&s->spec))
-        return omit(&s->spec, "anonymous volumes", NOT_IN_FILE, out);
+    if (status->volumes.count > 0 && !protection_is_of_stack(spec))
+        return omit(s, "anonymous volumes", not_in_file(s));
     return status->volumes.count == STATUS_VOLUMES_MAX ||
                    (status->has_volumes && status->volumes.count == 0)
-               ? omit(&s->spec, "anonymous volumes",
-                      "their node does not report them all; mount named volumes there", out)
+               ? omit(s, "anonymous volumes",
+                      GAP("their node does not report them all; mount named volumes there"))
                : 0;
 }
 
@@ -236,9 +314,13 @@ static int omit_declared(const struct store *store, const struct service *s, str
 static int list(const struct store *store, const struct service_spec *spec, struct survey *s)
 {
     const struct service *live = service_named(store, spec->name);
+    const struct stack *st = stack_named(store, stack_of(spec));
+    const struct service *model =
+        st == NULL || protection_is_of_stack(spec) ? NULL : settings_find_service(store, st);
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
 
+    s->settings = model == NULL ? spec : &model->spec;
     s->service =
         (struct service){ .id = live == NULL ? (struct id){ "" } : live->id, .spec = *spec };
     plan_init(&s->plan, store, (struct control_time){ 0 }, NULL);
@@ -249,7 +331,7 @@ static int list(const struct store *store, const struct service_spec *spec, stru
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
         rc = omit_mounts(s, &sidecars.items[i].container, /*is_of_sidecar=*/true);
     if (rc == 0 && live != NULL && spec->task.container != NULL && !service_is_job(spec))
-        rc = omit_declared(store, &s->service, s->out);
+        rc = omit_declared(s);
     if (rc == 0)
         rc = omit_volumes(s);
     if (rc == 0)
@@ -275,6 +357,5 @@ int stack_backup_warn(const struct store *s, const struct service_spec *spec, st
 int omissions_record(const struct store *s, const struct service_spec *spec,
                      struct stack_manifest *m)
 {
-    return list(s, spec,
-                &(struct survey){ .saved = &m->volumes, .out = &m->omissions, .manifest = m });
+    return list(s, spec, &(struct survey){ .saved = &m->volumes, .manifest = m });
 }

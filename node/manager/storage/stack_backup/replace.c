@@ -64,7 +64,7 @@ static int choose_volumes(struct plan *p, struct restore *r)
             continue;
         }
         if (rc == 0)
-            rc = warn(r, part->name,
+            rc = warn(r, str_or(part->folder, part->name),
                       is_local ? "is a cache or has no claim, so only --as can restore it"
                                : "is no longer used by the stack");
         fields_deinit(&saved_volume_type, part);
@@ -134,7 +134,7 @@ static const struct backup_settings *own_settings(const struct admit *a, const s
 int restore_begin_replacing(struct admit *a, struct restore *r)
 {
     struct plan p;
-    int rc = 0;
+    int rc = restore_check_gap(a, r);
 
     r->answer->time = r->manifest->taken_at;
     for (size_t i = 0; rc == 0 && i < r->manifest->omissions.count; i++)

@@ -367,7 +367,9 @@ static int warn_of_copies(const struct store *s, struct restore *r)
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
         const struct saved_volume *v = &all->items[i];
 
-        if (!str_is_empty(v->copy_of))
+        if (!str_is_empty(v->folder) && v->services.count == 0)
+            continue; /* adapt_mounts() has named it */
+        if (!str_is_empty(v->copy_of) && v->services.count == 0)
             errmsg_set(&text, 0,
                        "several nodes had a volume %s. One more of them is restored as %s, which "
                        "no service mounts. %s",
@@ -560,6 +562,8 @@ static int adapt(struct admit *a, struct restore *r)
     for (size_t i = 0; rc == 0 && i < m->volumes.count; i++)
         rc = str_set(&m->volumes.items[i].source, m->volumes.items[i].name);
     if (rc == 0)
+        rc = adapt_mounts(r, a->err);
+    if (rc == 0)
         rc = strcmp(r->answer->stack, m->stack) != 0 ? adapt_to_copy(r, a->err)
                                                      : leave_shared_volumes(a, r);
     for (size_t i = 0; i < m->volumes.count; i++)
@@ -580,6 +584,20 @@ static bool is_deploying(const struct admit *a, const char *name)
     const struct stack *st = stack_named(a->store, name);
 
     return st != NULL && stack_is_deploying(st);
+}
+
+int restore_check_gap(struct admit *a, const struct restore *r)
+{
+    char time[TIME_TEXT_MAX];
+
+    if (str_is_empty(r->manifest->gap) || r->request->time != 0)
+        return 0;
+    time_format(r->manifest->taken_at, time);
+    return refuse(
+        a, ERR_CONFLICT,
+        "the newest backup lacks some data: %.600s. `--at %.19sZ` restores it all the same, "
+        "and `shoal stack backups` shows the earlier ones",
+        r->manifest->gap, time);
 }
 
 int admit_restore_begin(struct admit *a, struct restore *r)
@@ -612,6 +630,8 @@ int admit_restore_begin(struct admit *a, struct restore *r)
                       "stack %s exists; --replace puts the backup's data into its volumes, and "
                       "--as restores a copy under another name",
                       r->answer->stack);
+    if (rc == 0)
+        rc = restore_check_gap(a, r);
     if (rc == 0)
         rc = adapt(a, r);
     for (size_t i = 0; rc == 0 && manifest_part_at(r->manifest, i, &part); i++)

@@ -13,7 +13,8 @@
  *   - A backup captures the volumes and the specs at one instant. If a deploy changes the stack
  *     while the backup is preparing or freezing, the backup starts again. It also does if a volume is
  *     unmounted to grow before it is saved.
- *   - If a volume without a claim fails, the backup starts again without those of that node, and says so.
+ *   - If a volume without a claim fails, the backup starts again without those of that node, or without
+ *     that one folder. It then saves the rest, and fails. Only a backup that has all data counts as good.
  *   - Only one stack at a time is in the freezing phase. A node handles one freeze at a time, so
  *     two stacks could otherwise each wait for a node that the other occupies.
  *   - A backup is complete only once it is in the catalog.
@@ -59,7 +60,7 @@ int saving_drop_content(struct admit *a, const struct stack_saving *saving)
     return content == NULL ? 0 : transaction_remove(a->out, OBJECT_STACK_CONTENT, content);
 }
 
-int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
+int saving_end(struct backup_pass *b, const char *error, const char *snapshot, bool has_gap)
 {
     struct stack_backups *all = &b->st.backups;
     char outline[BACKUP_ERROR_MAX + 1];
@@ -70,11 +71,13 @@ int saving_end(struct backup_pass *b, const char *error, const char *snapshot)
                          backup_error_outline(error, outline));
     all->ended_at = b->a->wall;
     all->next_at = backup_next_time(all->settings->schedule, b->a->wall);
-    if (snapshot[0] == '\0') {
+    /* A backup with a gap fills the repository and removes nothing, so it is repeated only once. */
+    if (snapshot[0] == '\0' || (has_gap && str_is_empty(all->error)))
         all->next_at = MIN(all->next_at, b->a->wall + BACKUP_RETRY_NS);
-    } else if (rc == 0) {
-        all->good_at = all->saving.taken_at;
+    if (snapshot[0] != '\0')
         str_list_clear(&all->outdated);
+    if (snapshot[0] != '\0' && !has_gap && rc == 0) {
+        all->good_at = all->saving.taken_at;
         rc = str_set(&all->snapshot, snapshot);
         /* Backups are tested by trial restores. If the last test failed, test the new backup at
          * once. */
@@ -183,30 +186,39 @@ static void begin_again(struct backup_pass *b)
 {
     struct stack_saving *s = &b->st.backups.saving;
     const struct stack_saving kept = { .skipped_nodes = s->skipped_nodes,
-                                       .skipped_for = s->skipped_for };
+                                       .skipped_for = s->skipped_for,
+                                       .skipped_folders = s->skipped_folders };
 
     s->skipped_nodes = (struct id_list){ 0 };
     s->skipped_for = NULL;
+    s->skipped_folders = (struct saved_volume_list){ 0 };
     begin(b, s->is_asked);
     s->skipped_nodes = kept.skipped_nodes;
     s->skipped_for = kept.skipped_for;
+    s->skipped_folders = kept.skipped_folders;
 }
 
 /* A global service runs also on nodes that lack restic or cannot reach the repository, and an
  * anonymous volume goes with its task. Neither may cost the backup of the other volumes. */
-static int skip_node(struct backup_pass *b, const struct saved_volume *part, const char *error)
+static int skip(struct backup_pass *b, const struct saved_volume *part, const char *error)
 {
     struct stack_saving *s = &b->st.backups.saving;
-    struct id *added = LIST_ADD(&s->skipped_nodes);
     char outline[BACKUP_ERROR_MAX + 1];
+    struct saved_volume *folder;
     struct errmsg text;
+    struct id *node;
 
-    if (added == NULL)
+    if (str_is_empty(part->folder) || s->skipped_folders.count == SAVED_VOLUMES_MAX) {
+        if ((node = LIST_ADD(&s->skipped_nodes)) == NULL)
+            return -ENOMEM;
+        *node = part->node_id;
+    } else if ((folder = LIST_ADD(&s->skipped_folders)) == NULL ||
+               fields_copy(&saved_volume_type, part, folder) < 0) {
         return -ENOMEM;
-    *added = part->node_id;
-    errmsg_set(&text, 0,
-               "volume %.253s was left out, with the others of its node that have no claim: %.400s",
-               str_or(part->copy_of, part->name), backup_error_outline(error, outline));
+    }
+    errmsg_set(&text, 0, "saving %.253s has failed on %.300s; that node's log has more",
+               str_or(part->folder, str_or(part->copy_of, part->name)),
+               backup_error_outline(error, outline));
     return copy_error_set(&s->skipped_for, text.text);
 }
 
@@ -219,7 +231,7 @@ static int await_phase(struct backup_pass *b, struct plan *p, struct errmsg *why
 
     if (parts_check_restores(p, &b->st.backups.saving, why) < 0)
         return ERR_CONFLICT;
-    if (failed != NULL && skip_node(b, failed, error) < 0)
+    if (failed != NULL && skip(b, failed, error) < 0)
         return -ENOMEM;
     if (has_met_growth || failed != NULL) {
         const int rc = saving_drop_content(b->a, &b->st.backups.saving);
@@ -269,7 +281,7 @@ static int fail(struct backup_pass *b, const char *error)
 {
     const bool has_met_deploy = b->st.backups.saving.sequence != b->st.sequence ||
                                 stack_last(&b->st)->protection == STACK_PROTECTING;
-    const int rc = saving_end(b, error, "");
+    const int rc = saving_end(b, error, "", /*has_gap=*/false);
 
     if (has_met_deploy)
         b->st.backups.next_at = MIN(b->st.backups.next_at, b->a->wall);

@@ -133,7 +133,8 @@ static int replace(struct backup_settings **member, const struct backup_settings
 static int forget_repository(struct backup_pass *b)
 {
     struct stack_backups *all = &b->st.backups;
-    int rc = all->saving.phase == SAVING_NONE ? 0 : saving_end(b, NOT_WANTED, "");
+    int rc =
+        all->saving.phase == SAVING_NONE ? 0 : saving_end(b, NOT_WANTED, "", /*has_gap=*/false);
     const struct stack_backups kept = { .new_keys = all->new_keys,
                                         .number = all->number,
                                         .trial.number = all->trial.number,

@@ -95,13 +95,12 @@ struct catalog_order catalog_order_of(const struct stack *st, enum catalog_work 
                                    all->settings };
 }
 
-/* Stores what was left out, or the remark of the first volume that has one, or that of the leader. */
+/* Stores the remark of the first volume that has one, or that of the leader. */
 static int take_remark(struct backup_pass *b, const char *of_leader)
 {
     const struct saved_volume_list *parts = &b->st.backups.saving.volumes;
-    struct errmsg text;
+    struct errmsg text = { "" };
 
-    errmsg_set(&text, 0, "%s", str_or_empty(b->st.backups.saving.skipped_for));
     for (size_t i = 0; text.text[0] == '\0' && i < parts->count; i++) {
         const struct volume *v = part_record(b->a->store, &parts->items[i]);
 
@@ -109,6 +108,17 @@ static int take_remark(struct backup_pass *b, const char *of_leader)
             errmsg_set(&text, 0, "%.600s (volume %s)", v->backup.remark, parts->items[i].name);
     }
     return copy_error_set(&b->st.backups.remark, str_or(text.text, str_or_empty(of_leader)));
+}
+
+static int end_saving(struct backup_pass *b, const struct catalog_result *result)
+{
+    const bool has_gap = !str_is_empty(result->snapshot) && !str_is_empty(result->gap);
+    const char *cause = str_or_empty(b->st.backups.saving.skipped_for);
+    struct errmsg text;
+
+    errmsg_set(&text, 0, "it lacks some data, and has saved only the rest: %.500s%s%.400s",
+               str_or_empty(result->gap), cause[0] == '\0' ? "" : "; ", cause);
+    return saving_end(b, has_gap ? text.text : result->error, result->snapshot, has_gap);
 }
 
 int admit_catalog_result(struct admit *a, const struct stack *st,
@@ -132,7 +142,7 @@ int admit_catalog_result(struct admit *a, const struct stack *st,
     if (rc == 0 && result->work == CATALOG_TEST_KEYS)
         rc = settings_end_test(&b, result->error);
     else if (rc == 0 && result->work == CATALOG_SAVE)
-        rc = saving_end(&b, result->error, result->snapshot);
+        rc = end_saving(&b, result);
     else if (rc == 0 && result->error[0] != '\0')
         rc = stack_trial_end(&b, result->error);
     if (rc == 0 && !str_is_empty(result->left_out))
@@ -237,6 +247,7 @@ int admit_stack_work_cancel(struct admit *a, const char *stack, enum stack_work 
                       is_trial ? "trial" : "backup", stack);
     rc = pass_begin(&b, a, st);
     if (rc == 0)
-        rc = is_trial ? stack_trial_end(&b, WAS_CANCELLED) : saving_end(&b, WAS_CANCELLED, "");
+        rc = is_trial ? stack_trial_end(&b, WAS_CANCELLED)
+                      : saving_end(&b, WAS_CANCELLED, "", /*has_gap=*/false);
     return pass_end(&b, st, rc);
 }

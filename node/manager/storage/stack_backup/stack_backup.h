@@ -75,6 +75,7 @@ struct catalog_result {
     wall_ns rival_at;    /* as in the stack's record */
     const char *missing; /* the same, or NULL */
     bool is_missing_new;
+    const char *gap; /* of the manifest, or NULL */
 };
 /* Records the result of a catalog job in the stack. Does nothing if the stack no longer waits for
  * that job. */

@@ -12,8 +12,10 @@
 #include "base/text/parse.h"
 #include "base/unconst.h"
 #include "node/shared/object/catalog.h"
+#include "node/shared/object/saved_folders.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/stack.h"
+#include "node/worker/storage/backup/folder.h"
 #include "node/worker/storage/backup/links.h"
 #include "node/worker/storage/backup/repair.h"
 #include "node/worker/storage/backup/retention.h"
@@ -162,7 +164,10 @@ static int write_labels(struct copy *c)
     int rc;
 
     buf_init(&call.bytes, LABELS_LEN_MAX);
-    rc = background_job_call(&c->job, encode_labels, &call);
+    rc = folder_is_saved_by(c)
+             ? fields_encode(&volume_sync_type, &(struct volume_sync){ .copy_id = c->id },
+                             &call.bytes, NULL)
+             : background_job_call(&c->job, encode_labels, &call);
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, buf_slice(&call.bytes), 0600);
     buf_deinit(&call.bytes);
@@ -203,7 +208,8 @@ static int make_consistent(struct copy *c, struct point_view *view)
     if (rc != 0)
         return MIN(rc, 0);
     c->taken_at = clock_wall_exact();
-    if (mirrored_is_set(data_dir.text) || !take_snapshot(c, btrfs_snapshot))
+    if ((!folder_is_saved_by(c) && mirrored_is_set(data_dir.text)) ||
+        !take_snapshot(c, btrfs_snapshot))
         return run_send(&c->job);
     rc = set_meet(c); /* as run_send() does */
     if (rc < 0 || !(copy_is_in_set(c) || backup_is_part(c->report.command.backup)))
@@ -296,12 +302,15 @@ static int add_snapshot(struct copy *c, const struct restic *r, const char *line
     if (lineage[0] != '\0')
         buf_putf(&tags, "," TAG_LINEAGE "%s," TAG_SYNCED "%" PRId64 "," TAG_CAPTURED "%" PRId64,
                  lineage, c->synced_at, c->captured_at);
+    if (c->form != SAVED_DIRECTORY)
+        buf_putf(&tags, "," TAG_FORM "%d", c->form);
     if (damage[0] != '\0')
         buf_putf(&tags, "," TAG_DAMAGED "%s", damage);
     if (copy_is_in_set(c))
         buf_putf(&tags, "," TAG_SET "%" PRId64, c->taken_at);
     for (size_t i = 0; i < all.volumes.count; i++)
-        buf_putf(&tags, "," TAG_MEMBER "%s", all.volumes.items[i]);
+        if (all.volumes.items[i][0] != '/')
+            buf_putf(&tags, "," TAG_MEMBER "%s", all.volumes.items[i]);
     buf_put_byte(&tags, 0);
     if (rc == 0)
         rc = buf_error(&tags);
@@ -349,8 +358,11 @@ static int save(struct copy *c, const struct restic *r)
     const struct backup_settings *s = &c->report.command.backup->settings;
     struct point_view view = { 0 };
     struct repair repair = { .remark = "" };
-    int rc = restic_unlock(r);
+    int rc = c->form = folder_is_saved_by(c) ? folder_examine(c) : SAVED_DIRECTORY;
 
+    if (rc < 0)
+        return rc;
+    rc = restic_unlock(r);
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
         return errmsg_prefix(&c->job.errmsg, rc,
                              "the volume's earlier backups are not found. Check that the backup "
@@ -371,7 +383,8 @@ static int save(struct copy *c, const struct restic *r)
     if (rc == 0)
         rc = set_meet(c); /* another member's hook may write to this volume */
     if (rc == 0)
-        rc = make_consistent(c, &view);
+        rc = c->form == SAVED_DIRECTORY ? make_consistent(c, &view)
+                                        : folder_copy_file(c, (enum saved_form)c->form);
     if (rc == 0 && (rc = links_save(c->dir.text, &c->job.is_cancelled)) < 0)
         errmsg_system(&c->job.errmsg, rc, "cannot record the symbolic links");
     if (rc == LINKS_LEFT_OUT)
@@ -402,11 +415,12 @@ bool copy_is_fetched(const char *dir)
 }
 
 /* Replaces a volume's labels if the volume is restored from a stack's backup under a new name. The
- * labels in the backup name the original stack, to which the new volume does not belong. */
+ * labels in the backup name the original stack, to which the new volume does not belong. A folder had none. */
 static int relabel_copy(const struct copy_command *command, struct str_map *labels)
 {
     if (!backup_is_part(command->backup) ||
-        strcmp(command->backup->part.source, command->volume) == 0)
+        (strcmp(command->backup->part.source, command->volume) == 0 &&
+         (labels->count > 0 || !folder_is_volume_name(command->volume))))
         return 0;
     str_map_clear(labels);
     return str_map_set(labels, STACK_LABEL, command->backup->part.stack);

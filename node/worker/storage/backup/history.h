@@ -24,6 +24,7 @@
 #define TAG_MEMBER "member-"
 #define TAG_JOB    "job-"
 #define TAG_SIZE   "size-"
+#define TAG_FORM   "form-" /* followed by an enum saved_form, unless it is a directory */
 /* These three are on a snapshot whose files have the inodes and ctimes that they had in the volume.
  * A file whose ctime lies between the two times may lack a write that this ctime stands for. */
 #define TAG_LINEAGE  "lineage-"

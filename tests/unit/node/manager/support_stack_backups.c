@@ -113,7 +113,8 @@ static void do_node_job(UNUSED void *ctx, const struct id *node, const struct co
         return;
     if (command->action == COPY_INSTALL && command->backup->image.size != 0)
         r.image.key[0] = !site.fetches_plain_files;
-    if (command->action == COPY_SAVE && !str_is_empty(command->backup->part.source))
+    if (command->action == COPY_SAVE && !str_is_empty(command->backup->part.source) &&
+        strcmp(str_or(site.failing_volume, command->volume), command->volume) == 0)
         r.error = unconst(site.local_error);
     if (command->action == COPY_SAVE && r.error == NULL) {
         r.has_ended = command->backup->part.passed == BARRIER_FROZEN;
@@ -142,6 +143,7 @@ static void record(void)
         assert_int_equal(str_set(&m.volumes.items[i].snapshot, A_SNAPSHOT), 0);
     buf_clear(&site.manifest);
     assert_int_equal(fields_encode(&stack_manifest_type, &m, &site.manifest, NULL), 0);
+    errmsg_set(&site.gap, 0, "%s", str_or_empty(m.gap));
     fields_deinit(&stack_manifest_type, &m);
     site.recorded++;
 }
@@ -158,6 +160,7 @@ static void do_leader_job(enum catalog_work work)
     if (work == CATALOG_SAVE && result.error[0] == '\0') {
         record();
         result.snapshot = A_SNAPSHOT;
+        result.gap = site.gap.text;
     }
     if (work == CATALOG_TRY && result.error[0] == '\0')
         assert_int_equal(site_restore((struct catalog_request){ .as = site_backups()->trial.stack,

@@ -12,10 +12,12 @@ extern struct backup_lab {
     struct world w;
     enum barrier stops_before[2]; /* of each node; BARRIER_NONE: it finishes its jobs */
     const char *node_error[2], *leader_error[CATALOG_WORK_COUNT];
-    const char *local_error; /* of each job that saves a volume without a claim */
+    const char *local_error;    /* of each job that saves a volume without a claim */
+    const char *failing_volume; /* the only one that gets that error, or NULL */
     bool is_leader_idle;
     bool fetches_plain_files;     /* where a command asks for an image */
     unsigned recorded, fetched;   /* backups, and volumes */
+    struct errmsg gap;            /* of the last backup */
     struct buf manifest;          /* of the last backup */
     struct catalog_answer answer; /* of the last restore */
 } site;

@@ -160,9 +160,32 @@ TEST(test_the_last_backup_of_a_copy_stays_while_the_new_one_lacks_it)
     fields_deinit(&backup_history_type, &h);
 }
 
+TEST(test_an_incomplete_backup_displaces_no_complete_one)
+{
+    /* From the oldest: complete or incomplete, and in capitals if it stays. */
+    static const char *const rows[][2] = {
+        { "ccIIC", "CCIIC" }, { "cccIC", "ccCIC" }, { "ciC", "ciC" },
+        { "cCIC", "CCIC" },   { "IcC", "IcC" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct backup_history h = { 0 };
+
+        for (const char *c = rows[i][0]; *c != '\0'; c++) {
+            add(&h, "a", "stack-shop", *c == 'i' || *c == 'I' ? TAG_INCOMPLETE "1" : "size-1");
+            h.list.items[h.list.count - 1].is_expired = *c >= 'a';
+        }
+        entries_spare_complete(&h);
+        for (size_t k = 0; k < h.list.count; k++)
+            assert_int_equal(h.list.items[k].is_expired, rows[i][1][k] >= 'a');
+        fields_deinit(&backup_history_type, &h);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_an_incomplete_backup_displaces_no_complete_one),
         cmocka_unit_test(test_a_restore_takes_the_last_backup_up_to_its_time),
         cmocka_unit_test(test_a_recent_backup_of_another_cluster_is_found),
         cmocka_unit_test(test_the_newest_backup_is_in_doubt_only_while_two_clusters_have_the_stack),

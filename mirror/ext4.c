@@ -21,6 +21,7 @@
 #include "base/sys/process.h"
 #include "base/text/parse.h"
 #include "base/units.h"
+#include "mirror/journals.h"
 
 #define BLOCK_LEN 4096
 /* The byte offset in the disk image at which the ext4 superblock stores the block count. That field
@@ -246,7 +247,11 @@ int ext4_mount_fuse_file(const char *target, struct errmsg *why)
 static int mount_device(const char *name, const char *target, unsigned long flags,
                         struct errmsg *why)
 {
-    return mount(name, target, "ext4", flags, OPTIONS) < 0
+    const int journals = journals_open();
+
+    /* If nothing can watch for the journals of SQLite, every directory has to be synchronous. */
+    fd_close(journals);
+    return mount(name, target, "ext4", flags | (journals < 0 ? MS_DIRSYNC : 0), OPTIONS) < 0
                ? errmsg_system(why, -errno, "cannot mount the file system of its image")
                : 0;
 }

@@ -7,7 +7,8 @@
  * keeps a second process out, can be read by any daemon without I/O, and disappears with its
  * owner. A lock on the directory covers one byte for each second of the delay that it keeps.
  *
- * A second thread notices a round that does not end, because a freeze may be the cause (freeze_watch.h). */
+ * A second thread notices a round that does not end, because a freeze may be the cause (freeze_watch.h).
+ * A third one watches for the journals of SQLite (journals.h). */
 #include "mirror/write_back.h"
 
 #include <errno.h>
@@ -21,6 +22,7 @@
 #include "mirror/ext4.h"
 #include "mirror/freeze_watch.h"
 #include "mirror/gauges.h"
+#include "mirror/journals.h"
 
 /* The write-back process tells the daemon the time of its last flush by locking a byte range of
  * this file. The length of the range encodes the time. The file is the volume's disk image, because
@@ -37,12 +39,13 @@
 #define CHECK_MS       10
 #define BLIND_CHECK_NS (100 * NS_PER_MS)
 
-/* The state of the write-back process. The thread that watches for freezes uses only the first
- * three members, which never change. */
+/* The state of the write-back process. The other threads use only the first
+ * four members, which never change. */
 struct write_back {
     const char *target;
     int image;
     int alarm; /* a timerfd that expires only if the main thread is stuck */
+    int journals;
     int dir, mounts;
     struct gauges gauges;
     struct rounds rounds;
@@ -121,6 +124,7 @@ static void follow_mount(struct write_back *w)
 
     w->delay_s = fs.write_delay_s;
     w->is_throttled = fs.is_throttled;
+    journals_watch(w->journals, w->target);
     gauges_follow(&w->gauges, w->target);
     limit_dirty_data(w);
 }
@@ -236,6 +240,14 @@ static void *watch_rounds(void *write_back)
     return NULL;
 }
 
+static void *watch_journals(void *write_back)
+{
+    const struct write_back *w = write_back;
+
+    journals_run(w->journals, w->target);
+    return NULL;
+}
+
 int write_back_run(const char *dir, const char *target, struct errmsg *why)
 {
     /* `w` is static, because the watcher thread may still use it after this function returns. */
@@ -256,7 +268,10 @@ int write_back_run(const char *dir, const char *target, struct errmsg *why)
     w.alarm = w.mounts < 0 ? -1 : timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
     if (w.alarm < 0 || timerfd_settime(w.alarm, 0, &alarm, NULL) < 0)
         return errmsg_system(why, -errno, "cannot monitor the volume mounted at %s", target);
+    w.journals = journals_open(); /* without it, the volume was mounted with `dirsync` */
     rc = -pthread_create(&watcher, NULL, watch_rounds, &w);
+    if (rc == 0 && w.journals >= 0)
+        rc = -pthread_create(&watcher, NULL, watch_journals, &w);
     if (rc < 0)
         return errmsg_system(why, rc, "cannot start a thread");
     run_rounds(&w);

@@ -12,7 +12,7 @@ PATH=$PATH:/usr/sbin:/sbin
 cd "$(dirname "$0")"
 : "${SHOAL_BUILD:?build directory}"
 
-PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd tar curl jq ip nft sysctl
+PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd lsattr tar curl jq ip nft sysctl
     nsenter unshare setpriv setsid mount umount modprobe crun conmon tini-static rsync mkfs.ext4 e2fsck resize2fs tune2fs fsfreeze
     mke2fs numfmt pgrep"
 [ "${2:-}" != demo ] || PROGRAMS+=" tcpdump strings sqlite3 comm"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Moves of volumes against plain rsync between the same two hosts, the freeze of a task with two volumes, and a restore.
-# MEGABYTES and FILES set the sizes. With the argument `large`, `stacks`, `migration`, `mirror`, `slow`, `postgres`, `restore`, `reach`, `rewind` or `rewind_wordpress`, it runs that script instead.
+# MEGABYTES and FILES set the sizes. With the argument `directories`, `large`, `stacks`, `migration`, `mirror`, `slow`, `postgres`, `restore`, `reach`, `rewind` or `rewind_wordpress`, it runs that script instead.
 set -eu
 cd "$(dirname "$0")"
 [ $# = 0 ] || exec "./$1.sh"

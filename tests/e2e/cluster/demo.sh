@@ -66,11 +66,10 @@ say "$(stat -c %s "$WORK/wire.pcap") bytes captured between the hosts: no reques
 step "A database on a mirrored volume, behind a floating address; host 3 has both"
 shoal 1 service rm client >/dev/null
 lost=3 public=10.99.0.50
-# SQLite behind a web server: /cgi-bin/rows?N commits the row N, and lists all. By default SQLite does not sync
-# the last step of a commit.
+# SQLite behind a web server: /cgi-bin/rows?N commits the row N, and lists all.
 shoal 1 config create rows - >/dev/null <<'CGI'
 #!/bin/sh
-rows=$(sqlite3 -cmd '.timeout 1000' /data/rows.db "pragma synchronous = extra; create table if not exists t (n);
+rows=$(sqlite3 -cmd '.timeout 1000' /data/rows.db "create table if not exists t (n);
     insert into t values ($((QUERY_STRING))); select n from t") || echo 'Status: 500'
 printf 'Content-Type: text/plain\r\n\r\n%s\n' "$rows"
 CGI

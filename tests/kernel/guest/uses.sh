@@ -76,6 +76,9 @@ echo 0 >/proc/sys/fs/aio-max-nr
 kill -KILL "$(mirror_pid 1)"
 expect_within 60 uses_threads 1
 expect_match_within 90 'both copies of volume data are intact$' shoal 1 volume verify data
+mkdir "$(mounted_on 2)/sqlite" # fanotify names a new file, and its directory becomes synchronous
+: >"$(mounted_on 2)/sqlite/db-journal"
+expect_match_within 30 '^-*D' lsattr -d "$(mounted_on 2)/sqlite"
 echo planted >"$(echo /sys/fs/ext4/loop*)/trigger_fs_error"
 expect_match_within 30 '"Outcome": *"(clean|repaired)"' shoal 1 volume status --format json data
 

@@ -9,6 +9,7 @@
 
 #include "base/units.h"
 #include "mirror/ext4.h"
+#include "mirror/journals.h"
 #include "mirror/lineage.h"
 #include "tests/support/privileges.h"
 #include "tests/support/unit.h"
@@ -149,9 +150,39 @@ TEST(test_what_is_meant_for_a_volume_that_is_gone_does_not_reach_the_disk_below)
     assert_true(ext4_limit_free_space(root.text, &before, 0) < 0);
 }
 
+/* As a commit of SQLite does. */
+static void come_and_go(const char *file)
+{
+    assert_int_equal(file_write(file, slice_of_str("undo"), 0600), 0);
+    assert_int_equal(file_system_sync(root.text), 0);
+    assert_int_equal(unlink(file), 0);
+}
+
+TEST(test_a_removed_journal_stays_away_after_a_crash_whether_or_not_the_watcher_was_late)
+{
+    const struct path journal = path_of("%s/db-journal", root.text);
+    const int events = journals_open();
+
+    assert_int_equal(fcntl(events, F_SETFL, O_NONBLOCK), 0);
+    (void)mount_again();
+    journals_watch(events, root.text);
+    for (int is_first = 1; is_first >= 0; is_first--) {
+        come_and_go(journal.text);
+        if (is_first)
+            journals_run(events, root.text);
+        crash();
+        (void)mount_again();
+        assert_int_not_equal(access(journal.text, F_OK), 0);
+    }
+    fd_close(events);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_a_removed_journal_stays_away_after_a_crash_whether_or_not_the_watcher_was_late,
+            set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_lineage_lasts_until_a_crash, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_mount_by_an_older_release_does_not_hide_a_crash,
                                         set_up, tear_down),

@@ -613,13 +613,16 @@ void runtime_blob_abort(struct blob_ingest *ingest); /* not while a write is und
 
 /* --- Volumes --------------------------------------------------------------------------- */
 
+/* Every volume has it that was made for a mount without a source, also if it has got a name. */
+#define ANONYMOUS_VOLUME_LABEL "com.docker.volume.anonymous"
+
 struct volume_info {
     const char *name;
     const char *driver;     /* "local" */
     const char *mountpoint; /* on this host */
     const struct str_map *labels, *options;
     wall_ns created;
-    bool anonymous;           /* made for a mount without a source */
+    bool anonymous;           /* made for a mount without a source, and with a random name */
     uint32_t container_count; /* that refer to it */
 };
 typedef void (*runtime_volume_done)(void *owner, int err, const char *message,
@@ -649,6 +652,10 @@ void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *
 void runtime_volume_sizes(struct runtime *rt,
                           void (*each)(void *owner, const char *name, uint64_t bytes),
                           runtime_done done, void *owner);
+/* Quickly finds those with ANONYMOUS_VOLUME_LABEL among them that have any file, and gives each the size 1. */
+void runtime_volume_find_filled(struct runtime *rt,
+                                void (*each)(void *owner, const char *name, uint64_t bytes),
+                                runtime_done done, void *owner);
 /* Calls `changed` after runtime_volume_create() and runtime_volume_remove(); what is created with a
  * container is in its event. One at a time; NULL: none. */
 void runtime_volume_watch(struct runtime *rt, void (*changed)(void *owner), void *owner);

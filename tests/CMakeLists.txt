@@ -210,6 +210,10 @@ shoal_add_test(scenario/sim/cluster_clumsy 300 ${sim} --once --seed 1 --count ${
   --set computers=3 --set duration_ms=20000 --set think_ms=1000 --set key_period_s=3600 --set joiners=0 --set volumes=0)
 shoal_add_test(scenario/sim/cluster_moves 300 ${sim} --once --seed 1 --count ${count} --set volumes=1 --set mix=0
   --set services=0 --set computers=3 --set duration_ms=12000 --set think_ms=600)
+shoal_add_test(scenario/sim/cluster_unnamed 300 ${sim} --once --seed 1 --count ${count} --set volumes=3 --set mix=0
+  --set services=0 --set computers=3 --set duration_ms=30000 --set think_ms=1500)
+shoal_add_test(scenario/sim/cluster_folder 300 ${sim} --once --seed 1 --count ${count} --set volumes=4 --set mix=0
+  --set services=0 --set computers=3 --set duration_ms=30000 --set think_ms=1500)
 shoal_add_test(scenario/sim/cluster_story 300 ${sim} --once --seed 1 --count 1 --set story=1)
 shoal_add_test(scenario/sim/cluster_recovery 300 ${sim} --once --seed 1 --count ${count} --set recovery=1)
 shoal_add_test(scenario/sim/cluster_takeover 300 ${sim} --once --seed 1 --count ${count} --set takeover=1)

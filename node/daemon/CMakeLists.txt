@@ -26,8 +26,8 @@ shoal_library(node_api_routes DIR api/routes USES base node_object node_api_http
 shoal_library(node_api DIR api USES runtime node_object node_api_json node_api_http node_api_images node_api_containers
   node_api_cluster node_api_system node_api_routes node_peer)
 shoal_library(node_member DIR member FOLDERS join leave migrate recover USES base base_sys runtime_host node_storage node_floating
-  manager_history gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store node_identity
-  node_backup node_driver node_link manager_role node_agent node_host node_peer node_oidc node_task_tokens manager_plan
+  manager_history gossip overlaynet overlaynet_address runtime runtime_spec runtime_container runtime_volume node_object
+  node_store node_identity node_backup node_driver node_link manager_role node_agent node_host node_peer node_oidc node_task_tokens manager_plan
   manager_storage manager_images manager_volumes manager_admission manager_takeover manager_explain LIBS PkgConfig::UV
   PURE_FILES member_list.c member_strain.c)
 shoal_library(node_maintenance DIR maintenance USES base base_sys runtime_host node_object node_release

@@ -2,7 +2,7 @@
 shoal_library(manager_plan DIR plan PURE USES base node_object node_store)
 shoal_library(manager_allocator DIR allocator PURE USES base overlaynet_address node_object node_store manager_plan)
 shoal_library(manager_findings DIR findings PURE USES base node_object manager_allocator)
-shoal_library(manager_storage DIR storage PURE FOLDERS claims USES base node_object node_store manager_plan
+shoal_library(manager_storage DIR storage PURE FOLDERS claims USES base runtime_spec node_object node_store manager_plan
   manager_findings)
 shoal_library(manager_liveness DIR liveness PURE USES base node_object manager_plan manager_storage)
 shoal_library(manager_scheduler DIR scheduler PURE USES base overlaynet_address node_object node_store manager_plan

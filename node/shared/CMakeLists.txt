@@ -1,4 +1,4 @@
-shoal_library(node_object DIR object PURE FOLDERS text USES base mirror_state)
+shoal_library(node_object DIR object PURE FOLDERS text USES base mirror_state runtime_spec)
 shoal_library(node_remote DIR remote USES base base_sys LIBS PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c
   credential.c log_position.c)
 shoal_library(node_store DIR store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)

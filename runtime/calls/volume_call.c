@@ -251,6 +251,33 @@ void runtime_volume_sizes(struct runtime *rt,
     job_start(&j->job, POOL_SLOW);
 }
 
+static void note_if_kept(void *arg, const struct volume_info *v)
+{
+    if (str_map_get(v->labels, ANONYMOUS_VOLUME_LABEL) != NULL)
+        note_if_measured(arg, v);
+}
+
+static int run_find_filled(struct job *job)
+{
+    struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
+
+    volume_each(&job->rt->volumes, note_if_kept, j);
+    for (size_t i = 0; i < j->count; i++)
+        j->copies[i].bytes = tree_has_files(j->copies[i].mountpoint.text);
+    return j->copy_err < 0 ? errmsg_system(&job->errmsg, j->copy_err, "volumes") : 0;
+}
+
+void runtime_volume_find_filled(struct runtime *rt,
+                                void (*each)(void *owner, const char *name, uint64_t bytes),
+                                runtime_done done, void *owner)
+{
+    struct volume_job *j = new_job(rt, NULL, run_find_filled, report_sizes, owner);
+
+    j->each_size = each;
+    j->plain_done = done;
+    job_start(&j->job, POOL_QUICK);
+}
+
 static int run_remove(struct job *job)
 {
     struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);

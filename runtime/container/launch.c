@@ -75,6 +75,10 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
                          struct errmsg *f)
 {
     struct volume_wish wish = { .now = c->record.created, .created = &c->event_volumes };
+    const struct container_spec *spec = &c->record.spec;
+    const struct kept_volume_name kept =
+        kept_volume_name(str_or_empty(spec->volume_prefix), slice_of_str(target));
+    const bool is_unnamed = m == NULL || str_is_empty(m->source);
     char name[CONTAINER_NAME_LEN_MAX + 1];
     int rc = 0;
 
@@ -85,6 +89,15 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
         wish.must_exist = m->must_exist;
         wish.accepts_others = volume_user_of(m->source, &c->record.spec, m).options != NULL;
     }
+    if (is_unnamed && !str_is_empty(spec->volume_prefix) &&
+        !str_list_has(&spec->unkept_volumes, kept.text)) {
+        wish.name = kept.text;
+        wish.is_kept = wish.accepts_others = true;
+        wish.must_exist = str_list_has(&spec->awaited_volumes, kept.text);
+        wish.must_be_unused =
+            spec->keeps_volumes_alone &&
+            tree_has_files(path_of("%s/%s/_data", c->rt->volumes.dir.text, kept.text).text);
+    }
     /* A task may bring back a name whose data has left, because the managers have placed it here. */
     if (!str_is_empty(wish.name) && !wish.accepts_others)
         rc = retired_check_use(path_of("%s/%s/_data", c->rt->volumes.dir.text, wish.name).text,
@@ -93,7 +106,7 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
         rc = volume_ensure(&c->rt->volumes, &wish, name, f);
     if (rc == 0)
         rc = volume_ref(&c->rt->volumes, name, f);
-    if (rc == 0 && str_is_empty(wish.name)) {
+    if (rc == 0 && is_unnamed) {
         rc = str_map_set(&c->record.volumes, target, name);
         if (rc < 0)
             errmsg_system(f, rc, "container %s", id_of(c));
@@ -108,6 +121,32 @@ bool launch_is_mounted_over(const struct container_spec *spec, const char *targe
             return true;
     }
     return false;
+}
+
+static bool mounts_volume(const struct container *c, const char *name)
+{
+    for (size_t i = 0; i < c->record.volumes.count; i++)
+        if (strcmp(c->record.volumes.items[i].value, name) == 0)
+            return true;
+    for (size_t i = 0; i < c->record.spec.mounts.count; i++)
+        if (strcmp(str_or_empty(c->record.spec.mounts.items[i].source), name) == 0)
+            return true;
+    return false;
+}
+
+/* An image that has moved its VOLUME would start without the data. */
+static int check_awaited(const struct container *c, struct errmsg *f)
+{
+    const struct str_list *awaited = &c->record.spec.awaited_volumes;
+
+    for (size_t i = 0; i < awaited->count; i++)
+        if (!mounts_volume(c, awaited->items[i]))
+            return errmsg_set(f, ERR_INVALID,
+                              "the service has data in volume %s, at a path where its image no "
+                              "longer declares a VOLUME; mount that volume where the image expects "
+                              "the data. To start without the data, mark the old path as a cache",
+                              awaited->items[i]);
+    return 0;
 }
 
 /* *count is the number of mounts that are attached, also after an error. */
@@ -130,7 +169,7 @@ static int attach_volumes(struct container *c, size_t *count, struct errmsg *f)
             str_map_get(&c->record.volumes, target) == NULL)
             rc = attach_volume(c, NULL, target, f);
     }
-    return rc;
+    return rc < 0 ? rc : check_awaited(c, f);
 }
 
 static void note_anonymous(void *arg, const struct volume_info *v)
@@ -153,9 +192,14 @@ static bool is_inherited_anonymous(struct container *c, const struct container_m
 static void detach_volume(struct container *c, const char *name, bool removes)
 {
     struct errmsg ignored;
+    bool is_anonymous = false;
 
     volume_unref(&c->rt->volumes, name);
+    if (removes)
+        IGNORE(volume_find(&c->rt->volumes, name, note_anonymous, &is_anonymous, &ignored));
     if (removes &&
+        (is_anonymous ||
+         !tree_has_files(path_of("%s/%s/_data", c->rt->volumes.dir.text, name).text)) &&
         volume_remove(&c->rt->volumes, name, &ignored) == 0) /* unless another one mounts it */
         IGNORE(str_list_append(&c->event_volumes, name));    /* only an event is lost */
 }

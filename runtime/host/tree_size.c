@@ -1,3 +1,4 @@
+#include <errno.h>
 #include <fts.h>
 #include <stdint.h>
 #include <sys/stat.h>
@@ -19,4 +20,21 @@ uint64_t tree_size(const char *path, const atomic_bool *cancel)
     if (tree != NULL)
         (void)fts_close(tree); /* was only read */
     return bytes;
+}
+
+bool tree_has_files(const char *path)
+{
+    char *const paths[] = { (char *)(uintptr_t)path, NULL };
+    FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    const FTSENT *entry;
+    bool has_files;
+
+    if (tree == NULL)
+        return true;
+    do
+        entry = fts_read(tree);
+    while (entry != NULL && (entry->fts_info == FTS_D || entry->fts_info == FTS_DP));
+    has_files = entry != NULL || errno != 0; /* fts_read() clears it at the end */
+    (void)fts_close(tree);                   /* was only read */
+    return has_files;
 }

@@ -220,6 +220,14 @@ FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
     X(S, 36, STR, LEN(CONTAINER_PATH_LEN_MAX), netns_path, "NetNS", OPTIONAL)                      \
     /* data */                                                                                     \
     X(S, 40, LIST, OF(container_mount, 1024), mounts, "Mounts", OPTIONAL)                          \
+    /* With a prefix, anonymous volumes get names from kept_volume_name(), and outlive the */      \
+    /* container unless they are empty. `unkept` lists the names that are left out, and */         \
+    /* `awaited` those that must exist, and that the container must use. */                        \
+    X(S, 91, STR, LEN(255), volume_prefix, NULL, OPTIONAL)                                         \
+    X(S, 92, LIST_STR, COUNT(4096), unkept_volumes, NULL, OPTIONAL)                                \
+    X(S, 93, LIST_STR, COUNT(1024), awaited_volumes, NULL, OPTIONAL)                               \
+    /* It is refused if such a volume has files, and a running container uses that volume. */      \
+    X(S, 94, BOOL, ANY, keeps_volumes_alone, NULL, OPTIONAL)                                       \
     X(S, 41, LIST, OF(container_file, 1024), secrets, "Secrets", OPTIONAL)                         \
     X(S, 42, LIST, OF(container_file, 1024), configs, "Configs", OPTIONAL)                         \
     X(S, 82, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", OPTIONAL) /* for inspections */     \

@@ -1,7 +1,9 @@
 #include "runtime/spec/names.h"
 
+#include <stdio.h>
 #include <string.h>
 
+#include "base/hash.h"
 #include "runtime/spec/container_spec.h"
 
 bool name_is_valid(const char *name)
@@ -70,4 +72,43 @@ bool path_normalize_in_root(const char *path, enum path_parents parents, char ou
     out[0] = '/';
     memcpy(out + 1, relative, strlen(relative) + 1);
     return true;
+}
+
+const char *paths_below(const char *path, const char *dir)
+{
+    size_t len = strlen(dir);
+
+    while (len > 0 && dir[len - 1] == '/')
+        len--;
+    if (*path == '\0' || *dir == '\0' || strncmp(path, dir, len) != 0)
+        return NULL;
+    return path[len] == '/' ? path + len + 1 : path[len] == '\0' ? "" : NULL;
+}
+
+bool paths_overlap(const char *a, const char *b)
+{
+    return paths_below(a, b) != NULL || paths_below(b, a) != NULL;
+}
+
+struct kept_volume_name kept_volume_name(const char *prefix, struct slice path)
+{
+    char given[NORMAL_PATH_MAX], normal[NORMAL_PATH_MAX];
+    struct kept_volume_name name;
+    /* The end of a name that would be too long is a hash of the path. */
+    const size_t room = sizeof(name.text) - sizeof(".2d.12345678");
+    size_t len = (size_t)snprintf(name.text, sizeof(name.text), "%.140s", prefix);
+    const char *c = normal;
+
+    (void)snprintf(given, sizeof(given), "%.*s", (int)path.len, (const char *)path.ptr);
+    if (!path_normalize_in_root(given, PATH_RESOLVE_PARENTS, normal))
+        return name;
+    for (; *c != '\0' && len < room; c++)
+        if (*c == '/' || *c == '_' || name_is_valid((char[]){ *c, '\0' }))
+            len += (size_t)snprintf(name.text + len, 2, "%c", *c == '/' ? '-' : *c);
+        else
+            len += (size_t)snprintf(name.text + len, 4, ".%02x", (unsigned char)*c);
+    if (*c != '\0')
+        (void)snprintf(name.text + len, sizeof(name.text) - len, ".%08x",
+                       (unsigned)hash_bytes(&(struct hash_seed){}, slice_of_str(normal)));
+    return name;
 }

@@ -6,6 +6,8 @@
 #ifndef RUNTIME_SPEC_NAMES_H
 #define RUNTIME_SPEC_NAMES_H
 
+#include "base/slice.h"
+
 /* The kernel's PATH_MAX and NAME_MAX, which strict C does not declare. */
 #define NORMAL_PATH_MAX 4096
 #define NORMAL_PART_MAX 255
@@ -28,5 +30,18 @@ bool path_normalize(const char *path, enum path_parents parents, char out[NORMAL
 /* The same for a path in a container, with a "/" in front: "//a/" -> "/a", "a" -> "/a". False also
  * for the root itself. */
 bool path_normalize_in_root(const char *path, enum path_parents parents, char out[NORMAL_PATH_MAX]);
+
+/* Returns the part of `path` that follows the directory `dir`; the result is borrowed. Returns ""
+ * if the two paths are equal, and NULL if `path` is outside `dir`. */
+const char *paths_below(const char *path, const char *dir);
+/* Returns whether two paths are equal, or one is below the other. */
+bool paths_overlap(const char *a, const char *b);
+
+/* The name of the volume that successive containers with one `volume_prefix` have at a path, if they mount no named
+ * volume there. It is the prefix, and the path with "-" for each slash, and with other signs in hexadecimal. */
+struct kept_volume_name {
+    char text[201];
+};
+struct kept_volume_name kept_volume_name(const char *prefix, struct slice path);
 
 #endif /* RUNTIME_SPEC_NAMES_H */

@@ -198,6 +198,20 @@ int volume_write_meta(const struct volume_store *store, const char *name,
     return rc;
 }
 
+int volume_name_offline(const char *dir, const char *from, const char *to)
+{
+    struct volume_meta meta = { 0 };
+    int rc = read_meta(path_of("%s/%s", dir, from).text, &meta);
+
+    meta.anonymous = false;
+    if (rc == 0)
+        rc = volume_write_meta(&(struct volume_store){ .dir = path_of("%s", dir) }, from, &meta);
+    fields_deinit(&volume_meta_type, &meta);
+    if (rc == 0)
+        rc = file_rename(path_of("%s/%s", dir, from).text, path_of("%s/%s", dir, to).text);
+    return rc < 0 ? rc : dir_sync(dir);
+}
+
 static int write_volume(const struct volume_store *store, const struct volume_wish *wish,
                         struct volume *v)
 {
@@ -209,8 +223,8 @@ static int write_volume(const struct volume_store *store, const struct volume_wi
     v->meta.anonymous = str_is_empty(wish->name);
     for (size_t i = 0; rc == 0 && wish->labels != NULL && i < wish->labels->count; i++)
         rc = str_map_set(labels, wish->labels->items[i].key, wish->labels->items[i].value);
-    if (rc == 0 && v->meta.anonymous && labels->count < VOLUME_LABELS_MAX)
-        rc = str_map_set(labels, "com.docker.volume.anonymous", "");
+    if (rc == 0 && (v->meta.anonymous || wish->is_kept) && labels->count < VOLUME_LABELS_MAX)
+        rc = str_map_set(labels, ANONYMOUS_VOLUME_LABEL, "");
     for (size_t i = 0; rc == 0 && wish->options != NULL && i < wish->options->count; i++)
         rc = str_map_set(options, wish->options->items[i].key, wish->options->items[i].value);
     v->meta.follows_specs = options->count > 0;
@@ -305,6 +319,11 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
             f, ERR_CORRUPT,
             "volume %s: its description is damaged; copy its files from %s, then remove it",
             out_name, v->mountpoint.text);
+    else if (wish->must_be_unused && v->uses > 0)
+        rc = errmsg_set(f, ERR_IN_USE,
+                        "volume %s: the task that this one was to start beside has just begun to "
+                        "write to it; repeat the update, which then stops that task first",
+                        out_name);
     else if (!volume_same_options(&v->meta.options, wish->options) && !wish->accepts_others)
         rc = errmsg_set(f, ERR_CONFLICT,
                         "volume %s: exists with other options; remove it or use another name",

@@ -43,16 +43,20 @@ NODISCARD int volume_store_init(struct volume_store *store, const char *state_di
                                 struct errmsg *f);
 void volume_store_deinit(struct volume_store *store);
 
+/* Gives an anonymous volume a name, while no store has the directory `dir` open. */
+NODISCARD int volume_name_offline(const char *dir, const char *from, const char *to);
+
 struct volume_wish {
     const char *name;                       /* "" or NULL: a new anonymous one */
     const struct str_map *labels, *options; /* may be NULL; used when it is created */
     wall_ns now;
-    bool must_exist;
+    bool must_exist, must_be_unused;
+    bool is_kept;             /* its name is from kept_volume_name() */
     bool accepts_others;      /* the volume may have other options than these */
     struct str_list *created; /* may be NULL; gets the name if the volume is new */
 };
 /* Creates it unless it is there.  ERR_CONFLICT: it is there with other options;
- * ERR_NOT_FOUND: it must exist */
+ * ERR_NOT_FOUND: it must exist; ERR_IN_USE: it must be unused */
 NODISCARD int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
                             char out_name[CONTAINER_NAME_LEN_MAX + 1], struct errmsg *f);
 

@@ -336,6 +336,7 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
                 check_task(w, object_task(c->before), object_task(c->after));
         }
         lineage_on_store(w, manager_store(d->member->manager));
+        volumes_on_store(w, manager_store(d->member->manager));
         if (w->year == NULL) /* those rules know only the deploys of mix.c */
             check_change_rules(w, manager_store(d->member->manager), changes);
     }

@@ -40,6 +40,8 @@ static enum source_state state_of(const struct computer *c, const char *path)
 {
     if (strcmp(path, SIM_DEVICE) == 0)
         return c->machine.has_device ? SOURCE_FILE : SOURCE_MISSING;
+    if (strcmp(path, SIM_DATA_FOLDER) == 0)
+        return c->volumes[0].content != 0 ? SOURCE_FOLDER : SOURCE_EMPTY;
     if (!c->machine.has_files)
         return SOURCE_MISSING;
     return strcmp(path, SIM_FILE) == 0 ? SOURCE_FILE : SOURCE_FOLDER;

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
 
 enum { USERS_MAX = 6, WISHES_MAX = 32, IMAGES = 5, REPLICAS_MAX = 6 };
@@ -27,7 +28,7 @@ struct user {
     struct prng prng;
     char name[8];
     bool global, start_first, publishes;
-    enum { NO_VOLUME, ONE_VOLUME, VOLUME_PER_SLOT } volume;
+    enum user_data { NO_VOLUME, ONE_VOLUME, VOLUME_PER_SLOT, UNNAMED_VOLUME, FOLDER } volume;
     enum failure_action on_failure;
     struct wish wishes[WISHES_MAX];
     size_t wish_count;
@@ -172,6 +173,12 @@ static void add_volume(const struct user *u, struct spec_parts *p)
     p->mount = (struct mount){ .type = MOUNT_VOLUME,
                                .source = u->volume == ONE_VOLUME ? one : per_slot,
                                .target = target };
+    if (u->volume == UNNAMED_VOLUME)
+        p->mount = (struct mount){ .type = MOUNT_VOLUME, .target = unconst(SIM_UNNAMED_PATH) };
+    if (u->volume == FOLDER)
+        p->mount = (struct mount){ .type = MOUNT_BIND,
+                                   .source = unconst(SIM_DATA_FOLDER),
+                                   .target = target };
     p->container.mounts = (struct mount_list){ .items = &p->mount, .count = 1 };
     p->spec.labels.count = 0; /* it cannot be rebalanced */
 }
@@ -245,7 +252,7 @@ static void choose(struct user *u, const struct store *s)
         u->asked.replicas = prng_range(&u->prng, 1, 4);
         choose_image(u, &u->asked);
     } else if (!u->world->healing && prng_chance(&u->prng, 0.1)) {
-        u->asked.exists = false;
+        u->asked.exists = u->volume == UNNAMED_VOLUME; /* its data ends with its service */
     } else if (u->global || u->world->healing || prng_chance(&u->prng, 0.5)) {
         choose_image(u, &u->asked);
     } else {
@@ -253,7 +260,7 @@ static void choose(struct user *u, const struct store *s)
     }
     if (u->global)
         u->asked.replicas = 0;
-    if (u->volume == ONE_VOLUME)
+    if (u->volume != NO_VOLUME && u->volume != VOLUME_PER_SLOT)
         u->asked.replicas = MIN(u->asked.replicas, (uint64_t)1);
 }
 
@@ -326,7 +333,8 @@ static void on_move_asked(void *owner, int err, UNUSED const struct errmsg *why)
 static bool moves(struct user *u, const struct store *s)
 {
     struct world *w = u->world;
-    char name[] = "v0";
+    const struct volume *any = object_volume(store_first(s, OBJECT_VOLUME, &(struct store_iter){}));
+    char name[SIM_VOLUME_NAME_MAX] = "v0";
     const struct computer *to;
     struct transaction t = { 0 };
     struct errmsg refusal = { "" };
@@ -337,6 +345,8 @@ static bool moves(struct user *u, const struct store *s)
         return false;
     if (u->volume == VOLUME_PER_SLOT)
         name[1] = (char)('0' + prng_range(&u->prng, 1, 3));
+    if (u->volume > VOLUME_PER_SLOT && any != NULL)
+        (void)snprintf(name, sizeof(name), "%s", any->name);
     to = &w->computers[prng_below(&u->prng, w->computer_count)];
     if (to->is_outside || store_node(s, &to->cert.node) == NULL)
         return false;
@@ -437,7 +447,7 @@ void operators_init(struct world *w)
         u->on_failure = prng_chance(&u->prng, 0.5) ? FAILURE_CONTINUE : FAILURE_ROLLBACK;
         u->wish_count = 1; /* it is not there */
         if (w->options.volumes != 0 && i + 1 == o->user_count) {
-            u->volume = w->options.volumes == 1 ? ONE_VOLUME : VOLUME_PER_SLOT;
+            u->volume = (enum user_data)MIN(w->options.volumes, (uint64_t)FOLDER);
             u->global = u->publishes = false;
         }
     }

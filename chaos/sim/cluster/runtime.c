@@ -203,6 +203,7 @@ static void create(struct op *op)
         k->task = task->id;
         k->service = task->service_id;
         k->slot = task->slot;
+        k->task_made_at = task->created_at;
         k->port = task->ports.count == 0 ? 0 : task->ports.items[0].target_port;
         k->epoch = task->volumes.count == 0 ? 0 : task->volumes.items[0].epoch;
     }

@@ -119,6 +119,7 @@ struct sim_container {
     struct id task, service;
     uint64_t slot;
     uint64_t epoch; /* of the claim of its volume; 0: none */
+    wall_ns task_made_at;
     mono_ns started;
     uint32_t port; /* on which its program listens; 0: none */
     bool is_bad;   /* its program fails soon */
@@ -271,6 +272,7 @@ void volume_make(struct computer *c, const char *name);   /* unless it is there 
 void volume_vacate(struct computer *c, const char *name); /* its data has gone elsewhere */
 bool volume_is_written(const struct computer *c, const char *name); /* by a running container */
 int volume_read(struct computer *c, const char *name, uint64_t *content); /* ERR_NOT_FOUND */
+void volumes_on_store(struct world *w, const struct store *s);            /* of the leader */
 const char *volumes_unsettled(const struct store *s);
 int kept_add(struct computer *c, const char *name, uint64_t content); /* -ENOTEMPTY */
 uint64_t volume_take(struct computer *c,
@@ -278,9 +280,9 @@ uint64_t volume_take(struct computer *c,
 bool volume_is_mounted(const struct computer *c, const char *name);
 void copies_deinit(struct computer *c);
 bool volumes_were_unbound(const struct world *w, const char *name, uint64_t epoch);
-int volumes_attach(struct computer *c, const struct container_spec *spec); /* ERR_NOT_FOUND */
-void volumes_unbound(struct world *w, const struct volume *v);             /* a user asks for it */
-void check_volumes(struct computer *c, const struct sim_container *k);     /* it starts */
+int volumes_attach(struct computer *c, struct container_spec *spec);   /* ERR_NOT_FOUND */
+void volumes_unbound(struct world *w, const struct volume *v);         /* a user asks for it */
+void check_volumes(struct computer *c, const struct sim_container *k); /* it starts */
 
 /* --- last_copy.c: a content is the number of a write, and includes the writes that it has followed */
 void lineage_init(struct world *w);

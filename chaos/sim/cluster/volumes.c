@@ -1,5 +1,8 @@
 /* chaos/sim/cluster/volumes.c - Volumes without files, and their rule: no task starts without the data
- * that its predecessors have written, unless a user has unbound it. */
+ * that its predecessors have written, unless a user has unbound it.
+ *
+ * The rule also holds for a volume without a name and for a host's folder, from the moment at which a node's report of
+ * its files has reached the leader. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,20 +11,32 @@
 #include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
+#include "node/shared/object/deletion.h"
+#include "node/shared/object/sources.h"
+#include "runtime/spec/names.h"
 #include "runtime/volume/retired.h"
 #include "runtime/volume/stranded.h"
 
 #define LISTING_NS (2 * NS_PER_MS)
 
-/* Names are "v" and one digit. */
+/* Names end with "v" and one digit. */
 unsigned volume_number(const char *name)
 {
-    CHECK(name[0] == 'v' && name[1] >= '0' && name[1] < '0' + VOLUMES_MAX);
-    return (unsigned)(name[1] - '0');
+    const char *end = name + strlen(name) - 2;
+
+    CHECK(end >= name && end[0] == 'v' && end[1] >= '0' && end[1] < '0' + VOLUMES_MAX);
+    return (unsigned)(end[1] - '0');
+}
+
+static bool is_named_by_user(const char *name)
+{
+    return name[0] == 'v';
 }
 
 const char *volume_of_mount(const struct container_mount *m)
 {
+    if (m->kind == CONTAINER_MOUNT_BIND)
+        return strcmp(m->source, SIM_DATA_FOLDER) == 0 ? m->source : NULL;
     return m->kind == CONTAINER_MOUNT_VOLUME && m->driver_options.count == 0 ? m->source : NULL;
 }
 
@@ -76,6 +91,7 @@ void volume_make(struct computer *c, const char *name)
     if (v->made_at == 0)
         v->made_at = (wall_ns)c->world->clock.now;
     v->is_vacant = false;
+    (void)snprintf(v->name, sizeof(v->name), "%s", name);
     tell_watcher(c);
 }
 
@@ -113,7 +129,7 @@ uint64_t volume_take(struct computer *c, const char *name)
     struct sim_kept *kept = omap_remove(&c->kept, slice_of_str(name));
     uint64_t content = kept == NULL ? 0 : kept->content;
 
-    if (strchr(name, '.') == NULL) {
+    if (kept_name_of(name).how == KEPT_NOT) {
         content = volume_on(c, name)->content;
         volume_vacate(c, name);
     }
@@ -122,11 +138,19 @@ uint64_t volume_take(struct computer *c, const char *name)
     return content;
 }
 
-int volumes_attach(struct computer *c, const struct container_spec *spec)
+int volumes_attach(struct computer *c, struct container_spec *spec)
 {
     for (size_t i = 0; i < spec->mounts.count; i++) {
-        const struct container_mount *m = &spec->mounts.items[i];
+        struct container_mount *m = &spec->mounts.items[i];
 
+        if (m->kind == CONTAINER_MOUNT_VOLUME &&
+            str_is_empty(m->source)) { /* as the runtime does */
+            CHECK(!str_is_empty(spec->volume_prefix));
+            CHECK(str_set(&m->source,
+                          kept_volume_name(spec->volume_prefix, slice_of_str(m->target)).text) ==
+                  0);
+            m->must_exist = str_list_has(&spec->awaited_volumes, m->source);
+        }
         if (volume_of_mount(m) == NULL)
             continue;
         if (m->must_exist && !exists(volume_on(c, m->source)))
@@ -155,10 +179,12 @@ bool volumes_were_unbound(const struct world *w, const char *name, uint64_t epoc
     return is_unbound(&w->data[volume_number(name)], epoch);
 }
 
-/* The task's node was cut off, and has not heard that others go on without it. */
+/* The task's node was cut off, and has not heard that others go on without it. A task that has no claim, and
+ * is older than the last writer, was placed before its slot had any data. */
 static bool is_superseded(const struct sim_data *data, const struct sim_container *k)
 {
-    return k->epoch < data->epoch && is_unbound(data, k->epoch);
+    return (k->epoch < data->epoch && is_unbound(data, k->epoch)) ||
+           (k->epoch == 0 && data->is_reported && k->task_made_at < data->task_made_at);
 }
 
 static void write_to(struct computer *c, const char *name, const struct sim_container *k)
@@ -171,8 +197,47 @@ static void write_to(struct computer *c, const char *name, const struct sim_cont
     if (is_superseded(data, k))
         return;
     data->content = volume_on(c, name)->content;
+    /* A task gets the claim on its slot's data only after its start. */
+    data->epoch =
+        k->epoch == 0 && data->at == c && !is_named_by_user(name) ? data->epoch : k->epoch;
+    data->is_reported = data->is_reported && data->at == c;
     data->at = c;
-    data->epoch = k->epoch;
+    data->task_made_at = k->task_made_at;
+}
+
+static bool runs_only_on(const struct store *s, const struct id *service, const struct node *n)
+{
+    struct store_iter it;
+    bool runs = false;
+
+    STORE_EACH_OF_SERVICE (&it, s, service, t) {
+        if (t->desired_state > TASK_RUNNING)
+            continue;
+        if (!id_equal(&t->node_id, &n->id) || n->status.state != NODE_READY)
+            return false;
+        runs = runs || t->status.state == TASK_RUNNING;
+    }
+    return runs;
+}
+
+void volumes_on_store(struct world *w, const struct store *s)
+{
+    struct sim_data *data = &w->data[0];
+    const char *name = data->at == NULL ? "v0" : data->at->volumes[0].name;
+    const struct node *n = is_named_by_user(name) ? NULL : store_node(s, &data->at->cert.node);
+    const struct node_volume *listed =
+        n == NULL ? NULL : node_volume_find(&n->description.volumes, name);
+    const struct source_report *folder = source_on(n, name);
+    const struct sim_container *writer =
+        n == NULL ? NULL : find_user(data->at, name, /*must_run=*/true);
+    struct store_iter it;
+
+    if (!data->is_reported && ((listed != NULL && listed->size > 0) ||
+                               (folder != NULL && folder->state == SOURCE_FOLDER)))
+        data->is_reported = writer != NULL && runs_only_on(s, &writer->service, n);
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (n != NULL && data->epoch == 0 && id_equal(&v->node_id, &n->id))
+            data->epoch = v->epoch;
 }
 
 /* A container that runs writes again at once, so what was read is out of date. */
@@ -197,7 +262,7 @@ static void check_plain_start(struct computer *c, const struct sim_container *k,
     if (data->at != NULL && content == data->content)
         w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
     else if (data->at != NULL && w->recovery == NULL && !w->is_split && !is_superseded(data, k) &&
-             !is_unbound(data, data->epoch))
+             !is_unbound(data, data->epoch) && (is_named_by_user(name) || data->is_reported))
         world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
                    k->task.text, content == 0 ? "an empty" : "an old copy of", name,
                    data->at->index);
@@ -254,14 +319,11 @@ static void on_listed(uv_work_t *req, UNUSED int status)
 {
     struct listing *l = CONTAINER_OF(req, struct listing, req);
 
-    for (unsigned i = 0; i < VOLUMES_MAX; i++) {
-        const char name[] = { 'v', (char)('0' + i), '\0' };
-
-        if (exists(&l->volumes[i]))
-            l->each(l->owner, &(struct volume_info){ .name = name,
+    for (unsigned i = 0; i < VOLUMES_MAX; i++)
+        if (exists(&l->volumes[i]) && l->volumes[i].name[0] != '/')
+            l->each(l->owner, &(struct volume_info){ .name = l->volumes[i].name,
                                                      .mountpoint = NOWHERE,
                                                      .created = l->volumes[i].made_at });
-    }
     for (const struct omap_node *n = omap_first(&l->computer->kept); n != NULL; n = omap_next(n)) {
         const struct sim_kept *kept = omap_value(n);
 
@@ -308,4 +370,15 @@ void runtime_volume_watch(struct runtime *rt, void (*changed)(void *owner), void
 {
     daemon_of_runtime(rt)->on_volumes = changed;
     daemon_of_runtime(rt)->volumes_owner = owner;
+}
+
+void runtime_volume_find_filled(struct runtime *rt,
+                                void (*each)(void *owner, const char *name, uint64_t bytes),
+                                runtime_done done, void *owner)
+{
+    const struct sim_volume *v = &daemon_of_runtime(rt)->computer->volumes[0];
+
+    if (exists(v) && v->content != 0)
+        each(owner, v->name, 1);
+    done(owner, 0, "");
 }

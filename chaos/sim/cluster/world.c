@@ -75,6 +75,8 @@ void cluster_options_draw(struct cluster_options *o, uint64_t seed)
     o->joiners = sim_maybe(&p, 0.3, 1, o->computers - 1);
     p = prng_fork(&root, "volumes");
     o->volumes = sim_maybe(&p, 0.5, 1, 2);
+    if (o->volumes == 0)
+        o->volumes = sim_maybe(&p, 0.5, 3, 4);
     p = prng_fork(&root, "mix");
     o->mix = sim_maybe(&p, 0.3, 1, 1);
     o->restarts = seed % 4;

@@ -21,47 +21,47 @@
 #include "chaos/sim/program.h"
 
 /* Columns; faults are weights, 0 = never. X(name, meaning) */
-#define CLUSTER_OPTIONS(X)                                                         \
-    X(computers, "computers: seeds draw 3 to 16, and 512 may be set")              \
-    X(managers, "of them managers: 1, 3 or 5")                                     \
-    X(services, "services that users work on")                                     \
-    X(duration_ms, "length of the safety phase")                                   \
-    X(think_ms, "mean pause of a user")                                            \
-    X(delay_us, "mean one-way delay")                                              \
-    X(loss, "packets lost, of 1000")                                               \
-    X(repeat, "packets repeated, of 1000")                                         \
-    X(nat, "the last computers: each is behind NAT; no seed draws it")             \
-    X(disk_us, "mean time of a disk operation")                                    \
-    X(key_period_s, "life time of a gossip key")                                   \
-    X(cert_s, "life time of a certificate; 0: the default")                        \
-    X(fault_gap_ms, "mean time between acts of the adversary")                     \
-    X(partition, "weight: parts the network in two")                               \
-    X(one_way, "weight: one computer hears nothing, or is not heard")              \
-    X(kill, "weight: kills a daemon, containers stay")                             \
-    X(kill_leader, "weight: kills the leading manager's daemon")                   \
-    X(power, "weight: a computer loses power")                                     \
-    X(restart, "weight: stops a daemon politely and starts it again")              \
-    X(pause, "weight: a daemon stands still")                                      \
-    X(container, "weight: a container ends by itself")                             \
-    X(disk_error, "weight: a disk fails all writes for a while")                   \
-    X(drain, "weight: a user drains or activates a node")                          \
-    X(roles, "weight: a user promotes or demotes a node")                          \
-    X(shutdown, "weight: a computer shuts down and starts again")                  \
-    X(leave, "weight: a node leaves, and joins again")                             \
-    X(carrier, "weight: a computer loses its carrier on the address's LAN")        \
-    X(outage, "weight: a computer is off for 15 to 60 s")                          \
-    X(joiners, "the last computers: they join by token during the run")            \
-    X(volumes, "one more service has a volume: 1 by name, 2 per slot")             \
-    X(mix, "1: three more users mix all kinds of change; 2: clumsily")             \
-    X(recovery, "1: the only user keeps and recovers data; no seed draws it")      \
-    X(addresses, "a floating address: 1 on the cluster's network, 2 on another")   \
-    X(mirrors, "1: the only user has a mirrored volume; 2: its steps fail")        \
-    X(receivers, "1: the managers send notifications to a receiver")               \
-    X(takeover, "1: one of two computers is lost, and the other takes over")       \
-    X(year, "so many acts of an owner, each followed by the loss of each machine") \
-    X(story, "1: tells the story of the demo, without random faults")              \
-    X(overload, "processors are so many times slower for duration_ms")             \
-    X(restarts, "then: 1 the workers restart, 2 all do, 3 all are killed")         \
+#define CLUSTER_OPTIONS(X)                                                                \
+    X(computers, "computers: seeds draw 3 to 16, and 512 may be set")                     \
+    X(managers, "of them managers: 1, 3 or 5")                                            \
+    X(services, "services that users work on")                                            \
+    X(duration_ms, "length of the safety phase")                                          \
+    X(think_ms, "mean pause of a user")                                                   \
+    X(delay_us, "mean one-way delay")                                                     \
+    X(loss, "packets lost, of 1000")                                                      \
+    X(repeat, "packets repeated, of 1000")                                                \
+    X(nat, "the last computers: each is behind NAT; no seed draws it")                    \
+    X(disk_us, "mean time of a disk operation")                                           \
+    X(key_period_s, "life time of a gossip key")                                          \
+    X(cert_s, "life time of a certificate; 0: the default")                               \
+    X(fault_gap_ms, "mean time between acts of the adversary")                            \
+    X(partition, "weight: parts the network in two")                                      \
+    X(one_way, "weight: one computer hears nothing, or is not heard")                     \
+    X(kill, "weight: kills a daemon, containers stay")                                    \
+    X(kill_leader, "weight: kills the leading manager's daemon")                          \
+    X(power, "weight: a computer loses power")                                            \
+    X(restart, "weight: stops a daemon politely and starts it again")                     \
+    X(pause, "weight: a daemon stands still")                                             \
+    X(container, "weight: a container ends by itself")                                    \
+    X(disk_error, "weight: a disk fails all writes for a while")                          \
+    X(drain, "weight: a user drains or activates a node")                                 \
+    X(roles, "weight: a user promotes or demotes a node")                                 \
+    X(shutdown, "weight: a computer shuts down and starts again")                         \
+    X(leave, "weight: a node leaves, and joins again")                                    \
+    X(carrier, "weight: a computer loses its carrier on the address's LAN")               \
+    X(outage, "weight: a computer is off for 15 to 60 s")                                 \
+    X(joiners, "the last computers: they join by token during the run")                   \
+    X(volumes, "one more service has data: 1 by name, 2 per slot, 3 unnamed, 4 a folder") \
+    X(mix, "1: three more users mix all kinds of change; 2: clumsily")                    \
+    X(recovery, "1: the only user keeps and recovers data; no seed draws it")             \
+    X(addresses, "a floating address: 1 on the cluster's network, 2 on another")          \
+    X(mirrors, "1: the only user has a mirrored volume; 2: its steps fail")               \
+    X(receivers, "1: the managers send notifications to a receiver")                      \
+    X(takeover, "1: one of two computers is lost, and the other takes over")              \
+    X(year, "so many acts of an owner, each followed by the loss of each machine")        \
+    X(story, "1: tells the story of the demo, without random faults")                     \
+    X(overload, "processors are so many times slower for duration_ms")                    \
+    X(restarts, "then: 1 the workers restart, 2 all do, 3 all are killed")                \
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
 /* What shows that seeds have tried each kind of change. X(constant, text) */

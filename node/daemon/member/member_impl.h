@@ -119,7 +119,7 @@ struct problems {
 };
 
 struct own_volumes {
-    struct volume_call *listing, *measuring; /* in progress; NULL: none */
+    struct volume_call *listing, *measuring, *searching; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
     /* Whether the disk may hold volume data that the managers have not assigned to this node. An

@@ -6,6 +6,7 @@
 
 #include "base/unconst.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/shared/object/slot_data.h"
 #include "node/shared/object/stack.h"
 #include "node/worker/storage/copier.h"
 #include "runtime/volume/mirrored.h"
@@ -83,6 +84,42 @@ static void measure(struct member *m)
     m->volumes.measuring = call_new(m);
     if (m->volumes.measuring != NULL)
         runtime_volume_sizes(m->cfg.runtime, on_size, on_measured, m->volumes.measuring);
+}
+
+static void on_filled(void *owner, const char *name, uint64_t bytes)
+{
+    const struct volume_call *c = owner;
+    const struct node_volume *v =
+        c->member == NULL ? NULL : node_volume_find(&c->member->description.volumes, name);
+
+    if (v != NULL && v->size == 0)
+        on_size(owner, name, bytes);
+}
+
+static void on_searched(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    struct volume_call *c = owner;
+
+    if (c->member != NULL)
+        c->member->volumes.searching = NULL;
+    if (c->member != NULL && c->has_changed)
+        traffic_describe(c->member);
+    call_free(c);
+}
+
+/* The first file in a slot's volume ties the slot to this node, so the managers must hear of it soon. */
+static void search_first_files(struct member *m)
+{
+    const struct node_volume_list *all = &m->description.volumes.list;
+
+    for (size_t i = 0; i < all->count && m->volumes.searching == NULL; i++)
+        if (all->items[i].size == 0 && !all->items[i].is_removed &&
+            slot_of_name(all->items[i].name, &(struct slot_name){}) != 0 &&
+            (m->volumes.searching = call_new(m)) != NULL) {
+            runtime_volume_find_filled(m->cfg.runtime, on_filled, on_searched,
+                                       m->volumes.searching);
+            return;
+        }
 }
 
 /* --- The list */
@@ -272,8 +309,10 @@ void volumes_open(struct member *m)
 
 void volumes_tick(struct member *m)
 {
-    if (m->volumes.is_open && !m->volumes.is_outdated)
+    if (m->volumes.is_open && !m->volumes.is_outdated) {
         measure(m);
+        search_first_files(m);
+    }
     if (m->volumes.is_outdated || (m->volumes.may_have_pending && m->volumes.listing == NULL))
         volumes_changed(m);
 }
@@ -286,6 +325,8 @@ void volumes_close(struct member *m)
         m->volumes.listing->member = NULL;
     if (m->volumes.measuring != NULL)
         m->volumes.measuring->member = NULL;
+    if (m->volumes.searching != NULL)
+        m->volumes.searching->member = NULL;
     str_map_clear(&m->volumes.put_away);
     m->volumes = (struct own_volumes){ .is_open = false };
 }

@@ -100,15 +100,28 @@ static void explain_tied(struct explainer *e, const struct task *t, const struct
     say(e, is_due || (to != NULL && !waits) ? WHY_MOVING : WHY_MOVE_BLOCKED, t, state, why.text);
 }
 
-static void explain_unnamed(struct explainer *e, const struct task *t,
-                            const struct replacement *state)
+/* Returns the claim on a folder that keeps the task, and all that would move with it, on its node; or NULL. */
+static const struct volume *folder_of(struct explainer *e, const struct task *t)
 {
+    const struct group g = group_to_move(&e->p, task_tying_volume(&e->p, t));
+
+    for (size_t i = 0; i < g.count; i++)
+        if (volume_is_folder(plan_get_volume(&e->p, &g.volumes[i])))
+            return plan_get_volume(&e->p, &g.volumes[i]);
+    return NULL;
+}
+
+static void explain_folder(struct explainer *e, const struct task *t,
+                           const struct replacement *state)
+{
+    const struct volume *v = folder_of(e, t);
     struct errmsg why;
 
-    errmsg_set(&why, 0,
-               "no other node has its anonymous volume at %.200s. Copy the files that you need "
-               "with `shoal cp`; `shoal service update --force` then moves the task without them",
-               handover_unnamed_data(&e->p, t));
+    errmsg_set(
+        &why, 0,
+        "the folder %.160s has data, and belongs to that node. Copy the files yourself, and run "
+        "`shoal volume unbind %.253s`; or %s",
+        slot_folder_path(v->name), v->name, folder_way_out(v));
     say(e, WHY_MOVE_BLOCKED, t, state, why.text);
 }
 
@@ -124,7 +137,7 @@ static void explain_unmoved(struct explainer *e, const struct task *t)
     if (jobs_may_finish(&e->p, e->s, t))
         say(e, WHY_MOVING, t, &state, "the job is left to finish");
     else if (handover_of(&e->p, t) == HANDOVER_STAY)
-        (task_is_tied(&e->p, t) ? explain_tied : explain_unnamed)(e, t, &state);
+        (folder_of(e, t) != NULL ? explain_folder : explain_tied)(e, t, &state);
     else
         say(e, WHY_MOVING, t, &state, "it waits for its turn to be replaced");
 }

@@ -311,6 +311,14 @@
     F(FINDING_OWN_DIRECTORY, "volume_copy", SEVERITY_NOTE, \
       "A task uses a directory on its own node in place of the holder's volume.", \
       "keep that directory, since a task uses it; to get a single directory, {REMEDY}") \
+    F(FINDING_TIED, "service_tied", SEVERITY_NOTE, \
+      "Within the last week, a host's folder or a volume without a name has begun to tie a task " \
+      "to its node.", \
+      "if that data may be lost, or is the same on every node, give the service the label " \
+      LABEL_MOUNTS "=PATH=cache or =share") \
+    F(FINDING_LEFT_BEHIND, "data_left_behind", SEVERITY_WARNING, \
+      "Within the last day, a replica has started on another node without its data.", \
+      "its former node keeps the files; copy what you need when that node is back") \
     F(FINDING_SINGLE_COPY, "survival", SEVERITY_NOTE, \
       "A volume has only one copy, although other parts of its stack are protected.", TO_MIRROR) \
     F(FINDING_WOULD_NOT_SURVIVE, "survival", SEVERITY_WARNING, \

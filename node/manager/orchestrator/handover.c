@@ -3,16 +3,6 @@
 
 #include "node/manager/storage/storage.h"
 
-/* After a reboot the task would be replaced anyway, so a drain for one does not wait. */
-const char *handover_unnamed_data(const struct plan *p, const struct task *t)
-{
-    const struct node *n = plan_get_node(p, &t->node_id);
-
-    return t->status.state == TASK_RUNNING && drain_moves_copies(p->store, n)
-               ? task_unnamed_data(n, plan_get_service(p, &t->service_id), t)
-               : NULL;
-}
-
 enum handover handover_of(const struct plan *p, const struct task *t)
 {
     for (size_t i = 0; i < t->volumes.count; i++) {
@@ -24,6 +14,5 @@ enum handover handover_of(const struct plan *p, const struct task *t)
         if (v != NULL && volume_is_paused(v))
             return HANDOVER_STOP;
     }
-    return task_is_tied(p, t) || handover_unnamed_data(p, t) != NULL ? HANDOVER_STAY
-                                                                     : HANDOVER_NONE;
+    return task_is_tied(p, t) ? HANDOVER_STAY : HANDOVER_NONE;
 }

@@ -14,7 +14,4 @@ enum handover {
 
 enum handover handover_of(const struct plan *p, const struct task *t);
 
-/* The path of an anonymous volume that keeps the task on its drained node, or NULL. */
-const char *handover_unnamed_data(const struct plan *p, const struct task *t);
-
 #endif /* NODE_MANAGER_ORCHESTRATOR_HANDOVER_H */

@@ -154,12 +154,29 @@ static struct errmsg guarded_data(struct plan *p, const struct service_spec *nex
     return own_data(p, &first);
 }
 
+/* Returns the name of a volume without a name that has data, unless two writers are safe; else "". No other slot
+ * mounts such a volume. */
+static struct errmsg unnamed_data(struct plan *p, const struct service_spec *next,
+                                  const struct task *t)
+{
+    const struct wanted_volumes all = volumes_of_task(p, t);
+    struct errmsg name = {};
+
+    for (size_t i = 0; i < all.count && !label_is_true(&next->labels, LABEL_VOLUME_TWO_WRITERS);
+         i++)
+        if (all.items[i].is_of_slot && slot_folder_path(all.items[i].name) == NULL)
+            errmsg_set(&name, 0, "volume %s", all.items[i].name);
+    return name;
+}
+
 /* Besides `old`, the slot may have a task that is still stopping, or the unproven task of an earlier
  * update. */
 bool writers_may_overlap(struct plan *p, const struct service_spec *next, const struct task *old)
 {
     struct store_iter it;
 
+    if (unnamed_data(p, next, old).text[0] != '\0')
+        return false;
     if (guarded_data(p, next).text[0] == '\0')
         return true;
     STORE_EACH_OF_SERVICE (&it, p->store, &old->service_id, t)
@@ -174,6 +191,10 @@ static struct errmsg data_that_stops_first(struct plan *p, const struct service_
     struct errmsg data = guarded_data(p, next);
     struct store_iter it;
 
+    if (s != NULL && data.text[0] == '\0')
+        STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+            if (may_be_writing(t) && (data = unnamed_data(p, next, t)).text[0] != '\0')
+                return data;
     if (data.text[0] == '\0' || (s == NULL && service_replicas(next) <= 1))
         return data;
     if (s != NULL)

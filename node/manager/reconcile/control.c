@@ -272,6 +272,13 @@ static bool stack_concerns_volumes(const struct stack *st)
     return st != NULL && (stack_has_backups(st) || st->deploy.data.phase == DATA_FETCHING);
 }
 
+static bool has_new_spec(const struct store_change *change)
+{
+    return change->before != NULL &&
+           (change->after == NULL || object_service(change->before)->spec_version !=
+                                         object_service(change->after)->spec_version);
+}
+
 static void mark_change(struct control *c, const struct store_change *change)
 {
     const struct object *any = change->after != NULL ? change->after : change->before;
@@ -291,6 +298,7 @@ static void mark_change(struct control *c, const struct store_change *change)
         mark_dirty(c, &any->id);
         if (change->after == NULL)
             work_queue_add_blocked(&c->services);
+        c->volumes_dirty = c->volumes_dirty || has_new_spec(change); /* for slot_claims_follow() */
         if (isolates(change->before) != isolates(change->after))
             c->all_dirty = true;
         break;

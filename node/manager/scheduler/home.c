@@ -16,8 +16,8 @@
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/storage/storage.h"
-#include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/sources.h"
 
 /* Of two tasks of one slot, returns whether `a` is more likely than `b` to have written the slot's
  * data last. */
@@ -45,7 +45,8 @@ static struct home *find_home(const struct schedule *s, uint64_t slot)
                                         sizeof(*s->homes), compare_homes);
 }
 
-static int add_written_paths(const struct task_container *c, struct str_list *out)
+static int add_written_paths(const struct str_map *labels, const struct task_container *c,
+                             struct str_list *out)
 {
     int rc = 0;
 
@@ -53,7 +54,7 @@ static int add_written_paths(const struct task_container *c, struct str_list *ou
         const struct mount *m = &c->mounts.items[i];
         const char *source = str_or_empty(m->source);
 
-        if (m->type == MOUNT_BIND && !m->read_only && !host_access_is_system_path(source))
+        if (m->type == MOUNT_BIND && mount_place(labels, m, NULL) == DATA_ON_NODE)
             rc = str_list_append(out, source);
     }
     return rc;
@@ -67,9 +68,9 @@ static struct str_list written_paths(struct plan *p, const struct task *t)
     int rc = sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" });
 
     if (rc != -ENOMEM)
-        rc = add_written_paths(t->spec.container, &paths);
+        rc = add_written_paths(&t->labels, t->spec.container, &paths);
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = add_written_paths(&sidecars.items[i].container, &paths);
+        rc = add_written_paths(&t->labels, &sidecars.items[i].container, &paths);
     sidecars_clear(&sidecars);
     if (rc < 0)
         p->err = rc;
@@ -88,15 +89,22 @@ static bool write_to_same_path(struct plan *p, const struct task *a, const struc
     return found;
 }
 
+static bool has_unnamed_volumes(const struct task *t)
+{
+    return t->status.container != NULL &&
+           (t->status.container->has_volumes || t->status.container->sidecar_has_volumes);
+}
+
 static void settle_home(struct schedule *s, struct plan *p, struct home *h)
 {
     const struct task *old = h->predecessor;
     bool mounts = volumes_of_task(p, h->task).count > 0 && volumes_of_task(p, old).count > 0;
 
     h->predecessor_id = old->id;
-    h->has_volume = mounts && old->running_since != 0;
-    h->has_binds = old->order != TASK_ORDER_NONE && old->running_since != 0 &&
-                   write_to_same_path(p, old, h->task);
+    /* A volume without a name, or a folder, may have got its first file after the node's last report. */
+    h->has_binds = old->running_since != 0 && write_to_same_path(p, old, h->task);
+    h->has_volume = old->running_since != 0 && (mounts || h->has_binds || has_unnamed_volumes(old));
+    h->has_binds = h->has_binds && old->order != TASK_ORDER_NONE;
     /* The predecessor failed before it ran, so it left no data. Avoid its node, which may be the
      * cause of the failure. */
     if (mounts && !h->has_volume && task_has_failed(&old->status))

@@ -177,6 +177,13 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
                        TIED "%s on %s, but volume %s is on %s; mount only one of them, or start "
                             "without the data of one: `shoal volume unbind NAME`",
                        v->name, v->node_name, apart->name, apart->node_name);
+    else if (volume_is_folder(v))
+        (void)snprintf(
+            out, TIE_TEXT_MAX,
+            TIED "%s, a folder of %s, which %s%s; %s, or start without the data: %s%s%s%s", v->name,
+            v->node_name, o.cause, str_or_empty(o.detail), o.remedy, folder_way_out(v),
+            id_is_none(&v->id) ? "" : ", or run `shoal volume unbind ",
+            id_is_none(&v->id) ? "" : v->name, id_is_none(&v->id) ? "" : "`");
     else if (volume_is_mirrored(v) &&
              (refusal == FILTER_MAX_REPLICAS || refusal == FILTER_HOST_PORT))
         /* The service's other replicas exclude the holder, and would exclude any other holder

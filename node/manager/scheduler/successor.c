@@ -61,7 +61,7 @@ static const struct volume *find_claim(struct plan *p, const struct service *s,
                                        const struct task *old)
 {
     const struct wanted_volumes wanted =
-        old->volumes.count == 0 ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, s, old->slot);
+        old->volumes.count == 0 ? (struct wanted_volumes){ 0 } : data_of_slot(p, s, old->slot);
 
     for (size_t i = 0; i < wanted.count; i++) {
         const struct task_volume *had = task_volume_find(&old->volumes, wanted.items[i].name);

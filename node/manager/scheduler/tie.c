@@ -196,6 +196,30 @@ static void tie_shared(const struct question *q, struct tying_volumes *tying,
         follow(q, tying, v);
 }
 
+/* Services that share a host's folder run on one node, unless their constraints keep them apart. */
+static void tie_to_neighbour(const struct schedule *s, struct plan *p, const struct task *t,
+                             struct tying_volumes *tying)
+{
+    struct slot_name name;
+    const struct id *node = slot_claims_neighbour(p, t, &name);
+    const struct volume *claim = node == NULL ? NULL : volume_named(p, name.text);
+    char *kept;
+
+    for (size_t i = 0; node != NULL && i < s->candidate_count; i++)
+        if (id_equal(&s->candidates[i].node->id, node) && s->candidates[i].misfit != FILTER_COUNT)
+            return;
+    if (claim != NULL && claim->state != VOLUME_UNBOUND)
+        add_claim(tying, claim, /*is_cache=*/false);
+    else if (node != NULL && (kept = arena_alloc(&p->arena, sizeof(name.text), 1)) == NULL)
+        p->err = -ENOMEM;
+    else if (node != NULL)
+        add_copy(
+            &(struct question){ .p = p,
+                                .w = &(struct wanted_volume){ .name = memcpy(kept, name.text,
+                                                                             sizeof(name.text)) } },
+            tying, node, NEEDS);
+}
+
 struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
                                       const struct task *t, const struct home *h)
 {
@@ -222,5 +246,7 @@ struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
         else if (volume_may_be_claimed(p, w.name))
             tie_unclaimed(&q, &tying);
     }
+    if (tying.volume == NULL)
+        tie_to_neighbour(s, p, t, &tying);
     return tying;
 }

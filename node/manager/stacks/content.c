@@ -11,6 +11,7 @@
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/policy/removed.h"
 #include "node/manager/stacks/impl.h"
+#include "node/manager/storage/storage.h"
 
 static_assert((int)STACK_NETWORK == OBJECT_NETWORK && (int)STACK_SECRET == OBJECT_SECRET &&
                   (int)STACK_CONFIG == OBJECT_CONFIG,
@@ -100,7 +101,7 @@ bool stack_has_services(const struct store *s, const char *stack)
 
 bool content_has_used(const struct stack_content *c, const struct volume *v)
 {
-    for (size_t i = 0; i < v->services.count; i++)
+    for (size_t i = 0; i < v->services.count && !volume_is_of_slot(v); i++)
         if (content_find(c, v->services.items[i]) != NULL)
             return true;
     return false;

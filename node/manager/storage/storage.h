@@ -8,6 +8,7 @@
 
 #include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/claims/mounters.h"
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/manager/storage/claims/task_group.h"
 #include "node/manager/storage/claims/wanted.h"
 
@@ -24,10 +25,6 @@ static inline bool task_is_tied(const struct plan *p, const struct task *t)
 {
     return task_tying_volume(p, t) != NULL;
 }
-
-/* Where the task of `s` on `n` has data in an anonymous volume, which no replacement would get; NULL:
- * nowhere. Only a service that is to survive counts. `s` may be NULL. */
-const char *task_unnamed_data(const struct node *n, const struct service *s, const struct task *t);
 
 /* The first mirrored volume that the task mounts, or will mount once it has a node. NULL: none. */
 const struct volume *task_mirrored_volume(struct plan *p, const struct task *t);

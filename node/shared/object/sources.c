@@ -192,8 +192,7 @@ static struct slice without_last_slashes(struct slice path)
     return path;
 }
 
-/* Takes the next item from the value of LABEL_MOUNTS. A malformed item gives DATA_ON_NODE. */
-static enum data_place next_mark(struct slice *list, struct slice *out_path)
+enum data_place mount_next_mark(struct slice *list, struct slice *out_path)
 {
     struct slice kind = slice_cut(list, ',');
 
@@ -209,7 +208,7 @@ enum data_place mount_mark(const struct str_map *labels, const char *path)
 {
     for (struct slice list = slice_of_str(str_map_get(labels, LABEL_MOUNTS)), marked;
          list.len > 0;) {
-        const enum data_place place = next_mark(&list, &marked);
+        const enum data_place place = mount_next_mark(&list, &marked);
 
         if (slice_equal(marked, without_last_slashes(slice_of_str(path))))
             return place;
@@ -220,7 +219,7 @@ enum data_place mount_mark(const struct str_map *labels, const char *path)
 int mount_marks_check(const struct str_map *labels, struct errmsg *why)
 {
     for (struct slice list = slice_of_str(str_map_get(labels, LABEL_MOUNTS)), path; list.len > 0;)
-        if (next_mark(&list, &path) == DATA_ON_NODE)
+        if (mount_next_mark(&list, &path) == DATA_ON_NODE)
             return errmsg_set(why, ERR_INVALID,
                               "label " LABEL_MOUNTS
                               ": must be PATH=cache or PATH=share, with commas "

@@ -69,6 +69,9 @@ enum data_place mount_place(const struct str_map *labels, const struct mount *m,
 /* What LABEL_MOUNTS says about a path; DATA_ON_NODE if it does not name the path. */
 enum data_place mount_mark(const struct str_map *labels, const char *path);
 
+/* Takes the next item from the value of LABEL_MOUNTS. A malformed item gives DATA_ON_NODE. */
+enum data_place mount_next_mark(struct slice *list, struct slice *out_path);
+
 /* Checks the form of LABEL_MOUNTS.  ERR_INVALID */
 NODISCARD int mount_marks_check(const struct str_map *labels, struct errmsg *why);
 

@@ -484,6 +484,13 @@ const struct object *store_first(const struct store *s, unsigned kind, struct st
     return it->skips_one_offs && service_is_one_off(object_service(o)) ? store_next(it) : o;
 }
 
+const struct object *store_first_named(const struct store *s, unsigned kind, const char *name,
+                                       struct store_iter *it)
+{
+    CHECK(kind <= OBJECT_KIND_MAX);
+    return begin_at(omap_lower_bound(&s->names[kind], slice_of_str(name)), it);
+}
+
 const struct object *store_next(struct store_iter *it)
 {
     do

@@ -87,6 +87,9 @@ struct store_iter {
 const struct object *store_first(const struct store *s, unsigned kind, struct store_iter *it);
 const struct object *store_first_stored(const struct store *s, unsigned kind,
                                         struct store_iter *it);
+/* Iterates in the order of names, from the first name that does not sort before `name`. */
+const struct object *store_first_named(const struct store *s, unsigned kind, const char *name,
+                                       struct store_iter *it);
 const struct object *store_next(struct store_iter *it);
 const struct task *store_first_of_service(const struct store *s, const struct id *service,
                                           struct store_iter *it);

@@ -15,6 +15,7 @@
 #include "node/shared/object/one_off.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/readiness.h"
+#include "node/shared/object/slot_data.h"
 #include "node/shared/object/text/log_options.h"
 #include "node/shared/translate/translate_access.h"
 #include "node/shared/translate/translate_files.h"
@@ -306,6 +307,35 @@ static int mount_view(const struct translate_input *in, const struct mount *m,
                                              : translate_target(in, m->target, &out->target, err);
 }
 
+/* The tasks of a slot get the same volumes without a name. Those of a job or a global service each get new ones. */
+static int keep_volumes(const struct translate_input *in, const struct task_container *c,
+                        struct container_spec *out)
+{
+    const struct task *t = in->context.task;
+    const struct slot_name prefix =
+        slot_volume_prefix(str_or_empty(t->service_name), t->service_id.text, t->slot,
+                           sidecar_of(in) == NULL ? NULL : sidecar_of(in)->name);
+    const size_t len = strlen(prefix.text);
+    int rc;
+
+    if (t->slot == 0 || t->job_iteration != NULL || task_is_one_off(t))
+        return 0;
+    /* The managers let two tasks overlap only while they know of no file in these volumes. */
+    out->keeps_volumes_alone =
+        t->sharing == TASK_SHARING_BESIDE && !label_is_true(&t->labels, LABEL_VOLUME_TWO_WRITERS);
+    rc = str_set(&out->volume_prefix, prefix.text);
+    if (rc == 0)
+        rc = slot_list_unkept(&t->labels, c, prefix.text, &out->unkept_volumes);
+    for (size_t i = 0; rc == 0 && i < t->volumes.count; i++) {
+        const struct task_volume *v = &t->volumes.items[i];
+
+        if (v->must_exist && strncmp(v->name, prefix.text, len) == 0 && v->name[len] == '-' &&
+            !str_list_has(&out->unkept_volumes, v->name))
+            rc = str_list_append(&out->awaited_volumes, v->name);
+    }
+    return rc;
+}
+
 static int translate_mounts(const struct translate_input *in, const struct task_container *c,
                             struct container_spec *out, struct errmsg *err)
 {
@@ -465,6 +495,8 @@ static int translate_container(const struct translate_input *in, const struct ta
         rc = translate_names(in, c, out, err);
     if (rc == 0)
         rc = translate_mounts(in, c, out, err);
+    if (rc == 0)
+        rc = keep_volumes(in, c, out);
     if (rc == 0)
         rc = translate_files(in, in->context.task->spec.container, out, err);
     if (rc == 0)

@@ -30,7 +30,7 @@ expect_exit 0 shoal 1 stack deploy -c shop.yaml shop
 expect_exit 0 shoal 1 exec shop_db.1 sh -c 'echo orders >/declared/rows; echo carts >/unnamed/rows'
 for i in 1 2; do echo "h$i" >"$(volumes_of $i)/shop_state/_data/node"; done
 expect_absent 'without|left out' shoal 1 stack backup shop
-expect_absent '_part-|shop_[^ ]* +[^ ]+ +held' shoal 1 volume ls --cluster # the first trial has claims
+expect_absent '_part-|shop_[^ .]* +[^ ]+ +held' shoal 1 volume ls --cluster # the first trial has claims
 expect_absent '_part-' shoal 1 operation ls
 expect_success 'were healthy$' shoal 1 stack trial shop
 # The retention spares the backup of the trial anyway. This one stays only as the last with the worker's volume.

@@ -34,8 +34,13 @@ fill one
 back_up
 first=$AT
 
-say "-- another task on the same node"
-expect_exit 0 shoal 1 service update --force shop_db
+deploy_afresh() { # a new service has new volumes
+    expect_exit 0 shoal 1 service rm shop_db
+    expect_exit 0 shoal 1 stack deploy -c shop.yaml shop
+}
+
+say "-- another service on the same node"
+deploy_afresh
 fill two
 back_up
 second=$AT
@@ -43,7 +48,8 @@ expect_match "/unnamed of service shop_db on node h2 was replaced.*--at $first"
 expect_match_within 30 "was replaced.*--at $first" shoal 1 doctor
 
 say "-- another node"
-expect_exit 0 shoal 1 service update --constraint-rm 'node.hostname == h2' --constraint-add 'node.hostname == h1' shop_db
+sed -i 's/== h2/== h1/' shop.yaml
+deploy_afresh
 fill new
 back_up
 expect_match "/declared of service shop_db on node h2 was replaced.*--at $second"
@@ -54,9 +60,9 @@ expect_exit 0 shoal 1 stack restore --as old --at "$first" shop
 expect_prints $'one\none' shoal 1 exec old_db.1 cat /declared/rows /unnamed/rows
 
 say "-- a task that is not healthy yet"
-expect_exit 0 shoal 1 service update -d --health-cmd 'cat /ready' --health-start-period 1h shop_db
+expect_exit 0 shoal 1 service update -d --health-cmd 'cat /ready' --health-start-period 1h --env-add ILL=1 shop_db
 expect_match_within 60 '[Ss]tarting' shoal 1 service ps shop_db
-expect_within 60 shoal 1 exec shop_db.1 sh -c '[ ! -e /unnamed/rows ] && echo ill >/unnamed/rows'
+expect_within 60 shoal 1 exec shop_db.1 sh -c 'set | busybox grep ^ILL= && echo ill >/unnamed/rows'
 back_up
 expect_prints ill restic --no-cache -r repository/shop_db-unnamed_volume -p password dump latest /data/rows
 say "no backup buries a volume in silence"

@@ -34,7 +34,7 @@ expect_exit 0 stack deploy -d -c docker.yaml old
 expect_output "no changes"
 expect_error "no earlier version" stack rollback old
 expect_exit 0 stack rm old
-expect_exit 0 stack deploy -d -c docker.yaml old
+expect_exit 0 stack deploy -d --start-empty outside -c docker.yaml old
 specs | diff by-docker - || fail "the specs differ from those of docker stack deploy"
 expect_exit 0 docker stack rm old
 

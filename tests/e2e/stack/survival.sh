@@ -58,9 +58,10 @@ expect_within 90 running_off 2 reader 1 1
 expect_match_within 30 ' h3$' rows 2 reader
 expect_within 60 running_off 2 front 1 1
 
-say "-- a drain leaves the task with such a volume running"
+say "-- a drain takes such a volume along"
 expect_exit 0 shoal 2 service rm reader front
 expect_within 60 running_off 2 db 1 1
-task=$(rows 2 db)
-expect_error 'no other node has its anonymous volume at /declared' shoal 2 node update --availability drain --wait "$(rows 2 db | cut -d ' ' -f 2)"
-expect_prints "$task" rows 2 db
+expect_exit 0 shoal 2 exec db.1 sh -c 'echo row >/declared/rows'
+expect_match_within 30 '^db\.1\..* held' shoal 2 volume ls --cluster
+expect_exit 0 shoal 2 node update --availability drain --wait "$(rows 2 db | cut -d ' ' -f 2)"
+expect_match_within 60 '^row$' shoal 2 exec db.1 cat /declared/rows

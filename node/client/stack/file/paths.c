@@ -46,22 +46,6 @@ struct planner {
 
 /* --- Names */
 
-const char *paths_below(const char *path, const char *dir)
-{
-    size_t len = strlen(dir);
-
-    while (len > 0 && dir[len - 1] == '/')
-        len--;
-    if (*path == '\0' || *dir == '\0' || strncmp(path, dir, len) != 0)
-        return NULL;
-    return path[len] == '/' ? path + len + 1 : path[len] == '\0' ? "" : NULL;
-}
-
-bool paths_overlap(const char *a, const char *b)
-{
-    return paths_below(a, b) != NULL || paths_below(b, a) != NULL;
-}
-
 /* Returns `path` relative to `dir`, such as "./data" or "../data". That form is the same in every
  * checkout of the project. The caller owns the result. */
 static json_t *relative_to(const char *dir, const char *path)

@@ -29,6 +29,7 @@
 #define NODE_CLIENT_STACK_FILE_PATHS_H
 
 #include "node/client/stack/file/stack.h"
+#include "runtime/spec/names.h"
 
 #define PATH_BYTES_MAX (16 * GIB) /* the size limit of one path sent by a deploy */
 /* The size above which `stack import` copies a read-only bind mount directly into a volume. Smaller
@@ -67,12 +68,6 @@ struct path_planner {
      * are no links or the result is outside `dir`. This callback is optional. */
     json_t *(*follow)(const char *path, const char *dir);
 };
-
-/* Returns the part of `path` that follows the directory `dir`; the result is borrowed. Returns ""
- * if the two paths are equal, and NULL if `path` is outside `dir`. */
-const char *paths_below(const char *path, const char *dir);
-/* Returns whether two paths are equal, or one is below the other. */
-bool paths_overlap(const char *a, const char *b);
 
 /* Returns the real path of a bind mount's `source`, if "Links" in `roots` lists it as a symbolic
  * link. Any other path is returned unchanged. The result is borrowed. */

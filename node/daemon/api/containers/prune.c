@@ -157,7 +157,9 @@ static void add_volume(void *owner, const struct volume_info *v)
         r->minor < 42 || filters_flag(&p->filters, "all") || filters_flag(&p->filters, "protected");
     bool has_options = v->options != NULL && v->options->count > 0;
 
-    if (v->container_count == 0 && ((all && !has_options) || v->anonymous) &&
+    if (v->container_count == 0 &&
+        ((all && !has_options) || v->anonymous ||
+         (v->labels != NULL && str_map_get(v->labels, ANONYMOUS_VOLUME_LABEL) != NULL)) &&
         !retired_is_vacant(v->mountpoint) &&
         filters_labels(&p->filters, "label", v->labels != NULL ? v->labels : &none))
         list_json_add(v->anonymous ? &p->keys : &p->named,

@@ -8,28 +8,8 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "base/previous/previous.h"
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/daemon/member/migrate/format.h"
-#include "runtime/host/tree.h"
-
-/* --- A directory without a format */
-
-void migrate_state_dir(const char *state_dir)
-{
-    const struct path cache = path_of("%s/runtime/build-cache", state_dir); /* buildah's storage */
-    release_number format;
-    struct errmsg why;
-    int rc = format_check(state_dir, &format, &why);
-
-    if (rc == 0 && format == 0 && (rc = tree_remove(cache.text)) < 0)
-        (void)errmsg_system(&why, rc, "cannot remove %.400s", cache.text);
-    if (rc == 0)
-        rc = format_raise(state_dir, RELEASE_PREVIOUS, &why);
-    if (rc < 0)
-        log_warn("daemon", "%s; the next start tries again", why.text);
-}
 
 /* --- A member's file that has only the resolved address, and not what the user wrote */
 

@@ -123,7 +123,8 @@ static void add(struct search *q, struct local_copy c)
 
     c.is_held = v != NULL && id_equal(&v->node_id, &c.node->id);
     if (volume_is_left_out(v) || backup_names(&q->s->spec, LABEL_BACKUP_EXCLUDE, c.volume) ||
-        (c.is_held && (v->state != VOLUME_BOUND || parts_include(q->p, stack_of(&q->s->spec), v))))
+        (c.is_held && !volume_is_of_slot(v) &&
+         (v->state != VOLUME_BOUND || parts_include(q->p, stack_of(&q->s->spec), v))))
         return;
     for (size_t i = 0; i < q->all->count; i++) {
         struct local_copy *other = &q->all->items[i];

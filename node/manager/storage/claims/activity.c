@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "node/manager/plan/nodes.h"
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/shared/object/volume_mirror.h"
 
 /* Says what happens when a new activity (the row) is requested while another (the column) is in
@@ -233,14 +234,24 @@ static int explain(const struct store *s, const struct volume *v, enum activity 
                       names[blocker].doing, activity_id(v, blocker).text);
 }
 
+static bool is_beyond_folder(const struct volume *v, enum activity wanted)
+{
+    return volume_is_folder(v) && wanted != ACTIVITY_UNBINDING && wanted != ACTIVITY_AT_REST;
+}
+
 bool volume_may_begin(const struct store *s, const struct volume *v, enum activity wanted)
 {
-    return find_blocker(s, v, wanted, ACTIVITY_COUNT) == ACTIVITY_COUNT;
+    return !is_beyond_folder(v, wanted) &&
+           find_blocker(s, v, wanted, ACTIVITY_COUNT) == ACTIVITY_COUNT;
 }
 
 int volume_check_begin(const struct store *s, const struct volume *v, enum activity wanted,
                        struct errmsg *why)
 {
+    if (is_beyond_folder(v, wanted))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "%.200s is a folder of %.64s, which Shoal does not copy; %s",
+                          slot_folder_path(v->name), v->node_name, folder_way_out(v));
     return explain(s, v, find_blocker(s, v, wanted, ACTIVITY_COUNT), why);
 }
 

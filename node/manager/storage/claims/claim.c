@@ -432,7 +432,7 @@ const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
     }
     used->id = v->id;
     used->epoch = v->epoch;
-    used->is_cache = volume_is_cache(p, t, w);
+    used->is_cache = !w->is_of_slot && volume_is_cache(p, t, w);
     used->must_exist = !used->is_cache && v->made_at != 0;
     used->is_filled = v->is_filled;
     return v;

@@ -3,6 +3,7 @@
  *
  * Each node reports a list of its volumes, with the size and the creation time (`made_at`) of
  * each. The creation time tells a volume from another volume of the same name. */
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/manager/storage/hooks.h"
 
 #include <errno.h>
@@ -15,6 +16,7 @@
 #include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/claims/recovery.h"
 #include "node/shared/object/project_files.h"
+#include "node/shared/object/sources.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
 
@@ -110,25 +112,34 @@ static void follow_size(struct plan *p, const struct volume *seen, const struct 
         v->size = listed->size;
 }
 
+static bool has_folder(const struct node *n, const struct volume *v)
+{
+    const struct source_report *report = source_on(n, slot_folder_path(v->name));
+
+    return report != NULL && report->state > SOURCE_EMPTY;
+}
+
 /* Returns the heir of a holder that is down or removed: the same machine, which has joined again
  * under a new ID. The heir is recognized by a volume with the claim's name and creation time.
  * While the holder is still a member, the heir must also have the holder's host name, or it
  * might be a clone of a machine that will return. Returns NULL unless exactly one node
- * qualifies. */
+ * qualifies. The heir of a folder has the holder's host name, and files in that folder. */
 static const struct node *find_heir(const struct plan *p, const struct volume *v,
                                     const struct node *holder)
 {
     const struct node *heir = NULL;
     struct store_iter it;
 
-    if (v->state == VOLUME_UNBOUND || v->made_at == 0 || volume_is_rewritten(v) ||
-        (holder != NULL && holder->status.state != NODE_DOWN))
+    if (v->state == VOLUME_UNBOUND || (v->made_at == 0 && !volume_is_folder(v)) ||
+        volume_is_rewritten(v) || (holder != NULL && holder->status.state != NODE_DOWN))
         return NULL;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
         const struct node *n = plan_get_node(p, &stored->id);
         const struct node_volume *copy = n == NULL ? NULL : node_copy(n, v->name);
 
-        if (copy == NULL || copy->made_at != v->made_at || n->status.state != NODE_READY ||
+        if (n == NULL || n->status.state != NODE_READY ||
+            (volume_is_folder(v) ? strcmp(node_name(n), v->node_name) != 0 || !has_folder(n, v)
+                                 : copy == NULL || copy->made_at != v->made_at) ||
             (holder != NULL && strcmp(node_name(n), node_name(holder)) != 0))
             continue;
         if (heir != NULL)
@@ -147,7 +158,8 @@ static void pass_to_heir(struct plan *p, const struct volume *seen, const struct
     volume_hand_over(p, v, heir);
     volume_keep_backups(v);
     v->state = VOLUME_BOUND;
-    note_listed(p, v, node_copy(heir, v->name));
+    if (!volume_is_folder(v))
+        note_listed(p, v, node_copy(heir, v->name));
 }
 
 /* Returns whether an unbound claim can be removed. The claim stays while any node has a volume
@@ -199,6 +211,7 @@ void volumes_follow_nodes(struct plan *p)
     if (store_count(p->store, OBJECT_VOLUME) == 0)
         STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
             volumes_follow_tasks(p, &s->id);
+    slot_claims_follow(p);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored)
         follow_first_fill(p, stored);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
@@ -375,6 +388,8 @@ void volumes_follow_tasks(struct plan *p, const struct id *service_id)
             follow_task(p, t, &t->volumes.items[i]);
         for (size_t i = 0; t != NULL && s != NULL && i < t->volumes.count; i++)
             volume_note_owner(p, plan_get_volume(p, &t->volumes.items[i].id), s);
+        if (t != NULL && adopts)
+            slot_claims_follow_task(p, s, t);
         if (t != NULL && adopts && t->status.state == TASK_RUNNING && task_is_live(t) &&
             !task_is_dead(p, t))
             adopt(p, t);
@@ -414,8 +429,8 @@ bool volumes_only_resized(const struct node *before, const struct node *after)
 
 bool volume_changed(const struct volume *before, const struct volume *after)
 {
-    if (before == NULL || after == NULL)
-        return before != NULL;
+    if (before == NULL || after == NULL) /* a running task has yet to get a new claim of its slot */
+        return before != NULL || volume_is_of_slot(after);
     if (after->unbound_at != before->unbound_at)
         log_warn("volumes", "volume %s: its data on %s is abandoned; tasks start without it",
                  after->name, before->node_name);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/shared/object/sidecar.h"
 
 struct mounter {
@@ -142,6 +143,7 @@ static void sort_uniquely(struct services_view *found)
 struct services_view services_that_may_mount(struct plan *p, const char *volume)
 {
     struct services_view found = { 0 };
+    const struct service *owner = slot_claims_service(p->store, volume, &(uint64_t){ 0 });
     const struct mounters *all;
     size_t first, end, templates = 0;
 
@@ -154,8 +156,10 @@ struct services_view services_that_may_mount(struct plan *p, const char *volume)
         end++;
     for (size_t i = 0; i < all->templated.count; i++)
         templates += may_expand_to(&all->templated.items[i], volume);
-    if ((found.items = allocate(p, end - first + templates, sizeof(*found.items))) == NULL)
+    if ((found.items = allocate(p, end - first + templates + 1, sizeof(*found.items))) == NULL)
         return found;
+    if (owner != NULL)
+        found.items[found.count++] = owner;
     for (size_t i = first; i < end; i++)
         found.items[found.count++] = all->named.items[i].service;
     for (size_t i = 0; i < all->templated.count; i++)

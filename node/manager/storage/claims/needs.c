@@ -22,6 +22,7 @@
 #include "node/manager/storage/claims/activity.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/owner.h"
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -148,6 +149,9 @@ static int note_services(const struct store *s, struct volume_need_list *all)
                            all->items[i].name))
                 all->items[i].has_service = true;
     }
+    for (size_t i = 0; i < all->count; i++)
+        if (slot_claims_service(s, all->items[i].name, &(uint64_t){ 0 }) != NULL)
+            all->items[i].has_service = true;
     rc = p.err;
     plan_deinit(&p);
     return rc;

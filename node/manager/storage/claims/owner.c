@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/unconst.h"
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/stack.h"
@@ -231,7 +232,8 @@ void volume_note_owner(struct plan *p, const struct volume *v, const struct serv
     struct volume_owner owner;
     struct volume *edited;
 
-    if (v == NULL || !str_is_empty(v->stack) || !is_named_after(stack, v->name))
+    if (v == NULL || volume_is_folder(v) || !str_is_empty(v->stack) ||
+        !is_named_after(stack, v->name))
         return;
     if (volume_find_owner(p->store, v->name, &(struct str_list){ &stack, 1 }, &owner) < 0)
         p->err = -ENOMEM;

@@ -14,7 +14,8 @@ struct group group_new(struct plan *p); /* empty, with room for all; out of memo
 
 bool group_has(const struct group *g, const struct volume *v);
 
-/* In both, `v` comes first. */
+/* In all, `v` comes first. Only a group that is to move has the data of slot_claims.h too. */
+struct group group_to_move(struct plan *p, const struct volume *v);
 struct group group_by_tasks(struct plan *p, const struct volume *v);
 struct group group_by_tasks_anywhere(struct plan *p,
                                      const struct volume *v); /* whatever their holders */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/manager/plan/nodes.h"
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/shared/object/one_off.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
@@ -249,22 +250,40 @@ static struct wanted_volumes collect(struct plan *p, const struct service *s, co
 struct wanted_volumes volumes_of_task(struct plan *p, const struct task *t)
 {
     const struct task_container *c = t->spec.container;
+    const struct service *s = plan_get_service(p, &t->service_id);
+    struct wanted_volumes all = { 0 };
 
     /* Labels count too, because a label may add sidecars with mounts. */
-    if (c == NULL || c->mounts.count + c->labels.count == 0)
-        return (struct wanted_volumes){ 0 };
-    return collect(p, plan_get_service(p, &t->service_id), t);
+    if (c != NULL && c->mounts.count + c->labels.count > 0)
+        all = collect(p, s, t);
+    slot_claims_add(p, s, t, &all);
+    return all;
+}
+
+/* The result borrows. */
+static struct task next_task(const struct service *s, uint64_t slot)
+{
+    return (struct task){ .service_id = s->id,
+                          .service_name = s->spec.name,
+                          .labels = s->spec.labels,
+                          .slot = slot,
+                          .spec = s->spec.task };
 }
 
 struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, uint64_t slot)
 {
-    const struct task next = { .service_id = s->id, /* borrows */
-                               .service_name = s->spec.name,
-                               .labels = s->spec.labels,
-                               .slot = slot,
-                               .spec = s->spec.task };
+    const struct task next = next_task(s, slot);
 
     return collect(p, s, &next);
+}
+
+struct wanted_volumes data_of_slot(struct plan *p, const struct service *s, uint64_t slot)
+{
+    const struct task next = next_task(s, slot);
+    struct wanted_volumes all = collect(p, s, &next);
+
+    slot_claims_add(p, s, &next, &all);
+    return all;
 }
 
 bool service_claims_volumes(struct plan *p, const struct service *s)
@@ -274,7 +293,7 @@ bool service_claims_volumes(struct plan *p, const struct service *s)
     for (size_t i = 0; i < wanted.count; i++)
         if (!wanted.items[i].is_shared)
             return true;
-    return false;
+    return slot_claims_concern(p, s);
 }
 
 bool wanted_has_mirror(const struct wanted_volumes *all)
@@ -287,10 +306,7 @@ bool wanted_has_mirror(const struct wanted_volumes *all)
 
 bool mount_is_per_node(struct plan *p, const struct service *s, const struct mount *m)
 {
-    const struct task next = { .service_id = s->id, /* borrows */
-                               .service_name = s->spec.name,
-                               .labels = s->spec.labels,
-                               .slot = 1 };
+    const struct task next = next_task(s, 1);
 
     return is_local(m) &&
            (service_is_global(&s->spec) || strcmp(expand(p, m->source, &next, 1, 'a').text,

@@ -20,6 +20,7 @@ struct wanted_volume {
     bool is_sized_by_shoal;
     bool is_to_survive; /* the service has `survive: true`, and that applies to this volume */
     bool is_cache;
+    bool is_of_slot;     /* the user has not named it: slot_claims.h */
     bool is_read_only;   /* in all its mounts */
     bool is_of_replicas; /* other slots of the service have that name too */
     bool is_shared; /* so, and it is not mirrored: each node has its own directory of that name */
@@ -47,9 +48,11 @@ struct wanted_volumes {
     size_t count;
 };
 
-/* Includes the volumes of sidecars, and has each name once. Out of memory: p->err. */
+/* Includes the volumes of sidecars and the data of slot_claims.h, and has each name once. Out of memory: p->err. */
 struct wanted_volumes volumes_of_task(struct plan *p, const struct task *t);
-/* Lists what the next task of a slot would mount. */
+/* The same for the next task of a slot. */
+struct wanted_volumes data_of_slot(struct plan *p, const struct service *s, uint64_t slot);
+/* Lists only the named volumes of that task. */
 struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, uint64_t slot);
 
 /* Whether one of its volumes gets a claim. */

@@ -34,7 +34,7 @@ static bool is_retry_due(struct plan *p, const struct volume *v)
 static bool move_group(struct plan *p, const struct volume *v, const struct volume *to)
 {
     const struct id node = to->node_id;
-    const struct group g = group_by_tasks(p, v);
+    const struct group g = group_to_move(p, v);
 
     for (size_t i = 0; i < g.count; i++)
         if (!may_move(p, plan_get_volume(p, &g.volumes[i])))

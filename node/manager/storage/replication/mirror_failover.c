@@ -183,9 +183,18 @@ static struct id fail_over(struct plan *p, const struct group *g)
 
 /* Fails unless every volume of the group has a mirror on `node`. Otherwise a failover would spread
  * a task's volumes over two nodes, and the task could run on neither. */
-static int check_together(const struct plan *p, const struct group *g, const struct id *node,
+static int check_together(struct plan *p, const struct group *g, const struct id *node,
                           struct errmsg *why)
 {
+    const struct group all =
+        g->count == 0 ? *g : group_to_move(p, plan_get_volume(p, &g->volumes[0]));
+
+    for (size_t i = 0; i < all.count; i++)
+        if (!group_has(g, plan_get_volume(p, &all.volumes[i])))
+            return errmsg_set(why, ERR_CONFLICT,
+                              "its task also has data in %.253s, which has no mirror; use a named "
+                              "volume for that data, or mark it with the label " LABEL_MOUNTS,
+                              plan_get_volume(p, &all.volumes[i])->name);
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
 

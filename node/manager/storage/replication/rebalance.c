@@ -57,7 +57,7 @@ static bool shares_volume(const struct plan *p, const struct group *a, const str
 static struct group part_of(struct plan *p, const struct volume *v)
 {
     const char *stack = volume_stack(p, v);
-    struct group part = group_by_tasks(p, v);
+    struct group part = group_to_move(p, v);
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
@@ -67,7 +67,7 @@ static struct group part_of(struct plan *p, const struct volume *v)
             id_equal(&other->node_id, &v->node_id) &&
             id_equal(&other->mirror->set.mirror.node_id, &v->mirror->set.mirror.node_id) &&
             strcmp(volume_stack(p, other), stack) == 0 && !group_has(&part, other)) {
-            const struct group g = group_by_tasks(p, other);
+            const struct group g = group_to_move(p, other);
 
             merge(p, &part, &g);
         }

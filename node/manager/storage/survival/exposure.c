@@ -126,15 +126,16 @@ static bool describe_declared_volume(const struct service *s, const struct task 
     if (status == NULL || service_is_job(&s->spec))
         return false;
     for (size_t i = 0; i < status->volumes.count && path == NULL; i++)
-        if (!has_anonymous_mount(t->spec.container, status->volumes.items[i].key))
+        if (!has_anonymous_mount(t->spec.container, status->volumes.items[i].key) &&
+            mount_mark(&s->spec.labels, status->volumes.items[i].key) == DATA_ON_NODE)
             path = status->volumes.items[i].key;
     if (path != NULL)
         errmsg_set(
             reason, 0,
             "the image of service %s declares a volume at %.300s, and that volume has no mirror",
             s->spec.name, path);
-    else if (status->sidecar_has_volumes ||
-             (status->has_volumes && !has_anonymous_mount(t->spec.container, NULL)))
+    else if (status->sidecar_has_volumes || (status->has_volumes && status->volumes.count == 0 &&
+                                             !has_anonymous_mount(t->spec.container, NULL)))
         errmsg_set(reason, 0, "an image of service %s declares a volume that has no mirror",
                    s->spec.name);
     else
@@ -154,7 +155,8 @@ bool exposure_of_task(struct plan *p, const struct service *s, const struct task
         const struct wanted_volume *w = &all.items[i];
         const struct volume *v = object_volume(store_find_name(p->store, OBJECT_VOLUME, w->name));
 
-        if (!keeps_data_in(p, w) || (v != NULL && id_equal(&v->node_id, &t->node_id)))
+        if (w->is_of_slot || !keeps_data_in(p, w) ||
+            (v != NULL && id_equal(&v->node_id, &t->node_id)))
             continue;
         errmsg_set(reason, 0, "service %s has a directory of its own there for volume %s",
                    s->spec.name, w->name);
@@ -434,7 +436,7 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
              node_name(only));
     rc = p.err;
     plan_deinit(&p);
-    return rc;
+    return rc < 0 || is_to_survive ? rc : slot_claims_warn(store, spec, out);
 }
 
 int exposure_warn_of_rollback(const struct store *store, const struct service_spec *previous,

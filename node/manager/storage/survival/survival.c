@@ -339,7 +339,7 @@ static void describe_stacks(struct plan *p, struct survival *all)
         describe_total_loss(p, s, &stack->total_loss);
     }
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
-        for (size_t i = 0; i < v->services.count && p->err == 0; i++) {
+        for (size_t i = 0; i < v->services.count && p->err == 0 && !volume_is_of_slot(v); i++) {
             const struct service *s = survival_user_of(p, v, i);
 
             if ((stack = survival_row_of(all, s)) == NULL)

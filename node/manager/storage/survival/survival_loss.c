@@ -212,7 +212,7 @@ static int64_t lose_holders(struct rehearsal *r, int64_t delay_s)
     STORE_EACH (&it, r->p.store, OBJECT_VOLUME, struct volume, v) {
         const int64_t own = long_delay_s(v);
 
-        if (own > delay_s || !is_gone(r, &v->node_id))
+        if (own > delay_s || !is_gone(r, &v->node_id) || volume_is_of_slot(v)) /* see exposure.c */
             continue;
         if (own == delay_s)
             record_for_users(r, v, on_node(r, &v->node_id, lose_holder(r, v)));

@@ -94,7 +94,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     /* A request to move to the holder is how a user cancels a move. */
     if (id_equal(&v->node_id, &to->id))
         return 0;
-    g = group_by_tasks(p, v);
+    g = group_to_move(p, v);
     if (group_check_begin(p, &g, ACTIVITY_MOVE, why) < 0)
         return ERR_CONFLICT;
     for (size_t i = 0; i < g.count; i++) {
@@ -458,7 +458,7 @@ static int confirm(struct plan *p, const struct group *g, int phase, struct errm
 
     if (phase != PHASE_STOPPING)
         return 0;
-    now = group_by_tasks(p, v);
+    now = group_to_move(p, v);
     for (size_t i = 0; i < now.count; i++) {
         const struct volume *other = plan_get_volume(p, &now.volumes[i]);
 

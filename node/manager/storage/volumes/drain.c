@@ -205,7 +205,7 @@ void drain_volume(struct plan *p, const struct volume *v)
     /* Back off after a failure, because each attempt may interrupt the service. */
     if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))
         return;
-    g = group_by_tasks(p, v);
+    g = group_to_move(p, v);
     if (!is_idle(p, &g))
         return;
     target = drain_choose_target(p, &g, v, NULL, &why);

@@ -357,6 +357,34 @@ static void check_standby_set(const struct store *s, const struct volume *v,
     plan_deinit(&p);
 }
 
+/* The claims of one service follow each other in the order of names, and the first speaks for them. */
+static void check_slot_claims(const struct store *s, wall_ns now, struct cluster_health *out)
+{
+    const int64_t day = 24 * 3600 * (int64_t)NS_PER_S;
+    const struct service *told = NULL;
+    struct store_iter it;
+
+    for (const struct object *o = store_first_named(s, OBJECT_VOLUME, "", &it); o != NULL;
+         o = store_next(&it)) {
+        const struct volume *v = object_volume(o);
+        uint64_t slot;
+        const struct service *service = slot_claims_service(s, v->name, &slot);
+
+        if (service == NULL || v->state == VOLUME_UNBOUND)
+            continue;
+        if (v->unbound_at != 0 && now - v->unbound_at < day)
+            finding_add(out, FINDING_LEFT_BEHIND, &v->id,
+                        "replica %u of service %s has started on %s without its former data of %s",
+                        (unsigned)slot, service->spec.name, v->node_name, v->name);
+        else if (service != told && now - v->created_at < 7 * day &&
+                 store_count(s, OBJECT_NODE) > 1)
+            finding_add(out, FINDING_TIED, &service->id,
+                        "the tasks of service %s stay with their data, such as %s on %s",
+                        service->spec.name, v->name, v->node_name);
+        told = service;
+    }
+}
+
 int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
@@ -366,6 +394,7 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->mirror != NULL)
             health_check_mirror(s, v, out);
+    check_slot_claims(s, now, out);
     health_check_balance(s, now, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         health_check_activities(s, v, now, out);

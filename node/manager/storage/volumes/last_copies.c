@@ -110,7 +110,11 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
 {
     const char *way_out = "drain the node first";
 
-    if (node_is_down(n))
+    if (volume_is_folder(v))
+        way_out =
+            "that is a folder of the host, so copy its files yourself, and end the claim with "
+            "`shoal volume unbind`";
+    else if (node_is_down(n))
         way_out = "bring the node back and drain it";
     else if (!id_equal(&v->node_id, &n->id))
         way_out = "the volume's holder is down or is leaving the cluster. Bring the holder back, "
@@ -122,32 +126,6 @@ static void describe_volume(const struct node *n, const struct volume *v, struct
     errmsg_set(&out->text, 0,
                "%.64s has the last copy of volume %.150s, which service %.64s uses; %s",
                node_name(n), v->name, out->service, way_out);
-}
-
-/* --- Volumes without a name, such as those that an image declares */
-
-static void find_unnamed_volumes(const struct search *q)
-{
-    struct store_iter it;
-
-    if (node_is_down(q->node))
-        return;
-    STORE_EACH_OF_NODE (&it, q->store, &q->node->id, t) {
-        const struct service *s = store_service(q->store, &t->service_id);
-        struct last_copy copy = { .kind = LAST_COPY_OF_VOLUME,
-                                  .name = task_unnamed_data(q->node, s, t) };
-
-        if (copy.name == NULL)
-            continue;
-        copy.service = s->spec.name;
-        errmsg_set(&copy.text, 0,
-                   "%.64s has the last copy of an anonymous volume, which service %.64s mounts at "
-                   "%.150s. Copy any files that you need out of container %.12s on that node. Then "
-                   "give the service a named volume or a tmpfs at that path",
-                   node_name(q->node), copy.service, copy.name, t->id.text);
-        utf8_repair(copy.text.text);
-        q->on_copy(q->ctx, &copy);
-    }
 }
 
 /* --- Images */
@@ -237,7 +215,6 @@ static int find(const struct search *q)
         describe_volume(n, v, &copy);
         q->on_copy(q->ctx, &copy);
     }
-    find_unnamed_volumes(q);
     rc = n->description.images.list.count == 0 ? 0 : image_needs_read(s, &needs);
     for (const struct omap_node *e = omap_first(&needs); e != NULL && rc == 0; e = omap_next(e))
         examine_image(q, omap_value(e));
@@ -327,7 +304,7 @@ static int move_away(const struct handing *h, const struct volume *v, struct err
         return awaits_answer(h, &last->node_id, last->ended_at)
                    ? 0
                    : errmsg_set(why, ERR_CONFLICT, "its move has failed: %.300s", last->error);
-    g = group_by_tasks(p, v);
+    g = group_to_move(p, v);
     target = drain_choose_target(p, &g, v, h->wish->asking, why);
     if (target == NULL)
         return errmsg_prefix(why, ERR_CONFLICT, "no node can take it");

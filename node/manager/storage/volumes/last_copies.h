@@ -18,11 +18,11 @@ enum last_copy_kind {
 
 struct last_copy {
     enum last_copy_kind kind;
-    /* The name of a volume, the mount path of an anonymous volume, or a container image as the
+    /* The name of a volume, or a container image as the
      * service's spec names it. */
     const char *name;
     const char *service;              /* a service that needs the volume or image */
-    const struct volume *volume;      /* NULL for an image or an anonymous volume */
+    const struct volume *volume;      /* NULL for an image */
     const struct needed_image *image; /* NULL for a volume */
     bool is_being_copied;
     struct errmsg text; /* names the copy, and says what happens next or what a user can do */

@@ -21,6 +21,9 @@ TEST(test_a_volume_is_on_disk_when_it_is_made_and_its_files_before_it_is_removed
     assert_int_equal(volume_store_init(&store, ".", &why), 0);
     assert_int_equal(volume_ensure(&store, &(struct volume_wish){ .name = "v" }, name, &why), 0);
     expect_saved("v", "meta");
+    assert_int_equal(volume_ensure(&store, &(struct volume_wish){ .name = "u" }, name, &why), 0);
+    assert_int_equal(volume_name_offline(store.dir.text, "u", "named"), 0);
+    expect_flush("rename */u */named", "flush *", NULL);
     assert_int_equal(dir_make("aside/_data", 0700), 0);
     assert_int_equal(volume_remove_into(&store, "v", "aside/_data", &why), 0);
     expect_flush("rename * */aside/_data", "flush */aside", "rename */v/meta *");

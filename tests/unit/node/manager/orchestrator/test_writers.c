@@ -127,7 +127,10 @@ TEST(test_a_drain_stops_the_only_writers_first_and_one_at_a_time)
 {
     world_init(&w, 2);
     set_node(&w, 0, AVAILABILITY_PAUSE);
-    assert_int_equal(create_from(&w, BIND("/srv/{{.Task.Slot}}") REPLICAS(3) START_FIRST, &service),
+    assert_int_equal(create_from(&w,
+                                 BIND("/srv/{{.Task.Slot}}") REPLICAS(3) START_FIRST
+                                 ",'Labels':{'shoal.mounts':'/srv/{{.Task.Slot}}=share'}",
+                                 &service),
                      0);
     pass(&w, 10);
     set_node(&w, 0, AVAILABILITY_ACTIVE);

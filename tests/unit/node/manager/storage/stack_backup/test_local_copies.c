@@ -91,14 +91,17 @@ TEST(test_each_copy_that_a_task_may_mount_is_saved)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        size_t volumes;
+
         print_message("  %s %s\n", rows[i].mode, rows[i].mount);
         assert_int_equal(site_set_up(NULL), 0);
         for (size_t n = 0; n < 2; n++)
             if (rows[i].on[n] != NULL)
                 put_volume(n, rows[i].on[n]);
         add_service(rows[i].mode, rows[i].mount);
+        volumes = store_count(site.w.store, OBJECT_VOLUME);
         assert_string_equal(back_up(0).text, rows[i].saved);
-        assert_int_equal(store_count(site.w.store, OBJECT_VOLUME), 2);
+        assert_int_equal(store_count(site.w.store, OBJECT_VOLUME), volumes);
         assert_int_equal(site_tear_down(NULL), 0);
     }
 }

@@ -336,22 +336,6 @@ static void set_availability(size_t node, enum availability availability)
     stack_run(20);
 }
 
-TEST(test_a_node_keeps_an_unnamed_volume_of_a_service_that_is_to_survive)
-{
-    const struct node *n;
-    struct errmsg why = { "" };
-    struct id id;
-
-    begin_reported();
-    id = add_on_first((struct part){ .name = "s", SURVIVES });
-    n = store_node(t.l.w.store, &t.l.w.nodes[0]);
-    assert_int_equal(last_copies_check(t.l.w.store, n, &why), 0);
-    report_container(&id, (struct container_status){ .has_volumes = true });
-    n = store_node(t.l.w.store, &t.l.w.nodes[0]);
-    assert_int_equal(last_copies_check(t.l.w.store, n, &why), ERR_IN_USE);
-    assert_non_null(strstr(why.text, "last copy of an anonymous volume"));
-}
-
 /* --- Room */
 
 TEST(test_a_volume_that_cannot_grow_is_not_known)
@@ -580,8 +564,6 @@ int main(void)
         cmocka_unit_test_teardown(test_a_schedule_needs_a_quorum_and_another_node, end),
         cmocka_unit_test_teardown(test_a_global_schedule_needs_another_node, end),
         cmocka_unit_test_teardown(test_what_a_schedule_writes_to_its_host_counts_between_runs, end),
-        cmocka_unit_test_teardown(
-            test_a_node_keeps_an_unnamed_volume_of_a_service_that_is_to_survive, end),
         cmocka_unit_test_teardown(test_a_volume_that_cannot_grow_is_not_known, end),
         cmocka_unit_test_teardown(test_clients_need_a_way_past_the_lost_node, end),
         cmocka_unit_test_teardown(test_a_loopback_port_beside_a_public_one_needs_no_way, end),

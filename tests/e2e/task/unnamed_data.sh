@@ -1,0 +1,101 @@
+#!/usr/bin/env bash
+# A slot keeps its volumes without a name, and stays with its folder on the host.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+need rsync
+
+create() { expect_exit 0 shoal 1 service create --stop-signal KILL --restart-delay 100ms --update-monitor 100ms "$@" sleep 1d; }
+in_task() { shoal 1 exec "$1" sh -c "$2"; }
+node_of() { rows 1 "$1" | sed -n '1s/.* h//p'; }
+claims() { shoal 1 volume ls --cluster; }
+declare_volume() { # TAG PATH
+    printf 'FROM web:1\nVOLUME %s\n' "$2" >"$WORK/image/Dockerfile"
+    expect_exit 0 shoal 1 image build -t "$1" "$WORK/image"
+}
+activate() { expect_exit 0 shoal 1 node update --availability active "h$1"; }
+
+cluster_up 3
+make_small_image
+cluster_join 1
+expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
+expect_exit 0 shoal 1 update --task-history-limit 0 # so that no old container keeps a volume
+mkdir "$WORK/image"
+declare_volume db:1 /data
+declare_volume db:2 /moved
+
+say "-- an image's volume outlives updates, a crash and a scale to 0"
+create --name db --constraint node.role==worker --update-order start-first db:1
+create --name idle --constraint node.role==worker db:1
+create --name fresh --label shoal.mounts=/data=cache db:1
+for each in db fresh; do expect_exit 0 in_task $each.1 'echo row >/data/rows'; done
+expect_match_within 30 '^db\.1\..{8}-data +h. +held' claims
+expect_absent '^(idle|fresh)\..* held' claims
+expect_success 'stops first.*volume db\.1\.' shoal 1 service update --env-add A=1 db
+expect_exit 0 shoal 1 service update --env-add A=1 fresh
+expect_prints row in_task db.1 'cat /data/rows'
+expect_exit 0 in_task fresh.1 '[ ! -e /data/rows ]'
+expect_match_within 30 'tasks of service db stay with their data' shoal 1 doctor
+home=$(node_of db)
+expect_exit 0 shoal 1 service scale db=0
+expect_within 30 prints_no 'db\.1\.' shoal "$home" ps -a
+expect_exit 0 shoal "$home" volume prune --all
+expect_exit 0 shoal 1 service scale db=1
+expect_prints row in_task db.1 'cat /data/rows'
+
+say "-- a drain moves it"
+expect_exit 0 shoal 1 node update --availability drain "h$home"
+expect_within 60 running_off 1 db 1 "$home"
+expect_prints row in_task db.1 'cat /data/rows'
+activate "$home"
+
+say "-- an image that has moved its VOLUME does not start empty"
+expect_error 'no longer declares a VOLUME' shoal 1 service update --image db:2 db
+expect_exit 0 shoal 1 service rollback db
+expect_prints row in_task db.1 'cat /data/rows'
+
+say "-- a later service of that name starts afresh, and a prune removes the old volume"
+home=$(node_of db)
+expect_exit 0 shoal 1 service rm db idle fresh
+expect_within 30 prints_no 'db\.1\.' shoal "$home" ps -a
+expect_within 30 prints_no '^db\..* held' claims
+expect_within 30 prints_no '^idle\.' claims
+create --name db --constraint "node.hostname==h$home" db:1
+expect_exit 0 in_task db.1 '[ ! -e /data/rows ]'
+expect_success 'db\.1\..{8}-data' shoal "$home" volume prune
+expect_exit 0 shoal 1 service rm db
+
+say "-- a drain waits for a host's folder, until its claim ends or the folder is marked"
+mkdir "$WORK/srv"
+create --name files --constraint node.role==worker --mount "type=bind,source=$WORK/srv,target=/data" web:1
+expect_match "stays on its node once the host's folder $WORK/srv has files"
+expect_exit 0 in_task files.1 'echo row >/data/rows'
+home=$(node_of files)
+expect_match_within 30 "^files\.1:$WORK/srv +h$home +held" claims
+expect_error "does not copy" shoal 1 volume move "files.1:$WORK/srv" h1
+expect_error "the folder $WORK/srv has data" shoal 1 node update --wait --availability drain "h$home"
+expect_prints "$home" node_of files
+expect_exit 0 shoal 1 volume unbind "files.1:$WORK/srv"
+expect_within 60 running_off 1 files 1 "$home"
+activate "$home"
+home=$(node_of files)
+expect_match_within 30 "^files\.1:$WORK/srv +h$home +held" claims
+expect_exit 0 shoal 1 service update -d --label-add shoal.mounts=/data=share files
+expect_exit 0 shoal 1 node update --availability drain "h$home"
+expect_within 60 running_off 1 files 1 "$home"
+activate "$home"
+expect_exit 0 shoal 1 service rm files
+
+say "-- a lost node: one replica waits for its data, and one of two starts elsewhere"
+expect_exit 0 shoal 1 node update --availability pause h1
+create --name many --replicas 2 db:1
+create --name one db:1
+for each in one.1 many.1 many.2; do expect_exit 0 in_task $each 'echo row >/data/rows'; done
+for each in one.1 many.1 many.2; do expect_match_within 30 "^$each\..* held" claims; done
+home=$(node_of one)
+host_kill "$home"
+expect_within 60 running_off 1 many 2 "$home"
+expect_why one "waiting for volume one\.1\..* on h$home, which is down.*shoal volume unbind"
+expect_match_within 30 'replica . of service many has started on h. without its former data' shoal 1 doctor
+say ok

@@ -54,7 +54,7 @@ struct queued_report {
     struct report report;
 };
 
-/* The highest sequence number of one node's reports that the log has. */
+/* The sequence number of one node's last report that the log has. */
 struct reporter {
     struct list untold; /* in the list `untold` of struct control, or in no list */
     struct id node;
@@ -78,7 +78,7 @@ struct control {
     uint64_t routed;
     struct confirmations confirmations;
     struct omap reporters; /* node id -> struct reporter *, owned */
-    struct list untold;    /* reporters whose `in_log` has grown since their last acknowledgement */
+    struct list untold;    /* reporters whose `in_log` was set since their last acknowledgement */
     struct list reports;
     struct list planned_reports; /* part of the current plan */
     size_t report_count;
@@ -935,7 +935,8 @@ void control_planned(struct control *c, int err)
         const struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
         struct reporter *r = omap_get(&c->reporters, id_slice(&q->node));
 
-        if (r == NULL || r->in_log >= q->report.sequence)
+        /* A lower number comes from a daemon that has started again. */
+        if (r == NULL || q->report.sequence == 0)
             continue;
         r->in_log = q->report.sequence;
         list_remove(&r->untold);

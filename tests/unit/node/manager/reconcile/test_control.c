@@ -386,9 +386,30 @@ TEST(test_a_report_that_does_not_fit_is_not_acknowledged)
     world_deinit(&w);
 }
 
+TEST(test_the_reports_of_a_daemon_that_has_started_again_are_acknowledged)
+{
+    static const uint64_t sequences[] = { 9, 1, 1 };
+    struct world w;
+
+    world_init(&w, 1);
+    for (size_t i = 0; i < ARRAY_LEN(sequences); i++) {
+        uint64_t acknowledged;
+        struct id node;
+
+        assert_int_equal(control_reported(w.control, &w.nodes[0],
+                                          &(struct report){ .sequence = sequences[i] }, w.now),
+                         0);
+        (void)world_settle(&w);
+        assert_true(control_next_ack(w.control, &node, &acknowledged));
+        assert_int_equal(acknowledged, sequences[i]);
+    }
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_reports_of_a_daemon_that_has_started_again_are_acknowledged),
         cmocka_unit_test(test_one_plan_assigns_all_replicas),
         cmocka_unit_test(test_a_failed_task_is_tried_again_after_its_delay),
         cmocka_unit_test(test_tasks_of_a_dead_node_are_replaced_at_once),

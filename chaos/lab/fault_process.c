@@ -84,6 +84,7 @@ static int power_begin(struct guard *g)
     rc = lab_disk_cut_power(&g->machine->disk);
     if (kill(pid, SIGKILL) < 0)
         return errmsg_system(&g->why, err_errno(), "cannot kill process 1");
+    lab_thaw_groups(path_of("%s/h%zu", g->config->dir.group, g->order->node + 1).text);
     return rc < 0 ? errmsg_system(&g->why, rc, "cannot stop the node's disk") : 0;
 }
 

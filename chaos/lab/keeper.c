@@ -337,8 +337,11 @@ static void end_all(struct keeping *k)
         if (k->machines[i].process_one > 0)
             (void)kill(k->machines[i].process_one, SIGKILL);
     }
-    while (waitpid(-1, NULL, 0) > 0) /* the kernel ends what was in the machines before */
-        ;
+    /* The kernel ends what was in the machines before. Until then, they may freeze a container again. */
+    while (waitpid(-1, NULL, WNOHANG) >= 0) {
+        lab_thaw_groups(k->config.dir.group);
+        (void)usleep(1000);
+    }
     for (size_t i = 0; i < k->config.nodes; i++)
         (void)umount2(k->machines[i].disk.folder, MNT_DETACH);
     IGNORE(lab_dir_remove(&k->config.dir)); /* the next lab tries again */

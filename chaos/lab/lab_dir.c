@@ -53,6 +53,24 @@ void lab_each_group(const char *name, void (*each)(void *ctx, const char *path),
         (void)endmntent(mounts);
 }
 
+static int thaw_group(const char *path, UNUSED const struct stat *st, UNUSED int type,
+                      struct FTW *at)
+{
+    if (strcmp(path + at->base, "freezer.state") == 0)
+        IGNORE(file_write(path, slice_of_str("THAWED"), 0600)); /* the group may be gone */
+    return 0;
+}
+
+static void thaw_groups(UNUSED void *ctx, const char *path)
+{
+    (void)nftw(path, thaw_group, OPEN_FOLDERS, FTW_PHYS | FTW_MOUNT);
+}
+
+void lab_thaw_groups(const char *name)
+{
+    lab_each_group(name, thaw_groups, NULL);
+}
+
 static int kill_group(const char *path, UNUSED const struct stat *st, int type,
                       UNUSED struct FTW *at)
 {
@@ -99,6 +117,7 @@ int lab_dir_remove(const struct lab_dir *d)
         size_t left = 0;
 
         lab_each_group(d->group, remove_group, &left);
+        lab_thaw_groups(d->group);
         if (left == 0)
             (void)nftw(d->path, remove_one, OPEN_FOLDERS, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
         if (left == 0 && access(d->path, F_OK) < 0)

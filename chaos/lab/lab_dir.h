@@ -33,4 +33,7 @@ const char *lab_path(const struct lab_dir *d, size_t node, const char *name, cha
 /* Calls back with each folder of the control group `name`, one per hierarchy. */
 void lab_each_group(const char *name, void (*each)(void *ctx, const char *path), void *ctx);
 
+/* With version 1 of control groups, the processes of a frozen container do not die until it is thawed. */
+void lab_thaw_groups(const char *name);
+
 #endif /* CHAOS_LAB_LAB_DIR_H */

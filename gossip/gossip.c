@@ -476,6 +476,7 @@ static void describe(const struct member *m, struct gossip_member_info *out)
     };
     if (m->peer != NULL) {
         out->rtt = m->peer->srtt_us * NS_PER_US;
+        out->answered_at = m->peer->answered_at;
         out->key_epoch = m->peer->key_epoch;
     }
 }

@@ -244,9 +244,10 @@ struct gossip_member_info {
     enum gossip_status status;
     struct gossip_incarnation incarnation;
     struct gossip_addr addr;
-    struct slice meta;  /* borrows until the next step */
-    mono_ns rtt;        /* smoothed; 0 = never measured */
-    uint32_t key_epoch; /* the key that it last encrypted with; 0 = no packet received */
+    struct slice meta;   /* borrows until the next step */
+    mono_ns rtt;         /* smoothed; 0 = never measured */
+    mono_ns answered_at; /* when it last answered a direct probe; 0 = never */
+    uint32_t key_epoch;  /* the key that it last encrypted with; 0 = no packet received */
 };
 
 /* Sets every default; id, cluster, keys, addresses, epoch, seed and salt are the caller's. */

@@ -55,6 +55,7 @@ struct peer {
     uint32_t timed_seq;         /* the ping that measures it; 0 = none .. */
     mono_ns timed_at;           /* .. and when that was sent */
     mono_ns heard;              /* it last answered a direct probe of this node */
+    mono_ns answered_at;        /* the same on the host's clock, which also runs during a stall */
     mono_ns failed;             /* it last did not answer a direct probe of this node */
     mono_ns link_until;         /* until then it counts as alive because of its link */
     mono_ns stale_next;         /* no further MESSAGE_STALE to it before this time */

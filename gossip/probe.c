@@ -243,6 +243,7 @@ static void finish(struct gossip *g, struct probe *p, struct member *m, node_ref
 {
     if (m != NULL && member_peer(m) != NULL) {
         m->peer->heard = g->now;
+        m->peer->answered_at = g->now + g->stalled;
         if (!p->resent)
             measure_rtt(m->peer, g->now - p->sent);
     }

@@ -10,6 +10,7 @@
 #include "base/text/parse.h"
 #include "base/time/timer_scale.h"
 #include "mirror/control.h"
+#include "mirror/guard.h"
 #include "mirror/program/commands.h"
 #include "mirror/write_back.h"
 
@@ -47,14 +48,26 @@ static int trim(const char *dir, const char *target, uint64_t most, struct errms
     return rc == TRIM_HAS_MORE ? MIRROR_EXIT_HAS_MORE : rc;
 }
 
-static int write_back(const char *dir, const char *target, struct errmsg *why)
+static void outlast_daemon(void)
 {
     (void)setsid();
     /* Keep the OOM killer away. This needs CAP_SYS_RESOURCE; the daemon warns if it lacks that
      * capability. */
     IGNORE(file_write("/proc/self/oom_score_adj", slice_of_str("-1000"), 0));
     (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT); /* needs CAP_IPC_LOCK */
+}
+
+static int write_back(const char *dir, const char *target, struct errmsg *why)
+{
+    outlast_daemon();
     return write_back_run(dir, target, why);
+}
+
+static int guard(void)
+{
+    outlast_daemon();
+    guard_leases();
+    return 0;
 }
 
 int main(int argc, char **argv)
@@ -85,6 +98,8 @@ int main(int argc, char **argv)
         rc = set_write_delay(argv[2], argv[3], (uint32_t)number, &why);
     else if (argc == 4 && strcmp(argv[1], "write-back") == 0)
         rc = write_back(argv[2], argv[3], &why);
+    else if (argc == 3 && strcmp(argv[1], "guard") == 0) /* the directory is named only for `ps` */
+        rc = guard();
     else if (argc == 5 && strcmp(argv[1], "trim") == 0 &&
              parse_uint(argv[4], 1, INT64_MAX, &number))
         rc = trim(argv[2], argv[3], number, &why);

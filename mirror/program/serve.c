@@ -26,6 +26,7 @@
 #include "base/unconst.h"
 #include "base/version.h"
 #include "mirror/control.h"
+#include "mirror/guard.h"
 #include "mirror/image.h"
 #include "mirror/point_files.h"
 #include "mirror/program/commands.h"
@@ -71,7 +72,7 @@ static struct {
     struct network networks[LINK_COUNT];
     struct client clients[CLIENTS_MAX];
     mono_ns step_at;
-    bool departs, exits;
+    bool departs, exits, is_cut_off;
 } server;
 
 /* --- The callbacks of struct replica_io */
@@ -336,6 +337,10 @@ static void step(void)
     if (device_step())
         server.step_at = 0;
     disk_submit();
+    if (server.is_cut_off != replica_is_cut_off(server.replica)) {
+        server.is_cut_off = !server.is_cut_off;
+        guard_tell_cut_off(MIRROR_STATE_FD, server.is_cut_off);
+    }
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         if (server.clients[i].has_asked || server.clients[i].is_watching)
             inform(&server.clients[i]);

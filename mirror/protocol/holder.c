@@ -142,6 +142,13 @@ bool holder_may_count_mirror(const struct replica *r)
     return r->cfg.state.set.is_in_sync || r->offered_in == r->cfg.state.set.version;
 }
 
+bool replica_is_cut_off(const struct replica *r)
+{
+    return replica_is_holder(r) &&
+           ((holder_may_count_mirror(r) && !r->has_mirror_left && !is_connected(r)) ||
+            (spare_may_count(r) && !r->spare.has_left && !session_is_open(&r->spare.session)));
+}
+
 /* Returns whether a flush may succeed on the holder's disk alone. */
 static bool may_go_alone(const struct replica *r)
 {

@@ -207,6 +207,8 @@ bool replica_is_holder(const struct replica *r);
 /* Returns whether this copy is the holder and should connect to its peer now. */
 bool replica_wants_to_dial(const struct replica *r, enum replica_link link);
 bool replica_misses_holder(const struct replica *r);
+/* Returns whether this copy is the holder, and has no connection to a copy that the managers may promote. */
+bool replica_is_cut_off(const struct replica *r);
 
 /* Begins a connection on the holder, and puts the first message to send into `out_hello`. `salt`
  * must be random: it is the key for the hashes that are used to compare the two copies. */

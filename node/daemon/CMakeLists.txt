@@ -38,7 +38,7 @@ shoal_library(node_catalog DIR catalog USES base base_sys base_threads runtime_h
 shoal_library(node DIR . USES base base_sys base_threads overlaynet_address overlaynet runtime runtime_host node_object
   node_backup manager_role node_agent node_local node_api node_options node_logs node_https_watch node_space node_host
   node_peer node_member node_storage node_maintenance node_task_api node_report manager_history node_notify node_catalog
-  manager_plan manager_allocator manager_admission manager_follow manager_operations LIBS PkgConfig::UV)
+  manager_plan manager_allocator manager_admission manager_follow manager_operations mirror_state LIBS PkgConfig::UV)
 
 # Generated now and not during the build, because the lints read the header too.
 find_program(PROTOC NAMES protoc-c protoc REQUIRED)

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
+#include "mirror/state/leases.h"
 #include "node/worker/host/api_socket.h"
 #include "node/worker/host/start_guard.h"
 #include "node/worker/storage/replication/mirror_support.h"
@@ -161,10 +162,12 @@ static void remove_sockets(const struct daemon_options *o)
 
 int leftovers_remove(const struct daemon_options *options, struct errmsg *why)
 {
-    static const char *const parts[] = { "runtime", "task-api", "task-tokens", "frozen",
-                                         MIRROR_TEST_PASSED };
+    static const char *const parts[] = { "runtime", "task-api", "task-tokens",
+                                         "frozen",  LEASES_DIR, MIRROR_TEST_PASSED };
     int rc = 0;
 
+    /* The guard exits without this file. */
+    (void)unlink(path_of("%s/" LEASES_DIR "/" LEASES_FILE, options->run_dir).text);
     remove_groups(options);
     remove_sockets(options);
     starts_forget(options->run_dir);

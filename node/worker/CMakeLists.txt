@@ -1,7 +1,7 @@
 shoal_library(node_https_watch DIR https_watch USES base runtime node_https LIBS PkgConfig::UV PkgConfig::SSL)
 shoal_library(node_agent DIR agent USES base base_sys node_object runtime_spec runtime_image runtime overlaynet_names
-  overlaynet node_translate LIBS PkgConfig::UV PURE_FILES agent.c exclusive_resources.c ports.c runner.c
-  runner_prepull.c runner_status.c data.c)
+  overlaynet node_translate mirror_state LIBS PkgConfig::UV PURE_FILES agent.c exclusive_resources.c ports.c runner.c
+  runner_lease.c runner_prepull.c runner_status.c data.c)
 shoal_library(node_local DIR local USES base base_sys node_object node_report runtime_spec runtime overlaynet_address
   overlaynet_names overlaynet LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)
 shoal_library(node_logs DIR logs USES base base_sys node_object node_remote runtime LIBS PkgConfig::UV
@@ -20,5 +20,5 @@ shoal_library(node_task_tokens DIR task_tokens USES base base_sys runtime_host r
   LIBS PkgConfig::UV)
 shoal_library(node_storage DIR storage FOLDERS replication transfer rewind backup USES base base_sys base_threads
   runtime_host runtime_volume runtime node_object node_space node_peer mirror mirror_protocol runtime_copy runtime_spec
-  node_translate node_agent LIBS PkgConfig::UV PkgConfig::SECCOMP PURE_FILES backup/restic_output.c pace.c
-  queue_rules.c)
+  node_translate node_agent mirror_state LIBS PkgConfig::UV PkgConfig::SECCOMP PURE_FILES backup/restic_output.c
+  pace.c queue_rules.c)

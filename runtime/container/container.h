@@ -9,6 +9,8 @@ bool container_is_running(const struct container *c); /* or paused */
 bool container_is_stopping(const struct container *c);
 bool container_is_paused(const struct container *c);
 bool container_is_paused_briefly(const struct container *c); /* or about to be */
+bool container_is_fenced(const struct container *c);         /* see runtime/fence.h */
+void container_kill_if_fenced(const struct container *c);
 
 /* Appends the operation to the queue; takes it. */
 void container_enqueue(struct container *c, struct op *op);

@@ -280,6 +280,8 @@ void runtime_container_kill(struct runtime *rt, const char *id, int signal, runt
         op->err = errmsg_set(&op->errmsg, ERR_CONFLICT, "container %s is not running", id);
     else if (op->err < 0 && op->errmsg.text[0] == '\0')
         errmsg_system(&op->errmsg, op->err, "container %s: signal %d", id, signal);
+    if (op->err == 0 && signal == SIGKILL)
+        container_kill_if_fenced(c);
     if (op->err == 0 && signal == c->info.stop_signal)
         attach_before_stop(c);
     if (op->err == 0 && signal == SIGKILL &&

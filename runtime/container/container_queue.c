@@ -232,6 +232,7 @@ void container_force(struct container *c)
     c->killed = true;
     if (c->init_fd >= 0)
         IGNORE(process_signal(c->init_fd, SIGKILL)); /* -ESRCH: it just ended */
+    container_kill_if_fenced(c);
     (void)start_timer(c, KILL_WAIT_NS);
 }
 
@@ -259,7 +260,7 @@ static void on_stop_timer(uv_timer_t *timer)
 static void begin_stop(struct op *op)
 {
     struct container *c = op->container;
-    bool at_once = op->kind == OP_REMOVE || op->grace_ns == 0;
+    bool at_once = op->kind == OP_REMOVE || op->grace_ns == 0 || container_is_fenced(c);
     int rc;
 
     if (!container_is_running(c) || c->collecting)

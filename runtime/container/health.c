@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "base/time/time_text.h"
+#include "runtime/container/container.h"
 #include "runtime/container/stream/stream.h"
 
 /* Where the results of a check go. Points into the container. */
@@ -157,7 +158,8 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
         show_output(h, -1);
         log_warn_limited("health", "runtime", "container %s: cannot start its check: %s",
                          h->container->record.spec.id, message);
-    } else if (err != ERR_CLOSED && err != ERR_CONFLICT) { /* not paused or stopping */
+    } else if (err != ERR_CLOSED && err != ERR_CONFLICT && /* not paused or stopping */
+               !container_is_fenced(h->container)) {
         show_output(h, err < 0 ? -1 : exit_code);
         take_result(h, err == 0 && exit_code == 0);
     }

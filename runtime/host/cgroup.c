@@ -309,6 +309,20 @@ static void kill_one(UNUSED void *arg, pid_t pid)
     (void)kill(pid, SIGKILL); /* gone already is fine */
 }
 
+struct path cgroup_freezer(const struct cgroup_host *host, const char *path)
+{
+    return host->layout == CGROUP_V2 ? path_of(ROOT "%s/cgroup.freeze", path)
+                                     : path_of(ROOT "/freezer%s/freezer.state", path);
+}
+
+void cgroup_kill_frozen(const struct cgroup_host *host, const char *path)
+{
+    cgroup_each_process(host, path, kill_one, NULL);
+    IGNORE(file_write(cgroup_freezer(host, path).text,
+                      slice_of_str(host->layout == CGROUP_V2 ? "0" : "THAWED"),
+                      0644)); /* it may be gone */
+}
+
 static void kill_members(const char *dir)
 {
     each_member(dir, kill_one, NULL);

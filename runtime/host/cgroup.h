@@ -5,6 +5,7 @@
 
 #include "base/attr.h"
 #include "base/errmsg.h"
+#include "base/sys/file.h"
 #include "runtime/runtime.h"
 
 enum cgroup_layout {
@@ -42,6 +43,12 @@ NODISCARD int cgroup_lift_pids(const struct cgroup_host *host, const char *path)
 /* Also of the groups below it. */
 void cgroup_each_process(const struct cgroup_host *host, const char *path,
                          void (*each)(void *arg, pid_t pid), void *arg);
+
+/* The file that freezes and thaws it. */
+struct path cgroup_freezer(const struct cgroup_host *host, const char *path);
+
+/* Kills its processes, and then thaws it, because under version 1 a frozen process does not die. */
+void cgroup_kill_frozen(const struct cgroup_host *host, const char *path);
 
 /* Kills its processes and removes it with all groups below, in all hierarchies. */
 void cgroup_remove(const struct cgroup_host *host, const char *path);

@@ -15,7 +15,8 @@ static struct computer *any_computer(struct world *w)
 /* How long the next fault lasts; until then nothing is calm. */
 static mono_ns some_time(struct world *w, uint64_t most_ms)
 {
-    mono_ns time = prng_range(&w->adversary, 50, most_ms) * NS_PER_MS;
+    const uint64_t stretch = w->options.shares != 0 ? 5 : 1; /* so that faults outlast a lease */
+    mono_ns time = prng_range(&w->adversary, 50, most_ms * stretch) * NS_PER_MS;
 
     w->calm_since = MAX(w->calm_since, w->clock.now + time);
     return time;

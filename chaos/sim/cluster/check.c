@@ -383,6 +383,7 @@ void check_periodically(struct world *w)
         if (w->computers[i].daemon != NULL)
             w->computers[i].ran_at = w->clock.now;
     }
+    check_slot_writers(w);
     if (s == NULL)
         return;
     for (unsigned i = 0; i < w->computer_count; i++)

@@ -394,6 +394,7 @@ void power_off(struct computer *c, enum disk_mem_crash_mode mode)
     c->powered = false;
     c->lan.leased_until = 0;
     mirrors_lose_power(c);
+    fields_deinit(&leases_type, &c->leases);
     LIST_EACH (link, &c->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 

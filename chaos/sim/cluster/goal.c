@@ -52,6 +52,7 @@ void check_container_started(struct computer *c, struct sim_container *k)
     check_volumes(c, k);
     if (w->year == NULL) /* its one-off commands share their services' volumes */
         check_one_writer(c, k);
+    check_slot_writers(w);
     check_runs_once(c, k);
     if (w->clock.now > w->calm_since + CALM_NS)
         check_slot(w, k, c);

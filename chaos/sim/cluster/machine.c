@@ -42,6 +42,8 @@ static enum source_state state_of(const struct computer *c, const char *path)
         return c->machine.has_device ? SOURCE_FILE : SOURCE_MISSING;
     if (strcmp(path, SIM_DATA_FOLDER) == 0)
         return c->volumes[0].content != 0 ? SOURCE_FOLDER : SOURCE_EMPTY;
+    if (strncmp(path, SIM_SHARE, strlen(SIM_SHARE)) == 0)
+        return SOURCE_FOLDER;
     if (!c->machine.has_files)
         return SOURCE_MISSING;
     return strcmp(path, SIM_FILE) == 0 ? SOURCE_FILE : SOURCE_FOLDER;
@@ -78,6 +80,7 @@ struct source_check *source_check_begin(const char *name)
     CHECK(check != NULL && str_set(&check->report.name, name) == 0);
     if (host == NULL) {
         check->report.state = state_of(c, name);
+        check->report.is_shared = strcmp(name, SIM_SHARE) == 0;
         return check;
     }
     check->report.state = reaches_server(c, host + 1) ? SOURCE_SERVER : SOURCE_MISSING;

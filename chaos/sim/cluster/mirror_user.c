@@ -2,7 +2,8 @@
  * and restores it from a backup, but never accepts a loss of data. The rules, beside those of mirror_rules.c:
  *   - The volume stays mirrored.
  *   - When the holder alone is lost and the mirror is in sync, the task runs on the mirror's computer
- *     within FAILOVER_NS. */
+ *     within FAILOVER_NS. By then the former holder's task stands still.
+ *   - A holder that is cut off while nobody can replace it serves again afterwards. */
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
@@ -221,8 +222,37 @@ static void lose_holder(struct world *w)
         drill_switch_off(w->mirrors->holder);
     else
         drill_cut_off(w->mirrors->holder);
+    w->allows_no_overlap = true;
     world_await(w, has_not_failed_over, FAILOVER_NS, "when the holder is lost");
+    drill_wait(w, FAILOVER_NS);
+    w->allows_no_overlap = false;
     w->result.tallies[TALLY_FAILOVERS] += !w->result.failed;
+}
+
+static const char *holder_stands_still(struct world *w)
+{
+    LIST_EACH (link, &w->mirrors->holder->containers) {
+        const struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
+
+        if (k->spec.mounts.count > 0 && container_works(w->mirrors->holder, k))
+            return NULL;
+    }
+    return "the holder's task stands still";
+}
+
+/* No part has a quorum. Then the holder reaches the computer of its mirror again. */
+static void cut_all_links(struct world *w)
+{
+    const struct computer *holder = w->mirrors->holder, *mirror = w->mirrors->mirror;
+
+    for (unsigned i = 0; i < w->computer_count; i++)
+        drill_cut_off(&w->computers[i]);
+    drill_wait(w, FAILOVER_NS);
+    if (holder_stands_still(w) == NULL)
+        world_fail(w, "a holder serves without its mirror and the managers");
+    w->net.cut[holder->index][mirror->index] = w->net.cut[mirror->index][holder->index] = false;
+    world_await(w, holder_stands_still, FAILOVER_NS, "when the holder has its mirror again");
+    w->result.tallies[TALLY_THAWS] += !w->result.failed;
 }
 
 static const char *is_not_behind(struct world *w)
@@ -291,6 +321,7 @@ void mirrors_drill(struct world *w)
         return;
     }
     run_drill(w, lose_holder);
+    run_drill(w, cut_all_links);
     run_drill(w,
               w->options.seed % 2 == 0 ? lose_holder_of_stale_mirror : lose_holder_during_restore);
 }

@@ -1,10 +1,15 @@
 /* chaos/sim/cluster/one_writer.c - One writer, whatever the faults. Two tasks of a slot, or with one
  * claimed volume, never run on one computer unless the service asked for start-first. Even then, two tasks
  * of a slot never run on one claimed volume. A claimed volume is never in use on two computers unless a user
- * has unbound it. */
+ * has unbound it.
+ *
+ * No slot has two tasks that write its data. On a share that holds at every moment. A failover of a mirror waits
+ * for no lease, so a former holder that learns of it only from the silence of its mirror may serve for that long. */
 #include <string.h>
 
 #include "chaos/sim/cluster/sim.h"
+
+#define MIRROR_OVERLAP_NS (3 * NS_PER_S)
 
 /* By any manager that knows the service: users never change the order. */
 static bool stops_first(const struct world *w, const struct id *service)
@@ -61,4 +66,61 @@ void check_one_writer(struct computer *c, const struct sim_container *k)
             world_fail(c->world, "%u: two writers: task %.6s starts beside %.6s of the same slot",
                        c->index, k->task.text, other->task.text);
     }
+}
+
+/* --- The data of a slot */
+
+enum written { WRITES_NOTHING, WRITES_MIRROR, WRITES_SHARE };
+
+static enum written written_by(const struct computer *c, const struct sim_container *k)
+{
+    const struct container_mount *m = k->spec.mounts.items;
+
+    if (k->spec.mounts.count == 0 || k->is_job || !container_works(c, k))
+        return WRITES_NOTHING;
+    if (m->kind == CONTAINER_MOUNT_BIND && strncmp(m->source, SIM_SHARE, strlen(SIM_SHARE)) == 0)
+        return WRITES_SHARE;
+    return volume_of_mount(m) != NULL && mirror_is_mounted(c, m->source) ? WRITES_MIRROR
+                                                                         : WRITES_NOTHING;
+}
+
+/* Returns a task of the same slot that writes the same data, or NULL. */
+static const struct sim_container *find_rival(const struct world *w, const struct sim_container *k,
+                                              enum written data)
+{
+    for (unsigned i = 0; i < w->computer_count; i++)
+        LIST_EACH (link, &w->computers[i].containers) {
+            const struct sim_container *other = CONTAINER_OF(link, struct sim_container, link);
+
+            if (other != k && other->slot == k->slot && id_equal(&other->service, &k->service) &&
+                written_by(&w->computers[i], other) == data)
+                return other;
+        }
+    return NULL;
+}
+
+void check_slot_writers(struct world *w)
+{
+    bool mirrors_overlap = false;
+
+    for (unsigned i = 0; i < w->computer_count && !w->is_split; i++)
+        LIST_EACH (link, &w->computers[i].containers) {
+            const struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
+            const enum written data = written_by(&w->computers[i], k);
+            const struct sim_container *rival =
+                data == WRITES_NOTHING ? NULL : find_rival(w, k, data);
+
+            if (rival == NULL)
+                continue;
+            if (data == WRITES_MIRROR && w->overlap_since == 0)
+                w->overlap_since = w->clock.now;
+            mirrors_overlap = mirrors_overlap || data == WRITES_MIRROR;
+            if (data == WRITES_SHARE || w->allows_no_overlap ||
+                w->clock.now > w->overlap_since + MIRROR_OVERLAP_NS)
+                world_fail(w, "%u: tasks %.6s and %.6s of one slot both write its %s", i,
+                           k->task.text, rival->task.text,
+                           data == WRITES_SHARE ? "share" : "mirrored volume");
+        }
+    if (!mirrors_overlap)
+        w->overlap_since = 0;
 }

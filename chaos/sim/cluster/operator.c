@@ -29,6 +29,7 @@ struct user {
     char name[8];
     bool global, start_first, publishes;
     enum user_data { NO_VOLUME, ONE_VOLUME, VOLUME_PER_SLOT, UNNAMED_VOLUME, FOLDER } volume;
+    enum { NO_SHARE, ONE_SHARE, SHARE_PER_SLOT } share;
     enum failure_action on_failure;
     struct wish wishes[WISHES_MAX];
     size_t wish_count;
@@ -183,6 +184,20 @@ static void add_volume(const struct user *u, struct spec_parts *p)
     p->spec.labels.count = 0; /* it cannot be rebalanced */
 }
 
+/* Nodes cannot check a path with a template, so a label marks it. */
+static void add_share(const struct user *u, struct spec_parts *p)
+{
+    static char one[] = SIM_SHARE, per_slot[] = SIM_SHARE "/{{.Task.Slot}}", target[] = "/data";
+    static char key[] = LABEL_MOUNTS, value[] = "/data=share";
+    static struct str_map_item mark = { key, value };
+
+    p->mount = (struct mount){ .type = MOUNT_BIND,
+                               .source = u->share == ONE_SHARE ? one : per_slot,
+                               .target = target };
+    p->container.mounts = (struct mount_list){ .items = &p->mount, .count = 1 };
+    p->spec.labels = (struct str_map){ .items = &mark, .count = u->share == SHARE_PER_SLOT };
+}
+
 static void build_spec(struct user *u, struct wish *w, struct spec_parts *p)
 {
     *p = (struct spec_parts){ .replicas = w->replicas,
@@ -220,6 +235,8 @@ static void build_spec(struct user *u, struct wish *w, struct spec_parts *p)
         p->spec.endpoint = &p->endpoint;
     if (u->volume != NO_VOLUME)
         add_volume(u, p);
+    if (u->share != NO_SHARE)
+        add_share(u, p);
 }
 
 static void choose_image(struct user *u, struct wish *w)
@@ -260,7 +277,7 @@ static void choose(struct user *u, const struct store *s)
     }
     if (u->global)
         u->asked.replicas = 0;
-    if (u->volume != NO_VOLUME && u->volume != VOLUME_PER_SLOT)
+    if ((u->volume != NO_VOLUME && u->volume != VOLUME_PER_SLOT) || u->share == ONE_SHARE)
         u->asked.replicas = MIN(u->asked.replicas, (uint64_t)1);
 }
 
@@ -433,7 +450,8 @@ void operators_init(struct world *w)
 
     CHECK(o != NULL);
     w->operators = o;
-    o->user_count = MIN(w->options.services, (uint64_t)USERS_MAX) + (w->options.volumes != 0);
+    o->user_count = MIN(w->options.services, (uint64_t)USERS_MAX) +
+                    (w->options.volumes != 0 || w->options.shares != 0);
     for (unsigned i = 0; i < o->user_count; i++) {
         struct user *u = &o->users[i];
 
@@ -448,6 +466,9 @@ void operators_init(struct world *w)
         u->wish_count = 1; /* it is not there */
         if (w->options.volumes != 0 && i + 1 == o->user_count) {
             u->volume = (enum user_data)MIN(w->options.volumes, (uint64_t)FOLDER);
+            u->global = u->publishes = false;
+        } else if (w->options.shares != 0 && i + 1 == o->user_count) {
+            u->share = w->options.shares == 1 ? ONE_SHARE : SHARE_PER_SLOT;
             u->global = u->publishes = false;
         }
     }

@@ -60,6 +60,7 @@ struct sim_machine {
 
 #define SIM_FILE               "/srv/settings"
 #define SIM_FOLDER             "/srv/media"
+#define SIM_SHARE              "/mnt/gluster" /* the same files on every computer */
 #define SIM_DEVICE             "/dev/stick"
 #define SIM_SERVER             "10.9.9.9" /* of network shares, outside the cluster */
 #define IMAGE_WITHOUT_REGISTRY "loaded"   /* in the name of an image */
@@ -94,6 +95,7 @@ struct computer {
     mono_ns joined_at, certified_at, cert_ends;
 
     struct list containers; /* struct sim_container, in order of creation */
+    struct leases leases;   /* that its guard enforces; owned */
     struct omap sandboxes;  /* id -> struct sim_sandbox *, owned */
     struct sim_volume volumes[VOLUMES_MAX];
     struct omap copies; /* id -> struct sim_copy *, owned */
@@ -179,6 +181,8 @@ struct world {
         struct id id;
         mono_ns since; /* it has had enough replicas, and no accident */
     } served[SERVICES_MAX];
+    mono_ns overlap_since; /* two tasks of a slot write to mirrored volumes; 0: none do */
+    bool allows_no_overlap;
     struct sim_data data[VOLUMES_MAX];
     uint64_t slowdown;      /* of every daemon's loop: see uv.h */
     uint64_t elections_max; /* that an overload may bring the total to */
@@ -403,6 +407,15 @@ void check_requests(struct computer *c); /* its routes have changed: planned cha
 
 /* --- one_writer.c */
 void check_one_writer(struct computer *c, const struct sim_container *k); /* it has started */
+void check_slot_writers(struct world *w);
+
+/* --- guard.c */
+bool container_works(const struct computer *c,
+                     const struct sim_container *k); /* it runs, and is not frozen */
+
+/* --- shares.c: the only writer of a share */
+void shares_narrow(struct cluster_options *o);
+void shares_drill(struct world *w);
 
 /* --- change_rules.c */
 void change_rules_init(struct world *w);

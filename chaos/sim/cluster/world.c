@@ -210,6 +210,7 @@ static struct world *world_new(const struct cluster_options *o)
     w->options = *o;
     addresses_narrow(&w->options);
     mirrors_narrow(&w->options);
+    shares_narrow(&w->options);
     receiver_narrow(&w->options);
     recovery_narrow(&w->options);
     overload_narrow(&w->options);
@@ -258,6 +259,7 @@ static void world_free(struct world *w)
         struct computer *c = &w->computers[i];
 
         containers_deinit(c);
+        fields_deinit(&leases_type, &c->leases);
         copies_deinit(c);
         sandboxes_clear(c);
         routes_clear(c);
@@ -425,6 +427,7 @@ static void run_faults(struct world *w)
     receiver_drill(w);
     addresses_drill(w);
     mirrors_drill(w);
+    shares_drill(w);
 }
 
 void cluster_world_run(const struct cluster_options *o, struct cluster_result *out)

@@ -56,6 +56,7 @@
     X(recovery, "1: the only user keeps and recovers data; no seed draws it")             \
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another")          \
     X(mirrors, "1: the only user has a mirrored volume; 2: its steps fail")               \
+    X(shares, "one more service writes to a share: 1 alone, 2 a folder per slot")         \
     X(receivers, "1: the managers send notifications to a receiver")                      \
     X(takeover, "1: one of two computers is lost, and the other takes over")              \
     X(year, "so many acts of an owner, each followed by the loss of each machine")        \
@@ -104,6 +105,7 @@
     X(TALLY_DELETIONS, "deletions of data")                  \
     X(TALLY_ADDRESS_MOVES, "moves of the address")           \
     X(TALLY_MIRRORED_WRITES, "mirrored writes")              \
+    X(TALLY_THAWS, "tasks thawed")                           \
     X(TALLY_VOLUME_RESTORES, "restores of a volume")         \
     X(TALLY_EXITS, "exits that doctor advised")              \
     X(TALLY_OUTAGES_TOLD, "outages told")                    \

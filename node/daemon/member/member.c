@@ -24,7 +24,7 @@ void member_serve(struct member *m)
     (void)problems_describe(m); /* the first HELLO follows */
     volumes_open(m);
     own_images_open(m);
-    agent_driver_start(m->agent);
+    leases_start_agent(m);
     m->finder.deadline = 0;
     traffic_turn(m);
     cert_check_renewal(m);
@@ -174,6 +174,7 @@ void member_tick(struct member *m)
     paths_tick(m);
     if (m->serving)
         task_tokens_tick(m->tokens);
+    IGNORE(process_child_poll(&m->guard, &(struct errmsg){})); /* it exits after the last lease */
     problems_tick(m);
     observed_tick(m);
     fence_tick(m);

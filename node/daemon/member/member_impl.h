@@ -4,6 +4,7 @@
 #define NODE_DAEMON_MEMBER_MEMBER_IMPL_H
 
 #include "base/sys/file.h"
+#include "base/sys/process.h"
 #include "node/daemon/member/member.h"
 #include "node/daemon/member/member_list.h"
 #include "node/manager/role/manager.h"
@@ -227,7 +228,8 @@ struct member {
     struct agent_driver *agent;
     struct images *images;
     struct task_tokens *tokens;
-    struct floating *floating; /* NULL until the cluster has such an address */
+    struct process_child guard; /* of the leases, if this daemon has started it */
+    struct floating *floating;  /* NULL until the cluster has such an address */
     struct peer_server peer_server;
     struct peer_upgrade_agent upgrade_agent;
     struct manager *manager;
@@ -376,6 +378,12 @@ void problems_close(struct member *m);
 void observed_update(struct member *m); /* call when m->record may have changed */
 void observed_tick(struct member *m);
 void observed_close(struct member *m);
+
+/* member_leases.c: the first three are callbacks of the agent */
+mono_ns leases_leader_heard_at(void *member);
+mono_ns leases_answered_at(void *member, const struct id *node);
+NODISCARD int leases_guard(void *member, struct leases *leases);
+void leases_start_agent(struct member *m);
 
 /* member_tokens.c: the handler of PEER_TASK_TOKENS */
 NODISCARD int member_serve_tokens(const struct peer_call *call);

@@ -274,6 +274,9 @@ static int open_agent(struct member *m)
         .send = traffic_send,
         .fetch_image = fetch_image,
         .fetch_tokens = fetch_tokens,
+        .leader_heard_at = leases_leader_heard_at,
+        .answered_at = leases_answered_at,
+        .guard = leases_guard,
         .on_cluster = on_cluster,
         .on_peer = traffic_on_peer,
     };
@@ -630,6 +633,7 @@ static void on_timer_closed(uv_handle_t *handle)
     if (--m->open_timers > 0)
         return;
     identity_deinit(&m->identity);
+    process_child_forget(&m->guard);
     member_list_deinit(&m->members);
     fields_deinit(&member_file_type, &m->file);
     fields_deinit(&node_description_type, &m->claimed);

@@ -15,6 +15,7 @@
 #include "node/manager/admission/https.h"
 #include "node/manager/allocator/port.h"
 #include "node/manager/explain/impl.h"
+#include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/orchestrator/prepull.h"
 #include "node/manager/plan/nodes.h"
@@ -319,6 +320,30 @@ static void explain_waiting(struct explainer *e, struct why_reason *r, const str
                  explain_node_name(n));
 }
 
+/* The node of `rival` is down. */
+static void explain_rival(struct explainer *e, struct why_reason *r, const struct task *rival)
+{
+    const struct node *n = plan_get_node(&e->p, &rival->node_id);
+    const char *name = explain_node_name(n);
+    const char *until = "its lease ends, 20s after the last node was lost or has returned";
+
+    if (n->description.stopped && !rival->lease.guards_share)
+        until = "the daemon of that node is started again";
+    else if (!lease_is_enforced(rival))
+        until = nodes_count_managers(e->p.store) < 3
+                    ? "that node returns, since the cluster has fewer than three managers"
+                    : "that node returns";
+    else if (n->status.was_lost_with_others)
+        until = "that node returns, or the other nodes that are down return or are removed";
+    r->code = WHY_WAITS_FOR_PREDECESSOR;
+    explain_text(
+        e, &r->message,
+        "the previous task on %s may still write to its share, so this one waits until %s. "
+        "If %s is switched off, run `shoal node rm %s`. If two writers are safe, set the "
+        "label " LABEL_VOLUME_TWO_WRITERS "=true",
+        name, until, name, name);
+}
+
 /* What the node has to do: "waiting 5s for h1 to ..". */
 static const char *operation_of(const struct task *t)
 {
@@ -430,7 +455,14 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
     const struct task *t = of->task;
     bool held = t->desired_state == TASK_READY &&
                 (t->start_after > e->p.now.wall || waits_for_predecessor(e, of));
+    const struct task *rival =
+        t->desired_state == TASK_READY ? lease_find_rival(&e->p, t, e->tasks) : NULL;
 
+    if (rival != NULL && !of->slot->live_is_dead && t->status.state >= TASK_ASSIGNED &&
+        task_is_dead(&e->p, rival)) {
+        explain_rival(e, r, rival);
+        return;
+    }
     if (of->slot->live_is_dead)
         explain_dead(e, r, of);
     else if (t->status.state < TASK_PENDING)

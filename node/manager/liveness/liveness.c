@@ -18,6 +18,7 @@
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/allow.h"
+#include "node/shared/object/lease.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -39,6 +40,8 @@
 struct heard {
     enum control_hearing what;
     mono_ns since;
+    bool was_linked_while_down; /* as a node is that shuts down */
+    mono_ns unlinked_at;
 };
 
 struct liveness {
@@ -104,7 +107,8 @@ void liveness_add(struct liveness *l, const struct id *node, enum control_hearin
     } else if (heard->what == what) {
         return;
     }
-    *heard = (struct heard){ .what = what, .since = now };
+    heard->what = what;
+    heard->since = now;
 }
 
 void liveness_forget(struct liveness *l, const struct id *node)
@@ -225,6 +229,7 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         return;
     n->status.state = state;
     n->status.since = p->now.wall;
+    n->status.have_leases_ended = n->status.was_lost_with_others = false;
     /* The node may return with another disk, and counts as ready before it has listed the volumes
      * on that disk. */
     if (state == NODE_DOWN)
@@ -308,6 +313,72 @@ static bool has_failed_to_join(const struct liveness *l, struct plan *p, const s
     return p->now.mono >= listened && p->now.wall >= due;
 }
 
+/* --- The end of leases: docs/decisions/leases.md */
+
+/* Returns since when the node has been either alive, or down and silent; MONO_NEVER if it is neither. */
+static mono_ns steady_since(struct liveness *l, const struct plan *p, const struct node *n)
+{
+    struct heard *heard = omap_get(&l->by_node, id_slice(&n->id));
+    bool is_linked_while_down;
+
+    if (heard == NULL)
+        return n->status.state == NODE_READY ? MONO_NEVER : l->started;
+    is_linked_while_down = node_is_down(n) && p->confirmations.is_linked != NULL && is_linked(p, n);
+    if (heard->was_linked_while_down)
+        heard->unlinked_at = p->now.mono;
+    heard->was_linked_while_down = is_linked_while_down;
+    if (is_linked_while_down || (heard->what == CONTROL_ALIVE) != (n->status.state == NODE_READY))
+        return MONO_NEVER;
+    return MAX(heard->since, heard->unlinked_at);
+}
+
+/* A node extends its leases while it hears a node that was up when it last had a leader. So its leases have ended
+ * once it has been down for long enough, if all those nodes have been alive meanwhile. Returns whether a node
+ * was changed. */
+static bool end_leases(struct liveness *l, struct plan *p)
+{
+    const struct objects_view nodes = plan_all(p, OBJECT_NODE);
+    size_t unjudged = 0, with_others = 0;
+    wall_ns last_loss = 0;
+    mono_ns since = 0;
+    bool has_changed = false;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct node *n = object_node(nodes.items[i]);
+        const mono_ns steady = steady_since(l, p, n);
+
+        since = MAX(since, steady);
+        if (!node_is_down(n))
+            continue;
+        last_loss = MAX(last_loss, n->status.since);
+        with_others += n->status.was_lost_with_others;
+        unjudged += !n->status.was_lost_with_others && !n->status.have_leases_ended;
+    }
+    if (since == MONO_NEVER || (unjudged == 0 && with_others != 1))
+        return false;
+    if (p->now.mono < since + SHARE_LEASE_WAIT_NS) {
+        p->deadline = MIN(p->deadline, since + SHARE_LEASE_WAIT_NS);
+        return false;
+    }
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct node *n = object_node(nodes.items[i]);
+        /* The others have returned, and no node was lost after it. */
+        const bool is_left_alone =
+            with_others == 1 && unjudged == 0 && n->status.since == last_loss;
+        const bool is_alone = n->status.was_lost_with_others ? is_left_alone : unjudged == 1;
+        struct node *edited;
+
+        if (!node_is_down(n) || n->status.have_leases_ended ||
+            (n->status.was_lost_with_others && !is_alone) ||
+            (edited = plan_edit_node(p, &n->id)) == NULL)
+            continue;
+        edited->status.have_leases_ended = is_alone;
+        edited->status.was_lost_with_others = !is_alone;
+        has_changed = true;
+    }
+    return has_changed;
+}
+
 bool nodes_reconcile(struct liveness *l, struct plan *p)
 {
     struct objects_view nodes = plan_all(p, OBJECT_NODE);
@@ -341,5 +412,5 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         }
         two_machines_fence(p, &id);
     }
-    return changed;
+    return end_leases(l, p) || changed;
 }

@@ -1,11 +1,12 @@
 /* Limits the history of a service's tasks.
  * Some stopped tasks of each slot are kept, so that users can inspect them. */
+#include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/storage/storage.h"
 
 static bool is_reapable(struct plan *p, const struct task *t)
 {
-    return t->status.state < TASK_ASSIGNED || task_is_dead(p, t);
+    return t->status.state < TASK_ASSIGNED || (task_is_dead(p, t) && !lease_may_write(p, t));
 }
 
 size_t history_limit(const struct plan *p)

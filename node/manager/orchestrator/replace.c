@@ -16,7 +16,7 @@
  *   - A slot has at most two tasks that are meant to run.
  *   - Only an update may put both tasks on one node.
  *   - A task that may keep data stops before its successor starts, because two writers could
- *     corrupt the data. The exceptions are a lost node, and a service that asks for start-first if
+ *     corrupt the data. The exceptions are a lost node if leases.h allows it, and a service that asks for start-first if
  *     writers.h allows it.
  *   - If the old task's node now requires the task to leave, that cause overrides the cause that
  *     began the replacement. */
@@ -25,6 +25,7 @@
 #include <errno.h>
 
 #include "node/manager/orchestrator/handover.h"
+#include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
@@ -328,7 +329,8 @@ static bool may_have_written(struct plan *p, const struct task *old, const struc
 /* Decides the outcome if the old task's node was lost. A node that seems down may still be running
  * the task, so the task is given up only once another node has accepted its replacement. To be
  * assigned is not enough: the nodes of one outage are marked down some seconds apart. If the new
- * task's node was away too, the old one gets some seconds to follow it.
+ * task's node was away too, the old one gets some seconds to follow it. A task that may still write to its
+ * share is not given up, because its replacement could not start anyway.
  *
  * When the lost node returns, the old task continues if its replacement has no node, or else if it
  * is ready and the new task is not proven. It never continues on data that the new task may have
@@ -342,7 +344,9 @@ static enum replace_outcome outcome_of_loss(struct plan *p, const struct task *o
     if (plan_get_node(p, &old->node_id) == NULL || may_have_written(p, old, t))
         return REPLACE_DONE;
     if (is_on_down_node(p, old))
-        return t->status.state > TASK_ASSIGNED && !is_patient ? REPLACE_DONE : REPLACE_OPEN;
+        return t->status.state > TASK_ASSIGNED && !is_patient && !lease_may_write(p, old)
+                   ? REPLACE_DONE
+                   : REPLACE_OPEN;
     if (is_placed && (!task_is_ready(old) || (has_passed(p, proven_at) && !is_patient)))
         return REPLACE_DONE;
     return REPLACE_UNDONE;

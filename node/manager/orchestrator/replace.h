@@ -13,7 +13,7 @@
  *   drain, misfit  the same                                the old task stops
  *   condition      the same; if it does not run, has a node  has none
  *   shutdown       is ready                                the old task stops
- *   lost           was accepted by a node                  has none: the old task cannot be stopped
+ *   lost           was accepted by a node; see leases.h    has none: the old task cannot be stopped
  *
  * When the cause is gone, the new task stops and the old one continues. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_REPLACE_H

@@ -9,6 +9,7 @@
 #include "node/manager/allocator/allocate.h"
 #include "node/manager/orchestrator/allow.h"
 #include "node/manager/orchestrator/canary.h"
+#include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/one_off.h"
 #include "node/manager/orchestrator/outcome.h"
 #include "node/manager/orchestrator/periodic.h"
@@ -299,7 +300,7 @@ static bool predecessor_runs(struct plan *p, const struct service *s,
     return false;
 }
 
-static void start_slot(struct plan *p, const struct service *s, const struct task *const *slot,
+static void start_slot(struct plan *p, const struct service *s, const struct task **slot,
                        size_t count, bool must_be_known)
 {
     for (size_t i = 0; i < count; i++) {
@@ -307,15 +308,18 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
         struct task *edited;
 
         if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, s, slot, count) ||
-            replace_awaits_loss(p, t))
+            replace_awaits_loss(p, t) || lease_is_awaited(p, t) ||
+            lease_find_rival(p, t, (struct tasks_view){ .items = slot, .count = count }) != NULL)
             continue;
         if (!plan_is_due(p, t->start_after))
             continue;
         if (must_be_known && (t->status.state < TASK_ASSIGNED || !task_is_known(p, t)))
             continue;
         edited = plan_step_with(p, t) ? plan_edit_task(p, &t->id) : NULL;
-        if (edited != NULL)
+        if (edited != NULL) {
             edited->desired_state = wanted_state(s);
+            edited->lease.is_held = false;
+        }
     }
 }
 
@@ -498,6 +502,14 @@ static void follow_view_labels(struct plan *p, const struct service *s)
     }
 }
 
+static void give_leases(struct plan *p, const struct id *service_id)
+{
+    const struct tasks_view tasks = plan_tasks_in_focus(p, service_id);
+
+    for (size_t i = 0; i < tasks.count; i++)
+        lease_reconcile(p, tasks.items[i]);
+}
+
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **schedule,
                        const struct id *service_id)
 {
@@ -539,6 +551,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         block_tasks(p, service_id, why.text);
     replace_make_room(p, s, *schedule, &slots);
     replace_advance(p, s, &slots); /* new tasks have their nodes now */
+    give_leases(p, service_id);
     check_invariants(p, service_id);
     if (p->focus != NULL)
         end_focus(p, *schedule, s);

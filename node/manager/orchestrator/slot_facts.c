@@ -7,6 +7,7 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/orchestrator/allow.h"
 #include "node/manager/orchestrator/replace.h"
+#include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
 
 const struct other_slots *other_slots_of(const struct plan *p)
@@ -25,6 +26,14 @@ static struct node_tally *tally_of(struct plan *p, struct omap *tallies, const s
     return tally;
 }
 
+/* Another node's report may turn the folder of a single replica into a share. */
+static bool may_need_lease(struct plan *p, const struct service *s, const struct task *t)
+{
+    return t->lease.guards_share || t->lease.is_held ||
+           (service_replicas(&s->spec) <= 1 ? replace_keeps_data(p, &t->spec)
+                                            : writers_own_share(p, t) != OWN_SHARE_NONE);
+}
+
 static enum slot_need need_of_task(struct plan *p, const struct service *s, const struct task *t)
 {
     /* Whether a task that has exited with 0 has failed depends on how long the old tasks ran. */
@@ -32,7 +41,8 @@ static enum slot_need need_of_task(struct plan *p, const struct service *s, cons
         (t->status.state == TASK_COMPLETE && (update_is_running(s) || outcome_is_open(s))))
         return SLOT_NEEDS_FULL_PASS;
     if (!task_state_is_terminal(t->status.state) &&
-        (allow_concerns_task(p->store, t) || node_is_unconfirmed(plan_get_node(p, &t->node_id))))
+        (allow_concerns_task(p->store, t) || may_need_lease(p, s, t) ||
+         node_is_unconfirmed(plan_get_node(p, &t->node_id))))
         return SLOT_NEEDS_FULL_PASS;
     return schedule_needs_task(p, t) ? SLOT_NEEDS_EACH_PASS : SLOT_NEEDS_NOTHING;
 }

@@ -27,27 +27,46 @@ static bool differs_for_each_task(const char *template)
     return strstr(template, ".Task.ID") != NULL || strstr(template, ".Task.Name") != NULL;
 }
 
-static int add_mount(const struct task *t, const struct node *n, const struct mount *m,
-                     struct written_data *out)
+static const char *device_of(const struct mount *m)
 {
+    return mount_has_options(m)
+               ? str_or_empty(str_map_get(&m->volume_options->driver_config->options, "device"))
+               : "";
+}
+
+/* A node has no report on a path while the path hangs, or just after its daemon has started. Any node's word counts
+ * then, as it does for a task without a node. */
+static enum data_place place_of(const struct plan *p, const struct task *t, const struct mount *m)
+{
+    const struct service *s = plan_get_service(p, &t->service_id);
+    const struct str_map *labels = s != NULL ? &s->spec.labels : &t->labels;
+    const struct node *n = store_node(p->store, &t->node_id);
+    const enum data_place place = mount_place(labels, m, n);
+    struct source source;
+    struct store_iter it;
+
+    if (place != DATA_ON_NODE || !source_of_mount(m, &source) || source_on(n, source.name) != NULL)
+        return place;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, other)
+        if (source_is_on_share(other, &source))
+            return DATA_ON_SHARE;
+    return place;
+}
+
+static int add_mount(const struct plan *p, const struct task *t, const struct mount *m,
+                     void *written)
+{
+    const struct node *n = store_node(p->store, &t->node_id);
+    const enum data_place place = place_of(p, t, m);
+    struct written_data *out = written;
     static const struct node unplaced;
     const struct template_context context = { .task = t,
                                               .node_id = &t->node_id,
                                               .node = &(n == NULL ? &unplaced : n)->description };
-    const char *device = mount_has_options(m)
-                             ? str_map_get(&m->volume_options->driver_config->options, "device")
-                             : "";
-    struct source source;
-    const bool is_outside = source_of_mount(m, &source);
-    const struct source_report *report = is_outside ? source_on(n, source.name) : NULL;
-    const bool is_remote =
-        source.kind == SOURCE_IS_SERVER || (report != NULL && !str_is_empty(report->server));
     struct buf text;
     int rc;
 
-    if (!source.keeps_data ||
-        (!is_outside && (!mount_is_named_volume(m) || mount_has_options(m))) ||
-        str_is_empty(m->source) || differs_for_each_task(m->source))
+    if (place == DATA_NOWHERE || str_is_empty(m->source) || differs_for_each_task(m->source))
         return 0;
     buf_init(&text, 4 * OBJECT_TEXT_LEN_MAX);
     rc = buf_append_str(&text, m->type == MOUNT_BIND ? "host path " : "volume ");
@@ -56,21 +75,22 @@ static int add_mount(const struct task *t, const struct node *n, const struct mo
     if (rc == 0)
         rc = buf_append_byte(&text, '\n');
     if (rc == 0)
-        rc = template_expand(&context, slice_of_str(str_or_empty(device)), &text,
-                             &(struct errmsg){});
+        rc = template_expand(&context, slice_of_str(device_of(m)), &text, &(struct errmsg){});
     if (rc == 0)
         rc = buf_append_byte(&text, '\0');
     if (rc == 0)
-        rc = str_list_append(is_remote ? &out->remote : &out->local, (const char *)text.ptr);
+        rc = str_list_append(place == DATA_ON_SHARE ? &out->remote : &out->local,
+                             (const char *)text.ptr);
     buf_deinit(&text);
     return rc == -ENOMEM ? rc : 0; /* no node starts a task with an invalid template */
 }
 
-/* The caller owns the result: data_clear(). */
-static struct written_data data_of(struct plan *p, const struct task *t)
+/* Sets p->err if `each` fails. */
+static void each_mount(struct plan *p, const struct task *t,
+                       int (*each)(const struct plan *p, const struct task *t,
+                                   const struct mount *m, void *ctx),
+                       void *ctx)
 {
-    const struct node *n = store_node(p->store, &t->node_id);
-    struct written_data all = {};
     struct sidecar_list sidecars;
 
     if (sidecars_read(&t->spec, &sidecars, &(struct errmsg){}) == -ENOMEM)
@@ -80,10 +100,18 @@ static struct written_data data_of(struct plan *p, const struct task *t)
             i == MAIN_CONTAINER ? t->spec.container : &sidecars.items[i - 1].container;
 
         for (size_t k = 0; c != NULL && k < c->mounts.count; k++)
-            if (add_mount(t, n, &c->mounts.items[k], &all) < 0)
+            if (each(p, t, &c->mounts.items[k], ctx) < 0)
                 p->err = -ENOMEM;
     }
     sidecars_clear(&sidecars);
+}
+
+/* The caller owns the result: data_clear(). */
+static struct written_data data_of(struct plan *p, const struct task *t)
+{
+    struct written_data all = {};
+
+    each_mount(p, t, add_mount, &all);
     return all;
 }
 
@@ -228,4 +256,51 @@ int writers_warn(const struct store *store, const struct service_spec *next,
                "=true",
                data.text);
     return str_list_append(out, warning.text);
+}
+
+/* --- Shares. Here the spec decides, and not which tasks happen to run: a lease must not come and go with them. */
+
+/* Whether the mount is a host's folder on which nodes will report, but none has yet. */
+static bool awaits_report(const struct plan *p, const struct mount *m)
+{
+    struct source source;
+    struct store_iter it;
+
+    if (!source_of_mount(m, &source) || source.kind != SOURCE_IS_BIND)
+        return false;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (source_on(n, source.name) != NULL)
+            return false;
+    return true;
+}
+
+static int find_own_share(const struct plan *p, const struct task *t, const struct mount *m,
+                          void *result)
+{
+    const char *files = str_or(device_of(m), str_or_empty(m->source));
+    enum own_share *found = result;
+    enum data_place place;
+
+    if (differs_for_each_task(files) ||
+        (service_replicas(&plan_get_service(p, &t->service_id)->spec) > 1 &&
+         strstr(files, ".Task.Slot") == NULL))
+        return 0;
+    place = place_of(p, t, m);
+    if (place == DATA_ON_SHARE)
+        *found = OWN_SHARE_CERTAIN;
+    else if (place == DATA_ON_NODE && *found == OWN_SHARE_NONE && awaits_report(p, m))
+        *found = OWN_SHARE_POSSIBLE;
+    return 0;
+}
+
+enum own_share writers_own_share(struct plan *p, const struct task *t)
+{
+    const struct service *s = plan_get_service(p, &t->service_id);
+    enum own_share found = OWN_SHARE_NONE;
+
+    if (s != NULL && !s->pending_delete && !service_is_global(&s->spec) &&
+        !service_is_job(&s->spec) && !label_is_true(&s->spec.labels, LABEL_VOLUME_TWO_WRITERS) &&
+        !https_is_proxy(&s->spec))
+        each_mount(p, t, find_own_share, &found);
+    return found;
 }

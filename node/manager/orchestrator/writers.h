@@ -1,5 +1,5 @@
-/* node/manager/orchestrator/writers.h - Keeps start-first from giving a second writer to data that has
- * only one. Pure.
+/* node/manager/orchestrator/writers.h - Finds the data that has only one writer, and must not get a second.
+ * Pure.
  *
  * Data is a named volume or a host path that a container of the task may write to. Caches, sockets,
  * devices and tmpfs mounts are not data. */
@@ -10,6 +10,16 @@
 
 /* Returns whether a task of `next` may run beside `old`, whose slot it takes over. Sets only p->err. */
 bool writers_may_overlap(struct plan *p, const struct service_spec *next, const struct task *old);
+
+enum own_share {
+    OWN_SHARE_NONE,
+    OWN_SHARE_POSSIBLE, /* no node has reported on the folder yet */
+    OWN_SHARE_CERTAIN,
+};
+
+/* Returns whether the task writes to files on a share that no other slot of its service is meant to write to. Sets
+ * only p->err. */
+enum own_share writers_own_share(struct plan *p, const struct task *t);
 
 /* Appends a warning if `config`, the update or rollback settings of `next`, asks for start-first, but a
  * slot of the service will stop first. `config` may be NULL.  -ENOMEM */

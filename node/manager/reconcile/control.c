@@ -21,6 +21,7 @@
 #include "node/manager/keys/root_key.h"
 #include "node/manager/liveness/conditions.h"
 #include "node/manager/liveness/liveness.h"
+#include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/plan/plan.h"
 #include "node/manager/policy/floating.h"
@@ -509,6 +510,7 @@ static void merge_description(struct plan *p, const struct id *node,
 {
     const struct node *seen = plan_get_node(p, node);
     struct node_description description = *reported, copy; /* the first borrows */
+    struct store_iter it;
     const char *addr;
     struct node *n;
 
@@ -523,6 +525,11 @@ static void merge_description(struct plan *p, const struct id *node,
     }
     fields_deinit(&node_description_type, &n->description);
     n->description = copy;
+    /* A daemon that stops waits only for this entry. */
+    for (const struct task *t = copy.stopped ? store_first_of_node(p->store, node, &it) : NULL;
+         t != NULL; t = store_next_task(&it))
+        if (t->lease.guards_share && plan_get_task(p, &t->id) != NULL)
+            lease_reconcile(p, plan_get_task(p, &t->id));
     addr = copy.link_addrs.count == 0 ? NULL : copy.link_addrs.items[0];
     if (n->manager != NULL && str_set(&n->manager->addr, addr) < 0)
         p->err = -ENOMEM;

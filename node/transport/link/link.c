@@ -593,6 +593,7 @@ static struct link_info info_of(const struct peer *p)
                                .rtt = c == NULL ? 0 : round_trip_get(&c->round_trip),
                                .delay = c == NULL ? 0 : conn_delay(c),
                                .since = p->since,
+                               .heard_at = c == NULL ? 0 : c->last_received,
                                .is_relayed = c != NULL && c->tunnel != NULL,
                                .is_outgoing = c != NULL && c->is_dialler,
                                .bytes_in = c == NULL ? 0 : c->bytes_in,

@@ -219,6 +219,7 @@ struct link_info {
     mono_ns rtt;   /* base/time/round_trip.h; 0 = not measured yet */
     mono_ns delay; /* what timeouts should take for the round trip: more than `rtt` under strain */
     mono_ns since; /* up since, on uv_hrtime()'s clock */
+    mono_ns heard_at; /* when the last byte came, on the same clock */
     bool is_relayed;  /* the link passes through a manager */
     bool is_outgoing; /* this node dialled the peer */
     uint64_t bytes_in, bytes_out;

@@ -19,9 +19,11 @@
 #include "base/err.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/assignment.h"
+#include "node/shared/object/lease.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/work.h"
 #include "node/worker/agent/runner.h"
+#include "node/worker/agent/runner_lease.h"
 #include "node/worker/agent/runner_prepull.h"
 #include "node/worker/agent/runner_status.h"
 
@@ -74,6 +76,7 @@ struct agent {
     bool has_sent_goodbye; /* on this connection */
     bool connected;
     mono_ns disconnected_at;
+    mono_ns leases_kept_at, contact_counts_from;
 };
 
 /* --- Task runners */
@@ -499,6 +502,51 @@ void agent_acknowledged(struct agent *a, uint64_t sequence)
         if (!tr->dirty && tr->reported <= sequence)
             tr->acknowledged = true;
     }
+}
+
+/* --- Leases */
+
+void agent_found_lease(struct agent *a, const struct held_lease *found)
+{
+    struct runner *tr = find_runner(a, &found->task_id);
+
+    if (tr != NULL)
+        tr->lease = (struct held_lease){ .task_id = tr->id,
+                                         .number = found->number,
+                                         .share_until = found->share_until,
+                                         .mirror_until = found->mirror_until };
+}
+
+int agent_keep_leases(struct agent *a, struct agent_contact heard, mono_ns now, struct leases *out)
+{
+    /* What a daemon reads just after it has stood still may have waited in a socket for all that time. */
+    if (now - a->leases_kept_at > MIRROR_LEASE_NS)
+        a->contact_counts_from = now + LEASE_TICK_NS;
+    a->leases_kept_at = now;
+    if (MAX(heard.leader_at, heard.witness_at) < a->contact_counts_from)
+        heard = (struct agent_contact){};
+    if (a->shutting_down) /* it is marked as down although other nodes reach it */
+        heard.witness_at = 0;
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        struct runner *tr = omap_value(n);
+        struct held_lease *added;
+
+        if (!runner_lease_keep(tr, a->is_answered, heard, now))
+            continue;
+        if ((added = LIST_ADD(&out->all)) == NULL)
+            return -ENOMEM;
+        *added = tr->lease;
+    }
+    return 0;
+}
+
+bool agent_leases_kept(struct agent *a, bool are_enforced, mono_ns now)
+{
+    bool has_changed = false;
+
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n))
+        has_changed |= runner_lease_report(omap_value(n), are_enforced, now);
+    return has_changed;
 }
 
 /* --- Reconcile passes */

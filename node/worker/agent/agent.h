@@ -23,6 +23,7 @@
 #ifndef NODE_WORKER_AGENT_AGENT_H
 #define NODE_WORKER_AGENT_AGENT_H
 
+#include "mirror/state/leases.h"
 #include "node/shared/object/dispatch.h"
 
 #define AGENT_OPERATIONS_MAX 16 /* containers being prepared or started at once */
@@ -154,6 +155,20 @@ void agent_disconnected(struct agent *a, mono_ns now);
 bool agent_is_connected(const struct agent *a);
 void agent_acknowledged(struct agent *a, uint64_t sequence);
 void agent_routed(struct agent *a, uint64_t version);
+
+/* When this node has last heard the leader, and another node that the managers count as up; 0: never. */
+struct agent_contact {
+    mono_ns leader_at, witness_at;
+};
+
+/* A lease of the last run; call it after agent_observe(). */
+void agent_found_lease(struct agent *a, const struct held_lease *found);
+/* Begins and extends the tasks' leases, and appends them to `out`. Call it before each pass, and each LEASE_TICK_NS
+ * while there are any.  -ENOMEM */
+NODISCARD int agent_keep_leases(struct agent *a, struct agent_contact heard, mono_ns now,
+                                struct leases *out);
+/* Says whether the guard has got them. Returns true if a pass is due. */
+bool agent_leases_kept(struct agent *a, bool are_enforced, mono_ns now);
 
 /* For a node that asked to be drained `waited` ago: no task on a network runs any more, or it has
  * waited long enough. */

@@ -148,6 +148,7 @@ static void run_pass(struct agent_driver *d)
     struct agent_output out;
     mono_ns stop_at, publish_at;
 
+    leases_pass(d);
     d->awake = false;
     agent_pass(d->agent, uv_hrtime(), clock_wall(), &out);
     out.deadline_ns = MIN(out.deadline_ns, load_at);
@@ -370,19 +371,23 @@ int agent_driver_open(const struct agent_driver_config *cfg, struct agent_driver
     load(d);
     CHECK(uv_prepare_init(cfg->loop, &d->pump) == 0); /* cannot fail */
     CHECK(uv_timer_init(cfg->loop, &d->timer) == 0);
-    d->pump.data = d;
-    d->timer.data = d;
-    d->open_handles = 2;
+    CHECK(uv_timer_init(cfg->loop, &d->lease_timer) == 0);
+    d->pump.data = d->timer.data = d->lease_timer.data = d;
+    d->open_handles = 3;
     CHECK(uv_prepare_start(&d->pump, on_pump) == 0);
     *out = d;
     return 0;
 }
 
-void agent_driver_start(struct agent_driver *d)
+void agent_driver_start(struct agent_driver *d, const struct leases *found)
 {
     CHECK(d->phase == AGENT_OPEN);
     d->phase = AGENT_RUNNING;
+    for (size_t i = 0; i < found->all.count; i++)
+        agent_found_lease(d->agent, &found->all.items[i]);
+    d->has_leases = found->all.count > 0;
     agent_started(d->agent, uv_hrtime());
+    leases_pass(d); /* before a manager's answer makes the saved rows look fresh */
     wake(d);
 }
 
@@ -418,6 +423,8 @@ void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), vo
 
     if (last != NULL)
         send_report(d, last);
+    if (d->phase != AGENT_OPEN)
+        leases_pass(d);             /* the last rows lift the leases of a daemon that stops */
     (void)stop_pass(d, MONO_NEVER); /* sends the signals that wait */
     while ((link = list_pop_front(&d->operations)) != NULL)
         CONTAINER_OF(link, struct driver_operation, link)->driver = NULL;
@@ -430,6 +437,7 @@ void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), vo
     d->closed_ctx = ctx;
     uv_close((uv_handle_t *)&d->pump, on_handle_closed);
     uv_close((uv_handle_t *)&d->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&d->lease_timer, on_handle_closed);
 }
 
 void operation_done(void *operation, int err, const char *message)

@@ -52,6 +52,11 @@ struct agent_driver_config {
                         runtime_progress on_progress, agent_image_done done, void *owner);
     /* Writes a task's tokens below `tokens_dir`. `done` exactly once. */
     void (*fetch_tokens)(void *ctx, const struct id *task, agent_image_done done, void *owner);
+    /* When the leader was last heard, and when `node` last answered a probe; 0: never. Called only while a task
+     * has a lease, as is `guard`, which adds the paths to the leases and has them enforced. */
+    mono_ns (*leader_heard_at)(void *ctx);
+    mono_ns (*answered_at)(void *ctx, const struct id *node);
+    int (*guard)(void *ctx, struct leases *leases);
     /* Rows for the program: keys, roots and role of this node; other nodes. `gone`: removed. */
     void (*on_cluster)(void *ctx, const struct cluster_record *cluster);
     void (*on_peer)(void *ctx, const struct peer *peer, bool gone);
@@ -62,7 +67,7 @@ NODISCARD int agent_driver_open(const struct agent_driver_config *cfg, struct ag
 void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), void *ctx);
 
 void agent_driver_container_found(struct agent_driver *d, const struct container_info *info);
-void agent_driver_start(struct agent_driver *d);
+void agent_driver_start(struct agent_driver *d, const struct leases *found);
 
 void agent_driver_connected(struct agent_driver *d); /* sends HELLO */
 void agent_driver_disconnected(struct agent_driver *d);

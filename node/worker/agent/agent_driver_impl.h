@@ -25,7 +25,7 @@ struct agent_driver {
     uint64_t hellos; /* since then */
 
     uv_prepare_t pump;
-    uv_timer_t timer;
+    uv_timer_t timer, lease_timer;
     int open_handles;
     bool awake; /* something happened since the last pass */
     enum agent_phase phase;
@@ -45,6 +45,8 @@ struct agent_driver {
     struct ports *ports;  /* owned; saved with the assignment */
     bool are_ports_stale; /* rows have changed since they were read for it */
     mono_ns reopen_at;    /* next attempt to open released ports */
+
+    bool has_leases; /* the guard may have some */
 
     bool row_changed; /* since the assignment was last written */
     bool writing;
@@ -106,6 +108,9 @@ bool listen_await(struct agent_driver *d, const struct task *task, unsigned numb
                   const struct container_info *info);
 mono_ns listen_pass(struct agent_driver *d, mono_ns now); /* when it is due again */
 void listen_clear(struct agent_driver *d);
+
+/* Keeps the tasks' leases, and hands them to the guard. It has a timer of its own, because the pump waits for the disk. */
+void leases_pass(struct agent_driver *d);
 
 /* The load of tasks that are autoscaled. */
 void load_note(struct agent_driver *d, const struct assign *rows);

@@ -12,6 +12,7 @@
 #include "base/time/backoff.h"
 #include "node/shared/object/compose_view.h"
 #include "node/shared/object/labels.h"
+#include "node/worker/agent/runner_lease.h"
 #include "node/worker/agent/runner_status.h"
 
 #define RETRY_FIRST_NS       (200 * NS_PER_MS)
@@ -141,12 +142,12 @@ static int next_preparation(struct runner *tr, wall_ns wall)
     return RUNNER_NOTHING;
 }
 
-static int next_towards_running(struct runner *tr, wall_ns wall)
+static int next_towards_running(struct runner *tr, mono_ns now, wall_ns wall)
 {
     if (!has_started(tr)) {
         int op = next_preparation(tr, wall);
 
-        if (op != RUNNER_NOTHING || desired(tr) < TASK_RUNNING)
+        if (op != RUNNER_NOTHING || desired(tr) < TASK_RUNNING || runner_lacks_lease(tr, now))
             return op;
         if (!id_is_none(&tr->blocker))
             return await_blocker(tr);
@@ -246,7 +247,7 @@ int runner_next(struct runner *tr, mono_ns now, wall_ns wall)
     if (unwanted || runner_is_ending(tr))
         return next_release(tr);
     forget_exits(tr);
-    return next_towards_running(tr, wall);
+    return next_towards_running(tr, now, wall);
 }
 
 bool runner_is_gone(const struct runner *tr)

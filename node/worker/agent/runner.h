@@ -108,6 +108,7 @@ struct runner {
     mono_ns late_until;
 
     struct runner_prepull prepull;
+    struct held_lease lease; /* without its paths, so it owns nothing */
 };
 
 static inline bool runner_container_runs(const struct runner_container *c)

@@ -397,6 +397,11 @@ static int check_running(struct runtime_stream *s, struct container *c)
     if (c->info.state != CONTAINER_RUNNING || c->collecting || c->info.is_removing)
         return errmsg_set(&s->errmsg, ERR_CONFLICT, "container %s is %s", s->id,
                           c->info.state == CONTAINER_PAUSED ? "paused" : "not running");
+    if (container_is_fenced(c))
+        return errmsg_set(&s->errmsg, ERR_CONFLICT,
+                          "container %s is frozen until this node reaches the managers again, "
+                          "because another task may have taken over its data",
+                          s->id);
     return 0;
 }
 

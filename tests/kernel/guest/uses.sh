@@ -216,6 +216,8 @@ say "-- the holder of the volume is lost"
 expect_mirror_on 1
 echo unsynced >"$(mounted_on 2)/unsynced"
 sleep # the promised second
+ip -n "$CLUSTER-sw" link set p2 down # the guard of its lease freezes the task
+expect_within 30 sh -c "grep -qx 'frozen 1' /sys/fs/cgroup/$GROUP/h2/docker-*/cgroup.events"
 host_kill 2
 expect_within 60 db_is_on 1
 expect_prints $'before\nafter\nunsynced' cat "$(mounted_on 1)"/{plain,mirrored,unsynced}

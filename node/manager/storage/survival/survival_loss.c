@@ -18,8 +18,10 @@
 #include <string.h>
 
 #include "node/manager/findings/findings.h"
+#include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/orchestrator/service.h"
+#include "node/manager/orchestrator/writers.h"
 #include "node/manager/policy/floating.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/claims/claim.h"
@@ -441,6 +443,9 @@ static struct verdict start_elsewhere(struct rehearsal *r, const struct service 
 static struct verdict lose_service(struct rehearsal *r, const struct service *s,
                                    const struct node *from)
 {
+    struct store_iter it;
+    struct verdict v;
+
     if (service_is_job(&s->spec) || is_covered(r, s))
         return (struct verdict){ .cost = COST_NOTHING };
     if (service_is_global(&s->spec))
@@ -449,7 +454,15 @@ static struct verdict lose_service(struct rehearsal *r, const struct service *s,
                                "the global service %s runs on no other node", s->spec.name);
     if (!has_quorum(r))
         return without_quorum(r, "service", s->spec.name, "would not be restarted");
-    return start_elsewhere(r, s, from);
+    v = start_elsewhere(r, s, from);
+    STORE_EACH_OF_SERVICE (&it, r->p.store, &s->id, t)
+        if (v.cost < COST_OUTAGE && id_equal(&t->node_id, &from->id) && !t->lease.guards_share &&
+            writers_own_share(&r->p, t) == OWN_SHARE_CERTAIN && lease_may_write(&r->p, t))
+            return verdict_costing(COST_OUTAGE, "use three managers",
+                                   "service %s is the only writer of a share, and would wait until "
+                                   "node %s returns or is removed",
+                                   s->spec.name, node_name(from));
+    return v;
 }
 
 static bool is_schedule(const struct rehearsal *r, const struct service *s)

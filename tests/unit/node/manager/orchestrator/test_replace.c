@@ -29,8 +29,13 @@ struct scene {
 static void open_scene(struct scene *s, const char *json)
 {
     struct store_iter it;
+    struct source_report on_own_disk = { .name = (char[]){ "/srv" }, .state = SOURCE_EMPTY };
+    struct node_description d;
 
     world_init(&s->w, 2);
+    d = store_node(s->w.store, &s->w.nodes[1])->description; /* borrows */
+    d.observed.sources = (struct source_report_list){ &on_own_disk, 1 };
+    describe_node(&s->w, &s->w.nodes[1], &d);
     set_node(&s->w, 0, AVAILABILITY_PAUSE);
     assert_int_equal(create_from(&s->w, json, &s->service), 0);
     s->old = store_first_of_node(s->w.store, &s->w.nodes[1], &it)->id;

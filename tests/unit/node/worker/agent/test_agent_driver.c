@@ -49,7 +49,7 @@ static bool has_no_sandbox(struct driver_world *w)
 
 static void start(struct driver_world *w)
 {
-    agent_driver_start(w->driver);
+    agent_driver_start(w->driver, &(struct leases){});
     agent_driver_connected(w->driver);
 }
 
@@ -203,7 +203,7 @@ TEST(test_steps_that_end_at_once_do_not_wait)
     struct task *t;
 
     driver_world_open(&w);
-    agent_driver_start(w.driver);
+    agent_driver_start(w.driver, &(struct leases){});
     t = frame_task(&f, 1, TASK_RUNNING);
     target = LIST_ADD(&t->spec.networks);
     assert_non_null(target);

@@ -136,12 +136,14 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
                                       .images = m->images,
                                       .points = wanted.points };
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);
+    /* The mirror has nothing to unmount, but answers a new command at once. The handover waits for that. */
+    wanted.unmounts = volume_swaps(at->v) && at->v->move->copy.phase == PHASE_FINAL_SYNC;
     command.copy_id = m->set.mirror.id;
     command.action = COPY_MIRROR;
     if (is_made && !id_is_none(&command.copy_id))
         at->each(at->ctx, &m->set.mirror.node_id, &command);
     wanted.set = mirror_set_for_spare(&m->set);
-    wanted.knows_of_lost_flush = false;
+    wanted.knows_of_lost_flush = wanted.unmounts = false;
     command.copy_id = m->set.spare.id;
     if (mirror_has_spare(m))
         at->each(at->ctx, &m->set.spare.node_id, &command);

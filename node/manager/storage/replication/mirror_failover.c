@@ -865,6 +865,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         rewind_follow_unmount(m, s);
     if (!holds && r->command.mirror->points.step == REWIND_CHECKING)
         rewind_check_mirror(p, v, s);
+    if (!holds && r->command.mirror->unmounts && volume_swaps(v) &&
+        v->move->copy.phase == PHASE_FINAL_SYNC)
+        v->move->copy.is_done = true;
     if (holds)
         follow_holder(p, v, s, r->command.mirror->unmounts);
     else

@@ -363,7 +363,10 @@ static int check_work(const struct plan *p, const struct volume *v, struct errms
     if (!volume_swaps(v) || c->phase == PHASE_COPYING)
         return rc;
     /* For a mirrored volume there is nothing to prepare, and the last phases only wait for the
-     * unmount, which flushes the last writes to the mirror. */
+     * unmount, which flushes the last writes to the mirror. The target must have answered since the tasks
+     * stopped, because a node that was lost meanwhile does not count as down yet. */
+    if (c->phase == PHASE_FINAL_SYNC && !c->is_done)
+        return 0;
     return c->phase == PHASE_PREPARING || !v->mirror->is_mounted;
 }
 

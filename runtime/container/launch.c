@@ -144,7 +144,8 @@ static int check_awaited(const struct container *c, struct errmsg *f)
             return errmsg_set(f, ERR_INVALID,
                               "the service has data in volume %s, at a path where its image no "
                               "longer declares a VOLUME; mount that volume where the image expects "
-                              "the data. To start without the data, mark the old path as a cache",
+                              "the data. To start without the data, add the label " LABEL_MOUNTS
+                              "=OLD-PATH=cache",
                               awaited->items[i]);
     return 0;
 }

@@ -37,6 +37,9 @@ const char *paths_below(const char *path, const char *dir);
 /* Returns whether two paths are equal, or one is below the other. */
 bool paths_overlap(const char *a, const char *b);
 
+/* The label of a service that marks paths as caches or shares. */
+#define LABEL_MOUNTS "shoal.mounts"
+
 /* The name of the volume that successive containers with one `volume_prefix` have at a path, if they mount no named
  * volume there. It is the prefix, and the path with "-" for each slash, and with other signs in hexadecimal. */
 struct kept_volume_name {

@@ -266,7 +266,10 @@ static void collect_check(struct watched_source *s, mono_ns now)
         return;
     s->ended = s->running;
     s->running = NULL;
-    s->due_at = now + (r->state <= SOURCE_EMPTY ? ABSENT_EVERY_NS : PRESENT_EVERY_NS);
+    if (r->state > SOURCE_EMPTY && !(r->state == SOURCE_FOLDER && r->has_no_data))
+        s->due_at = now + PRESENT_EVERY_NS;
+    else /* The first file in a local folder ties a task to this node, so each tick looks for it. */
+        s->due_at = s->name[0] == '/' && !r->is_shared ? now : now + ABSENT_EVERY_NS;
 }
 
 static void follow_sources(struct member *m)

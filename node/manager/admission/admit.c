@@ -165,6 +165,8 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
         return rc;
     fields_deinit(&node_spec_type, &copy.spec);
     copy.spec_since = n->version.index + 1;
+    if (spec->availability == AVAILABILITY_DRAIN && n->spec.availability != AVAILABILITY_DRAIN)
+        copy.drained_at = a->wall;
     rc = fields_copy(&node_spec_type, spec, &copy.spec);
     if (rc == 0)
         rc = transaction_update(a->out, OBJECT_NODE, node_object(&copy));

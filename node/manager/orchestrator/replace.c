@@ -31,6 +31,7 @@
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/scheduler/successor.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/sidecar.h"
 
 #define SHUTDOWN_WAIT_NS (INT64_C(5) * 1000000000)
@@ -95,6 +96,7 @@ enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *
     if (cause == REPLACE_CONDITION)
         return cause;
     if (cause == REPLACE_NO_CAUSE || jobs_may_finish(p, s, t) ||
+        (cause == REPLACE_DRAIN && slot_claims_delay_drain(p, s, t)) ||
         (cause != REPLACE_SHUTDOWN && handover_of(p, t) == HANDOVER_STAY))
         return REPLACE_NO_CAUSE;
     return cause;

@@ -89,12 +89,6 @@ static bool write_to_same_path(struct plan *p, const struct task *a, const struc
     return found;
 }
 
-static bool has_unnamed_volumes(const struct task *t)
-{
-    return t->status.container != NULL &&
-           (t->status.container->has_volumes || t->status.container->sidecar_has_volumes);
-}
-
 static void settle_home(struct schedule *s, struct plan *p, struct home *h)
 {
     const struct task *old = h->predecessor;
@@ -103,7 +97,8 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
     h->predecessor_id = old->id;
     /* A volume without a name, or a folder, may have got its first file after the node's last report. */
     h->has_binds = old->running_since != 0 && write_to_same_path(p, old, h->task);
-    h->has_volume = old->running_since != 0 && (mounts || h->has_binds || has_unnamed_volumes(old));
+    h->has_volume =
+        old->running_since != 0 && (mounts || h->has_binds || task_has_unnamed_volumes(old));
     h->has_binds = h->has_binds && old->order != TASK_ORDER_NONE;
     /* The predecessor failed before it ran, so it left no data. Avoid its node, which may be the
      * cause of the failure. */

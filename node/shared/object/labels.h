@@ -11,6 +11,7 @@
 
 #include "base/fields/fields.h"
 #include "mirror/state/points_command.h"
+#include "runtime/spec/names.h"
 
 struct service_spec;
 
@@ -78,7 +79,6 @@ struct service_spec;
 #define LABEL_STACK_RECORD              "shoal.stack.record"
 #define LABEL_STACK_VERSION_OF          "shoal.stack.version-of"
 #define LABEL_STANDBY_EVERY             "shoal.standby.every"
-#define LABEL_MOUNTS                    "shoal.mounts"
 #define LABEL_PORTS_CLOSED              "shoal.ports-closed"
 #define LABEL_TAKE_PORTS                "shoal.take-ports"
 #define LABEL_VOLUME_CACHE              "shoal.volume.cache"

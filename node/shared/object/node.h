@@ -154,6 +154,7 @@ FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
       OPTIONAL) /* the node's own address on each ingress network */                               \
     /* The object version at which `spec` last changed. */                                         \
     X(S, 13, U64, ANY, spec_since, NULL, OPTIONAL)                                                 \
+    X(S, 14, TIME, ANY, drained_at, NULL, OPTIONAL) /* when its last drain began */                \
     /* The leader's answers to this node's requests for IP addresses. The addresses are for */     \
     /* standalone containers on attachable networks; see claim.h. */                               \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL)                                  \

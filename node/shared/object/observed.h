@@ -31,7 +31,9 @@ enum source_state {
     /* If the path is on a network share: the address of the share's server. */      \
     X(S, 3, STR, LEN(64), server, NULL, OPTIONAL)                                    \
     /* The path is on a network or cluster file system, which may have no server. */ \
-    X(S, 4, BOOL, ANY, is_shared, NULL, OPTIONAL)
+    X(S, 4, BOOL, ANY, is_shared, NULL, OPTIONAL)                                    \
+    /* The path is a socket, a pipe or a device, or a folder that has only those. */ \
+    X(S, 5, BOOL, ANY, has_no_data, NULL, OPTIONAL)
 FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
 
 /* A node reports its round-trip time to a manager only if the time is at least this long. Such a

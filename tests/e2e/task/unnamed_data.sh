@@ -70,11 +70,11 @@ say "-- a drain waits for a host's folder, until its claim ends or the folder is
 mkdir "$WORK/srv"
 create --name files --constraint node.role==worker --mount "type=bind,source=$WORK/srv,target=/data" web:1
 expect_match "stays on its node once the host's folder $WORK/srv has files"
-expect_exit 0 in_task files.1 'echo row >/data/rows'
 home=$(node_of files)
+expect_exit 0 in_task files.1 'echo row >/data/rows'
+expect_error "the folder $WORK/srv has data" shoal 1 node update --wait --availability drain "h$home"
 expect_match_within 30 "^files\.1:$WORK/srv +h$home +held" claims
 expect_error "does not copy" shoal 1 volume move "files.1:$WORK/srv" h1
-expect_error "the folder $WORK/srv has data" shoal 1 node update --wait --availability drain "h$home"
 expect_prints "$home" node_of files
 expect_exit 0 shoal 1 volume unbind "files.1:$WORK/srv"
 expect_within 60 running_off 1 files 1 "$home"

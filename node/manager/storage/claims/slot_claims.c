@@ -32,6 +32,9 @@
  * of all machines in turn would empty each replica of a database that replicates itself. */
 #define REBOOT_WAIT_NS (300 * (int64_t)NS_PER_S)
 
+/* A node reports a first file within two of its ticks. */
+#define FIRST_FILE_NS (6 * (int64_t)NS_PER_S)
+
 static bool has_slots(const struct service *s)
 {
     return s != nullptr && !service_is_global(&s->spec) && !service_is_job(&s->spec) &&
@@ -309,7 +312,8 @@ static bool has_files(const struct node *n, const char *path)
 
     if (directory != nullptr)
         return directory->size > 0;
-    return report == nullptr ? strstr(path, "{{") != nullptr : report->state > SOURCE_EMPTY;
+    return report == nullptr ? strstr(path, "{{") != nullptr
+                             : report->state > SOURCE_EMPTY && !report->has_no_data;
 }
 
 void slot_claims_follow_task(struct plan *p, const struct service *s, const struct task *t)
@@ -327,6 +331,20 @@ void slot_claims_follow_task(struct plan *p, const struct service *s, const stru
             (void)claim(p, s, t->slot,
                         slot_folder_name(s->spec.name, t->slot, mounted.folders.items[i]).text, n);
     mounted_clear(&mounted);
+}
+
+bool slot_claims_delay_drain(struct plan *p, const struct service *s, const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+    struct mounted mounted;
+    bool may_have_files;
+
+    if (!has_slots(s) || n == nullptr || node_is_down(n) || t->running_since == 0)
+        return false;
+    mounted = mounted_by(p, s, &t->spec, t->slot, n);
+    may_have_files = mounted.folders.count > 0 || task_has_unnamed_volumes(t);
+    mounted_clear(&mounted);
+    return may_have_files && !plan_is_due(p, n->drained_at + FIRST_FILE_NS);
 }
 
 /* A rollback needs the claims of the previous spec. A folder is there for the next service of that name. */

@@ -16,6 +16,12 @@ static inline bool volume_is_folder(const struct volume *v)
     return slot_folder_path(v->name) != nullptr;
 }
 
+static inline bool task_has_unnamed_volumes(const struct task *t)
+{
+    return t->status.container != nullptr &&
+           (t->status.container->has_volumes || t->status.container->sidecar_has_volumes);
+}
+
 /* Says how the user lets a task go without the folder of that claim. */
 static inline const char *folder_way_out(const struct volume *v)
 {
@@ -40,6 +46,9 @@ void slot_claims_follow(struct plan *p);
 
 /* Claims the folders in which the node of a task that has run has found files. */
 void slot_claims_follow_task(struct plan *p, const struct service *s, const struct task *t);
+
+/* Whether a drain has to leave the task alone for some seconds, in which its node can report a first file. */
+bool slot_claims_delay_drain(struct plan *p, const struct service *s, const struct task *t);
 
 /* Appends a notice if `spec` is that of a new service whose folders will tie its tasks.  -ENOMEM */
 NODISCARD int slot_claims_warn(const struct store *store, const struct service_spec *spec,

@@ -3,15 +3,18 @@
 #include <sched.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
 #include "node/worker/host/source_check.h"
 #include "tests/support/unit.h"
 
-static void expect(const char *name, enum source_state state, const char *server)
+/* Returns whether the source has no data. */
+static bool expect(const char *name, enum source_state state, const char *server)
 {
     struct source_check *c = source_check_begin(name);
+    bool has_no_data;
 
     assert_non_null(c);
     while (source_check_result(c) == NULL)
@@ -20,7 +23,9 @@ static void expect(const char *name, enum source_state state, const char *server
     assert_int_equal(source_check_result(c)->state, state);
     assert_string_equal(source_check_result(c)->server, server);
     assert_false(source_check_result(c)->is_shared);
+    has_no_data = source_check_result(c)->has_no_data;
     source_check_free(c);
+    return has_no_data;
 }
 
 TEST(test_a_path_is_missing_empty_a_folder_or_a_file)
@@ -30,9 +35,13 @@ TEST(test_a_path_is_missing_empty_a_folder_or_a_file)
     assert_non_null(mkdtemp(dir));
     expect(dir, SOURCE_EMPTY, "");
     expect(path_of("%s/link", dir).text, SOURCE_MISSING, "");
+    assert_int_equal(mkfifo(path_of("%s/pipe", dir).text, 0600), 0);
+    assert_true(expect(dir, SOURCE_FOLDER, ""));
     assert_int_equal(symlink("/dev/null", path_of("%s/link", dir).text), 0);
-    expect(dir, SOURCE_FOLDER, "");
-    expect(path_of("%s/link", dir).text, SOURCE_FILE, "");
+    assert_false(expect(dir, SOURCE_FOLDER, ""));
+    assert_true(expect(path_of("%s/link", dir).text, SOURCE_FILE, ""));
+    assert_false(expect("/proc/self/exe", SOURCE_FILE, ""));
+    assert_int_equal(unlink(path_of("%s/pipe", dir).text), 0);
     assert_int_equal(unlink(path_of("%s/link", dir).text), 0);
     assert_int_equal(rmdir(dir), 0);
     expect("vendor.example/none=0", SOURCE_MISSING, "");

@@ -157,6 +157,7 @@ TEST(test_only_a_local_folder_with_files_keeps_its_task_on_a_lost_node)
         { FOLDER, nullptr, { .state = SOURCE_FOLDER }, true },
         { FOLDER, nullptr, { .state = SOURCE_FILE }, true },
         { FOLDER, nullptr, { .state = SOURCE_EMPTY }, false },
+        { FOLDER, nullptr, { .state = SOURCE_FILE, .has_no_data = true }, false },
         { FOLDER, MARK("/data=cache"), { .state = SOURCE_FOLDER }, false },
         { BIND("/srv", ",'ReadOnly':true"), nullptr, { .state = SOURCE_FOLDER }, false },
     };
@@ -228,6 +229,22 @@ TEST(test_a_drain_waits_for_a_folder_until_its_claim_is_unbound)
     pass(&w, 30);
     assert_true(runs_off(&w, &db, 1, 1));
     world_deinit(&w);
+}
+
+TEST(test_a_drain_gives_the_node_time_to_report_a_first_file)
+{
+    for (int is_filled = 0; is_filled < 2; is_filled++) {
+        struct world w;
+        const struct id db = create_on_h2(&w, FOLDER);
+
+        set_node(&w, 1, AVAILABILITY_DRAIN);
+        pass(&w, 4);
+        if (is_filled)
+            fill_folder(&w, 1);
+        pass(&w, 10);
+        assert_int_equal(runs_off(&w, &db, 1, 1), !is_filled);
+        world_deinit(&w);
+    }
 }
 
 TEST(test_a_volume_is_claimed_with_its_first_file_and_then_counts_as_a_named_one)
@@ -367,6 +384,7 @@ int main(void)
         cmocka_unit_test(test_a_folder_is_claimed_for_a_task_that_has_ended_before_the_report),
         cmocka_unit_test(test_an_update_stays_with_a_folder_that_no_node_has_reported_yet),
         cmocka_unit_test(test_a_drain_waits_for_a_folder_until_its_claim_is_unbound),
+        cmocka_unit_test(test_a_drain_gives_the_node_time_to_report_a_first_file),
         cmocka_unit_test(
             test_a_volume_is_claimed_with_its_first_file_and_then_counts_as_a_named_one),
         cmocka_unit_test(test_the_claim_on_a_volume_ends_with_its_service_or_with_a_mark),

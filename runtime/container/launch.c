@@ -134,19 +134,38 @@ static bool mounts_volume(const struct container *c, const char *name)
     return false;
 }
 
+/* Returns the path of a kept volume in which the managers know of no data, or NULL. */
+static const char *find_fresh_path(const struct container *c)
+{
+    const struct container_spec *spec = &c->record.spec;
+    char path[NORMAL_PATH_MAX];
+
+    for (size_t i = 0; i < c->record.volumes.count; i++)
+        if (kept_volume_path(spec->volume_prefix, c->record.volumes.items[i].value, path) &&
+            !str_list_has(&spec->awaited_volumes, c->record.volumes.items[i].value))
+            return c->record.volumes.items[i].key;
+    return NULL;
+}
+
 /* An image that has moved its VOLUME would start without the data. */
 static int check_awaited(const struct container *c, struct errmsg *f)
 {
     const struct str_list *awaited = &c->record.spec.awaited_volumes;
+    char path[NORMAL_PATH_MAX];
 
     for (size_t i = 0; i < awaited->count; i++)
-        if (!mounts_volume(c, awaited->items[i]))
-            return errmsg_set(f, ERR_INVALID,
-                              "the service has data in volume %s, at a path where its image no "
-                              "longer declares a VOLUME; mount that volume where the image expects "
-                              "the data. To start without the data, add the label " LABEL_MOUNTS
-                              "=OLD-PATH=cache",
-                              awaited->items[i]);
+        if (!mounts_volume(c, awaited->items[i]) && find_fresh_path(c) != NULL)
+            return errmsg_set(
+                f, ERR_INVALID,
+                "the service has data in volume %s, but its image no longer declares a VOLUME "
+                "there, "
+                "and has a new one at %.200s; mount that volume where the image expects the data. "
+                "To "
+                "start without the data, add the label " LABEL_MOUNTS "=%.200s=cache",
+                awaited->items[i], find_fresh_path(c),
+                kept_volume_path(c->record.spec.volume_prefix, awaited->items[i], path)
+                    ? path
+                    : "OLD-PATH");
     return 0;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/hash.h"
+#include "base/text/scan.h"
 #include "runtime/spec/container_spec.h"
 
 bool name_is_valid(const char *name)
@@ -111,4 +112,21 @@ struct kept_volume_name kept_volume_name(const char *prefix, struct slice path)
         (void)snprintf(name.text + len, sizeof(name.text) - len, ".%08x",
                        (unsigned)hash_bytes(&(struct hash_seed){}, slice_of_str(normal)));
     return name;
+}
+
+bool kept_volume_path(const char *prefix, const char *name, char out[NORMAL_PATH_MAX])
+{
+    size_t len = 0;
+
+    if (strncmp(name, prefix, strlen(prefix)) != 0)
+        return false;
+    for (const char *c = name + strlen(prefix); *c != '\0' && len < NORMAL_PART_MAX; c++)
+        if (*c == '.' && hex_value((uint8_t)c[1]) >= 0 && hex_value((uint8_t)c[2]) >= 0) {
+            out[len++] = (char)(hex_value((uint8_t)c[1]) * 16 + hex_value((uint8_t)c[2]));
+            c += 2;
+        } else {
+            out[len++] = (char)(*c == '-' ? '/' : *c);
+        }
+    out[len] = '\0';
+    return strcmp(kept_volume_name(prefix, slice_of_str(out)).text, name) == 0;
 }

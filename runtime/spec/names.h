@@ -46,5 +46,7 @@ struct kept_volume_name {
     char text[201];
 };
 struct kept_volume_name kept_volume_name(const char *prefix, struct slice path);
+/* The reverse. Returns false if `name` has another prefix, or was too long to hold its whole path. */
+bool kept_volume_path(const char *prefix, const char *name, char out[NORMAL_PATH_MAX]);
 
 #endif /* RUNTIME_SPEC_NAMES_H */

@@ -331,7 +331,9 @@ static int examine_drains(struct walk *w)
         if (!s->pending_delete && examine_service(w, s) < 0)
             return -ENOMEM;
     STORE_EACH (&it, w->view.store, OBJECT_VOLUME, struct volume, v) {
-        struct drain *d = v->state == VOLUME_UNBOUND ? NULL : drain_of(w, &v->node_id);
+        /* A folder never leaves its node. It delays a drain only through the task that uses it. */
+        struct drain *d =
+            v->state == VOLUME_UNBOUND || volume_is_folder(v) ? NULL : drain_of(w, &v->node_id);
         struct volume *copy;
 
         if (d == NULL)

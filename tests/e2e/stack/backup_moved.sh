@@ -31,6 +31,17 @@ back_up() { # sets AT
 fill() { expect_exit 0 shoal 1 exec shop_db.1 sh -c "echo $1 >/declared/rows; echo $1 >/unnamed/rows"; }
 expect_exit 0 shoal 1 stack deploy -c shop.yaml shop
 fill one
+claims() { shoal 1 volume ls --cluster; }
+for each in declared unnamed; do expect_match_within 30 "^shop_db\.1\..*-$each .* held" claims; done
+
+say "-- a backup has the volumes of a service that is scaled to 0, and a restore replaces them"
+expect_exit 0 shoal 1 service scale shop_db=0
+back_up
+expect_exit 0 shoal 1 service scale shop_db=1
+fill bad
+expect_exit 0 shoal 1 stack restore --replace shop
+expect_match_within 30 '^one$' shoal 1 exec shop_db.1 cat /declared/rows
+expect_prints one shoal 1 exec shop_db.1 cat /unnamed/rows
 back_up
 first=$AT
 

@@ -51,9 +51,12 @@ expect_prints row in_task db.1 'cat /data/rows'
 activate "$home"
 
 say "-- an image that has moved its VOLUME does not start empty"
-expect_error 'no longer declares a VOLUME' shoal 1 service update --image db:2 db
+expect_error 'no longer declares a VOLUME.*shoal.mounts=/data=cache' shoal 1 service update --image db:2 db
 expect_exit 0 shoal 1 service rollback db
 expect_prints row in_task db.1 'cat /data/rows'
+
+say "-- another mount at that path hides the data, with a warning"
+expect_success 'will not see the files in volume db\.1\.' shoal 1 service update --mount-add type=tmpfs,target=/data db
 
 say "-- a later service of that name starts afresh, and a prune removes the old volume"
 home=$(node_of db)
@@ -85,7 +88,12 @@ expect_exit 0 shoal 1 service update -d --label-add shoal.mounts=/data=share fil
 expect_exit 0 shoal 1 node update --availability drain "h$home"
 expect_within 60 running_off 1 files 1 "$home"
 activate "$home"
+expect_exit 0 shoal 1 service update -d --label-rm shoal.mounts files
+home=$(node_of files)
+expect_match_within 30 "^files\.1:$WORK/srv +h$home +held" claims
 expect_exit 0 shoal 1 service rm files
+expect_exit 0 shoal 1 node update --wait --availability drain "h$home"
+activate "$home"
 
 say "-- a lost node: one replica waits for its data, and one of two starts elsewhere"
 expect_exit 0 shoal 1 node update --availability pause h1

@@ -94,6 +94,7 @@ runs_new_mirror() { machine 2 cmp "/proc/$(mirror_process)/exe" - <"$SHOAL_BUILD
 
 # The move makes the mirror's copy the one that the task reads.
 expect_mirror_whole() {
+    expect_exit 0 shoal 1 service update -d --label-add shoal.mounts=/notes=cache ledger
     expect_success 'volume ledger is on h2' shoal 1 volume move ledger h2
     expect_within 60 test -s "$WORK/2/state/notes/rows"
     expect_ledger_whole

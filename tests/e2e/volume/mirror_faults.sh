@@ -38,6 +38,7 @@ expect_exit 0 shoal 1 node update --availability pause h3
 expect_exit 0 shoal 1 service create --name db --stop-signal KILL --constraint node.role==worker \
     --mount type=volume,source=data,target=/data,volume-label=shoal.volume.mirror=64M \
     --mount "type=bind,source=$WORK/notes,target=/notes" web:1 sh -c "$writer"
+expect_exit 0 shoal 1 service update -d --label-add shoal.mounts=/notes=cache db
 expect_match_within 30 'volume data has only one copy.*no node can take its mirror' shoal 1 doctor
 expect_exit 0 shoal 1 node update --availability active h3
 expect_mirror_on 3

@@ -456,7 +456,7 @@ static int replace_part(struct plan *p, const struct saved_volume *part, struct 
     if (like.settings.password == NULL)
         return 0;
     like.snapshot = part->snapshot;
-    like.part.source = part->name;
+    like.part.source = str_is_empty(part->source) ? part->name : part->source;
     rc = backup_begin(p, &v->id, BACKUP_FETCHING, &on->id, &like, why);
     if (rc == 0)
         begun->volumes[begun->count++] = v->id;

@@ -14,6 +14,7 @@
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/saved_folders.h"
 #include "node/shared/object/text/template.h"
+#include "runtime/spec/names.h"
 
 struct search {
     struct plan *p;
@@ -326,20 +327,20 @@ static bool is_excluded(const struct service_spec *spec, const char *path)
     return false;
 }
 
-static void add_anonymous(struct search *q, const struct task *t, const struct node *n)
+static void add_anonymous(struct search *q, const struct task *t, const struct node *n,
+                          const struct str_map *paths)
 {
-    const struct str_map *paths = &t->status.container->volumes;
     struct str_list taken = { 0 };
     int rc = image_volumes_list(&q->s->spec, &taken);
 
     for (size_t i = 0; rc == 0 && i < paths->count; i++) {
         const bool is_global = service_is_global(&q->s->spec);
-        struct local_copy c = { .volume = paths->items[i].value,
+        struct local_copy c = { .volume = keep_text(q->p, paths->items[i].value),
                                 .node = n,
-                                .path = paths->items[i].key,
+                                .path = keep_text(q->p, paths->items[i].key),
                                 .since = t->created_at,
                                 .is_per_node = is_global,
-                                .is_in_use = true };
+                                .is_in_use = t->status.container != NULL };
         const size_t room = VOLUME_NAME_LEN_MAX + sizeof(IMAGE_VOLUME_OF_SLOT);
         char *source;
 
@@ -360,6 +361,46 @@ static void add_anonymous(struct search *q, const struct task *t, const struct n
     str_list_clear(&taken);
 }
 
+/* The claims know the volumes of a slot in which no task runs, such as one that was scaled away. */
+static void add_idle_slot(struct search *q, uint64_t slot, const struct node *n)
+{
+    const struct slot_name prefix = slot_volume_prefix(q->s->spec.name, q->s->id.text, slot, NULL);
+    struct str_map paths = {};
+    char path[NORMAL_PATH_MAX];
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, q->p->store, &q->s->id, t)
+        if (t->slot == slot && node_of(q->p, t) != NULL && t->status.container != NULL)
+            return;
+    for (const struct volume *v =
+             object_volume(store_first_named(q->p->store, OBJECT_VOLUME, prefix.text, &it));
+         v != NULL && strncmp(v->name, prefix.text, strlen(prefix.text)) == 0;
+         v = object_volume(store_next(&it)))
+        if (v->state == VOLUME_BOUND && id_equal(&v->node_id, &n->id) &&
+            kept_volume_path(prefix.text, v->name, path) && str_map_set(&paths, path, v->name) < 0)
+            q->p->err = -ENOMEM;
+    add_anonymous(q, &(struct task){ .service_id = q->s->id, .slot = slot }, n, &paths);
+    str_map_clear(&paths);
+}
+
+static void add_idle_slots(struct search *q)
+{
+    const char *service = q->s->spec.name;
+    struct store_iter it;
+    uint64_t slot;
+
+    for (const struct volume *v =
+             object_volume(store_first_named(q->p->store, OBJECT_VOLUME, service, &it));
+         v != NULL && strncmp(v->name, service, strlen(service)) == 0;
+         v = object_volume(store_next(&it))) {
+        const struct service *owner = slot_claims_service(q->p->store, v->name, &slot);
+        const struct node *n = store_node(q->p->store, &v->node_id);
+
+        if (owner != NULL && id_equal(&owner->id, &q->s->id) && n != NULL)
+            add_idle_slot(q, slot, n);
+    }
+}
+
 void local_copies_add(struct plan *p, const struct service *s, struct local_copies *all)
 {
     struct search q = { p, s, volumes_of_slot(p, s, 1), all };
@@ -372,5 +413,6 @@ void local_copies_add(struct plan *p, const struct service *s, struct local_copi
     add_folders(&q);
     STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
         if (!service_is_job(&s->spec) && node_of(p, t) != NULL && t->status.container != NULL)
-            add_anonymous(&q, t, node_of(p, t));
+            add_anonymous(&q, t, node_of(p, t), &t->status.container->volumes);
+    add_idle_slots(&q);
 }

@@ -355,6 +355,11 @@ static bool is_needless(struct plan *p, const struct volume *v)
     uint64_t slot;
     const struct service *s = slot_claims_service(p->store, v->name, &slot);
 
+    /* The user has removed the node's directory of a volume that all replicas mount. */
+    if (volume_is_folder(v) && slot_folder_path(v->name)[0] != '/' && holder != nullptr &&
+        holder->description.volumes.is_complete && !holder->description.volumes.is_stale &&
+        s == nullptr && node_copy(holder, slot_folder_path(v->name)) == nullptr)
+        return true;
     if (s != nullptr)
         return !is_used(p, s, &s->spec.task, slot, v->name, holder) &&
                (s->previous_spec == nullptr ||
@@ -400,20 +405,35 @@ void slot_claims_follow(struct plan *p)
             claim_if_filled(p, n, &n->description.volumes.list.items[i]);
 }
 
-int slot_claims_warn(const struct store *store, const struct service_spec *spec,
-                     struct str_list *out)
+static int warn_of_unused(struct plan *p, const struct service *now,
+                          const struct service_spec *spec, struct str_list *out)
 {
-    const struct service s = { .spec = *spec }; /* borrows */
-    struct errmsg text = {};
-    struct mounted all;
-    struct plan p;
-    int rc;
+    const struct service next = { .id = now->id, .spec = *spec }; /* borrows */
+    struct store_iter it;
+    struct errmsg text;
+    uint64_t slot;
 
-    if (!has_slots(&s) || store_count(store, OBJECT_NODE) < 2 ||
-        store_find_name(store, OBJECT_SERVICE, str_or_empty(spec->name)) != nullptr)
-        return 0;
-    plan_init(&p, store, (struct control_time){}, nullptr);
-    all = mounted_by(&p, &s, &spec->task, 1, nullptr);
+    for (const struct volume *v =
+             object_volume(store_first_named(p->store, OBJECT_VOLUME, spec->name, &it));
+         v != nullptr && begins_with(v->name, spec->name); v = object_volume(store_next(&it)))
+        if (v->state == VOLUME_BOUND && !volume_is_folder(v) &&
+            slot_claims_service(p->store, v->name, &slot) == now &&
+            is_used(p, now, &now->spec.task, slot, v->name, nullptr) &&
+            !is_used(p, &next, &spec->task, slot, v->name, nullptr)) {
+            errmsg_set(&text, 0,
+                       "new tasks will not see the files in volume %s, which stays on %s; to keep "
+                       "using them, mount that volume by its name",
+                       v->name, v->node_name);
+            return str_list_append(out, text.text);
+        }
+    return 0;
+}
+
+static int warn_of_ties(struct plan *p, const struct service *s, struct str_list *out)
+{
+    struct mounted all = mounted_by(p, s, &s->spec.task, 1, nullptr);
+    struct errmsg text = {};
+
     if (all.folders.count > 0 && all.folders.items[0][0] == '/')
         errmsg_set(
             &text, 0,
@@ -422,9 +442,28 @@ int slot_claims_warn(const struct store *store, const struct service_spec *spec,
             "node, add the label " LABEL_MOUNTS "=%.300s=cache or =share",
             all.folders.items[0], all.folders.items[0]);
     mounted_clear(&all);
-    rc = p.err;
+    return text.text[0] == '\0' ? 0 : str_list_append(out, text.text);
+}
+
+int slot_claims_warn(const struct store *store, const struct service_spec *spec,
+                     struct str_list *out)
+{
+    const struct service s = { .spec = *spec }; /* borrows */
+    const struct service *now =
+        object_service(store_find_name(store, OBJECT_SERVICE, str_or_empty(spec->name)));
+    struct plan p;
+    int rc = 0;
+
+    if (!has_slots(&s))
+        return 0;
+    plan_init(&p, store, (struct control_time){}, nullptr);
+    if (has_slots(now))
+        rc = warn_of_unused(&p, now, spec, out);
+    else if (now == nullptr && store_count(store, OBJECT_NODE) > 1)
+        rc = warn_of_ties(&p, &s, out);
+    rc = p.err < 0 ? p.err : rc;
     plan_deinit(&p);
-    return rc < 0 || text.text[0] == '\0' ? rc : str_list_append(out, text.text);
+    return rc;
 }
 
 /* --- Services that share a folder */

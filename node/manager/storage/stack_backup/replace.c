@@ -11,8 +11,10 @@
 #include "node/manager/admission/impl.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/stack_backup/impl.h"
+#include "runtime/spec/names.h"
 
 static int warn(struct restore *r, const char *volume, const char *reason)
 {
@@ -24,8 +26,11 @@ static int warn(struct restore *r, const char *volume, const char *reason)
 
 static bool is_used_by(struct plan *p, const char *stack, const struct volume *v)
 {
+    const struct service *owner = slot_claims_service(p->store, v->name, &(uint64_t){ 0 });
     struct store_iter it;
 
+    if (owner != NULL && !volume_is_folder(v) && strcmp(stack_of(&owner->spec), stack) == 0)
+        return v->state != VOLUME_UNBOUND;
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
         if (strcmp(stack_of(&s->spec), stack) == 0 && protection_has_data_in(p, s, v))
             return true;
@@ -40,6 +45,23 @@ static bool has_part(const struct saved_volume_list *all, const char *volume)
     return false;
 }
 
+/* A volume without a name is replaced where its slot now keeps that path, if it has a claim there. */
+static int find_in_slot(struct plan *p, struct saved_volume *part)
+{
+    struct slot_name service;
+    const uint64_t slot = slot_of_name(str_or_empty(part->anonymous), &service);
+    const struct service *s = slot == 0 ? NULL : service_named(p->store, service.text);
+    struct kept_volume_name name;
+
+    if (s == NULL || !str_is_empty(part->source) || volume_named(p, part->name) != NULL)
+        return 0;
+    name = kept_volume_name(slot_volume_prefix(service.text, s->id.text, slot, NULL).text,
+                            slice_of_str(part->path));
+    if (volume_named(p, name.text) == NULL)
+        return 0;
+    return str_set(&part->source, part->name) < 0 ? -ENOMEM : str_set(&part->name, name.text);
+}
+
 /* Reduces the manifest's volumes to those that the stack uses, and names all others. */
 static int choose_volumes(struct plan *p, struct restore *r)
 {
@@ -48,6 +70,8 @@ static int choose_volumes(struct plan *p, struct restore *r)
     size_t kept = 0;
     int rc = 0;
 
+    for (size_t i = 0; rc == 0 && i < all->count; i++)
+        rc = find_in_slot(p, &all->items[i]);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         if (rc == 0 && !has_part(all, v->name) && is_used_by(p, r->answer->stack, v))
             rc = warn(r, v->name, "is not in that backup");
@@ -65,8 +89,9 @@ static int choose_volumes(struct plan *p, struct restore *r)
         }
         if (rc == 0)
             rc = warn(r, str_or(part->folder, part->name),
-                      is_local ? "is a cache or has no claim, so only --as can restore it"
-                               : "is no longer used by the stack");
+                      !str_is_empty(part->folder) ? "belongs to a host, so only --as can restore it"
+                      : is_local ? "is a cache or has no claim, so only --as can restore it"
+                                 : "is no longer used by the stack");
         fields_deinit(&saved_volume_type, part);
     }
     all->count = kept;

@@ -136,7 +136,7 @@ TEST(test_a_name_tells_its_slot)
 
 TEST(test_different_paths_get_different_volumes)
 {
-    char a[400] = "/", b[400] = "/";
+    char a[400] = "/", b[400] = "/", path[NORMAL_PATH_MAX];
 
     assert_string_equal(kept_volume_name("p", slice_of_str("//a/b/")).text, "p-a-b");
     assert_string_equal(kept_volume_name("p", slice_of_str("/a-b")).text, "p-a.2db");
@@ -145,6 +145,10 @@ TEST(test_different_paths_get_different_volumes)
     assert_string_not_equal(kept_volume_name("p", slice_of_str(a)).text,
                             kept_volume_name("p", slice_of_str(b)).text);
     assert_true(name_is_valid(kept_volume_name("p", slice_of_str(a)).text));
+    assert_false(kept_volume_path("p", kept_volume_name("p", slice_of_str(a)).text, path));
+    assert_false(kept_volume_path("p", "p.cron-tmp", path));
+    assert_true(kept_volume_path("p", "p-a.2db.2e-c.20", path));
+    assert_string_equal(path, "/a-b./c ");
 }
 
 TEST(test_only_a_local_folder_with_files_keeps_its_task_on_a_lost_node)

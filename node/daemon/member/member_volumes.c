@@ -107,6 +107,14 @@ static void on_searched(void *owner, UNUSED int err, UNUSED const char *message)
     call_free(c);
 }
 
+static bool is_of_service(const char *volume)
+{
+    struct slot_name service = {};
+
+    (void)slot_of_name(volume, &service); /* is 0 for a global service too */
+    return service.text[0] != '\0';
+}
+
 /* The first file in a slot's volume ties the slot to this node, so the managers must hear of it soon. */
 static void search_first_files(struct member *m)
 {
@@ -114,8 +122,7 @@ static void search_first_files(struct member *m)
 
     for (size_t i = 0; i < all->count && m->volumes.searching == NULL; i++)
         if (all->items[i].size == 0 && !all->items[i].is_removed &&
-            slot_of_name(all->items[i].name, &(struct slot_name){}) != 0 &&
-            (m->volumes.searching = call_new(m)) != NULL) {
+            is_of_service(all->items[i].name) && (m->volumes.searching = call_new(m)) != NULL) {
             runtime_volume_find_filled(m->cfg.runtime, on_filled, on_searched,
                                        m->volumes.searching);
             return;

@@ -188,12 +188,24 @@ static struct errmsg unnamed_data(struct plan *p, const struct service_spec *nex
                                   const struct task *t)
 {
     const struct wanted_volumes all = volumes_of_task(p, t);
+    const struct node *n = t->slot == 0 ? plan_get_node(p, &t->node_id) : NULL;
+    const struct slot_name prefix =
+        slot_volume_prefix(str_or_empty(t->service_name), t->service_id.text, 0, NULL);
     struct errmsg name = {};
 
-    for (size_t i = 0; i < all.count && !label_is_true(&next->labels, LABEL_VOLUME_TWO_WRITERS);
-         i++)
+    if (label_is_true(&next->labels, LABEL_VOLUME_TWO_WRITERS))
+        return name;
+    for (size_t i = 0; i < all.count; i++)
         if (all.items[i].is_of_slot && slot_folder_path(all.items[i].name) == NULL)
             errmsg_set(&name, 0, "volume %s", all.items[i].name);
+    /* The volumes of a global service have no claims. */
+    for (size_t i = 0; n != NULL && i < n->description.volumes.list.count; i++) {
+        const struct node_volume *v = &n->description.volumes.list.items[i];
+
+        if (v->size > 0 && !v->is_removed &&
+            strncmp(v->name, prefix.text, strlen(prefix.text)) == 0)
+            errmsg_set(&name, 0, "volume %s", v->name);
+    }
     return name;
 }
 

@@ -173,10 +173,12 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
 
     volume_recovery_text(p->store, v, 0, ways);
     if (apart != NULL)
-        (void)snprintf(out, TIE_TEXT_MAX,
-                       TIED "%s on %s, but volume %s is on %s; mount only one of them, or start "
-                            "without the data of one: `shoal volume unbind NAME`",
-                       v->name, v->node_name, apart->name, apart->node_name);
+        (void)snprintf(
+            out, TIE_TEXT_MAX,
+            TIED
+            "%s on %s, but volume %s is on %s; join them with `shoal volume move NAME NODE`, "
+            "mount only one of them, or start without the data of one: `shoal volume unbind NAME`",
+            v->name, v->node_name, apart->name, apart->node_name);
     else if (volume_is_folder(v))
         (void)snprintf(
             out, TIE_TEXT_MAX,

@@ -307,7 +307,8 @@ static int mount_view(const struct translate_input *in, const struct mount *m,
                                              : translate_target(in, m->target, &out->target, err);
 }
 
-/* The tasks of a slot get the same volumes without a name. Those of a job or a global service each get new ones. */
+/* The tasks of a slot get the same volumes without a name. A global service has slot 0 on each node. The tasks
+ * of a job each get new volumes. */
 static int keep_volumes(const struct translate_input *in, const struct task_container *c,
                         struct container_spec *out)
 {
@@ -318,7 +319,7 @@ static int keep_volumes(const struct translate_input *in, const struct task_cont
     const size_t len = strlen(prefix.text);
     int rc;
 
-    if (t->slot == 0 || t->job_iteration != NULL || task_is_one_off(t))
+    if (t->job_iteration != NULL || task_is_one_off(t))
         return 0;
     /* The managers let two tasks overlap only while they know of no file in these volumes. */
     out->keeps_volumes_alone =

@@ -22,6 +22,7 @@ cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 update --task-history-limit 0 # so that no old container keeps a volume
 mkdir "$WORK/image"
+warnings_of_update() { shoal 1 service update -d --label-add "at=$EPOCHREALTIME" "$1" 2>&1; }
 declare_volume db:1 /data
 declare_volume db:2 /moved
 
@@ -68,6 +69,14 @@ create --name db --constraint "node.hostname==h$home" db:1
 expect_exit 0 in_task db.1 '[ ! -e /data/rows ]'
 expect_success 'db\.1\..{8}-data' shoal "$home" volume prune
 expect_exit 0 shoal 1 service rm db
+
+say "-- a global service keeps its volume on its node"
+create --name each --mode global --constraint node.hostname==h2 --update-order start-first db:1
+expect_exit 0 in_task each 'echo row >/data/rows'
+expect_match_within 30 'stops first.*volume each\.0\.' warnings_of_update each
+expect_exit 0 shoal 1 service update --force each
+expect_prints row in_task each 'cat /data/rows'
+expect_exit 0 shoal 1 service rm each
 
 say "-- a drain waits for a host's folder, until its claim ends or the folder is marked"
 mkdir "$WORK/srv"

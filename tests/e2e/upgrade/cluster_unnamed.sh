@@ -17,6 +17,9 @@ expect_exit 0 shoal 1 service create --name db --stop-signal KILL --update-monit
 expect_exit 0 in_db 'echo earlier >/data/rows'
 expect_exit 0 shoal 1 service update --force db # leaves an older task with a volume of its own
 expect_exit 0 in_db 'echo one >>/data/rows'
+expect_exit 0 shoal 1 service create --name each --mode global --stop-signal KILL --update-monitor 100ms \
+    --mount type=volume,target=/data web:1 sleep 1d
+expect_exit 0 shoal 1 exec each sh -c 'echo three >/data/rows'
 before=$(containers 1)
 
 daemon_stop 1
@@ -28,4 +31,6 @@ expect_within 30 in_db 'echo two >>/data/rows'
 expect_exit 0 shoal 1 service update --force db
 expect_prints $'one\ntwo' in_db 'cat /data/rows'
 expect_prints $'one\ntwo' shoal 1 exec db.1.cron cat /data/rows
+expect_exit 0 shoal 1 service update --force each
+expect_prints three shoal 1 exec each cat /data/rows
 say ok

@@ -50,19 +50,25 @@ static int newest_first(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-/* Returns "" unless it is a container of a slot. Its name is SERVICE.SLOT.TASK. */
+/* Returns "" unless it is a container of a slot. Its name is SERVICE.SLOT.TASK, with the node's ID as the
+ * slot of a global service. */
 static struct slot_name prefix_of(const struct container_spec *spec)
 {
     const char *service = str_map_get(&spec->labels, "com.docker.swarm.service.name"),
                *id = str_map_get(&spec->labels, "com.docker.swarm.service.id"),
                *name = str_or_empty(spec->name);
-    uint64_t slot;
+    const char *node = str_map_get(&spec->labels, "com.docker.swarm.node.id");
+    uint64_t slot = 0;
 
     if (service == nullptr || id == nullptr || strlen(name) <= strlen(service) ||
         !str_is_empty(spec->volume_prefix))
         return (struct slot_name){};
     name += strlen(service) + 1;
-    return !take_uint(&name, 1, UINT64_MAX, &slot) || *name != '.'
+    if (!str_is_empty(node) && strncmp(name, node, strlen(node)) == 0)
+        name += strlen(node);
+    else if (!take_uint(&name, 1, UINT64_MAX, &slot))
+        return (struct slot_name){};
+    return *name != '.'
                ? (struct slot_name){}
                : slot_volume_prefix(service, id, slot, str_map_get(&spec->labels, LABEL_SIDECAR));
 }

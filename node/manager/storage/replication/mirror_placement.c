@@ -434,7 +434,10 @@ static void place_for_move(struct plan *p, struct volume *v)
 {
     const struct group g = group_by_tasks(p, v);
 
-    if (fill_has_turn(p, &g, &v->move->copy.node_id))
+    /* A spare on a node that has become unsuitable would be discarded at once. */
+    if (check_mounting_target(p, &g, plan_get_node(p, &v->move->copy.node_id),
+                              &(struct errmsg){}) == 0 &&
+        fill_has_turn(p, &g, &v->move->copy.node_id))
         place(p, v, v->move->copy.node_id, SPARE_FOR_MOVE);
 }
 

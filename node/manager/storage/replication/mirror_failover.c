@@ -181,20 +181,30 @@ static struct id fail_over(struct plan *p, const struct group *g)
     return id;
 }
 
-/* Fails unless every volume of the group has a mirror on `node`. Otherwise a failover would spread
- * a task's volumes over two nodes, and the task could run on neither. */
-static int check_together(struct plan *p, const struct group *g, const struct id *node,
-                          struct errmsg *why)
+/* Returns a claim on a folder, or on a volume without a name, that a failover would leave behind; or NULL. */
+static const struct volume *find_unmirrored(struct plan *p, const struct group *g)
 {
     const struct group all =
         g->count == 0 ? *g : group_to_move(p, plan_get_volume(p, &g->volumes[0]));
 
     for (size_t i = 0; i < all.count; i++)
         if (!group_has(g, plan_get_volume(p, &all.volumes[i])))
-            return errmsg_set(why, ERR_CONFLICT,
-                              "its task also has data in %.253s, which has no mirror; use a named "
-                              "volume for that data, or mark it with the label " LABEL_MOUNTS,
-                              plan_get_volume(p, &all.volumes[i])->name);
+            return plan_get_volume(p, &all.volumes[i]);
+    return NULL;
+}
+
+/* Fails unless every volume of the group has a mirror on `node`. Otherwise a failover would spread
+ * a task's volumes over two nodes, and the task could run on neither. */
+static int check_together(struct plan *p, const struct group *g, const struct id *node,
+                          struct errmsg *why)
+{
+    const struct volume *left = find_unmirrored(p, g);
+
+    if (left != NULL)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its task also has data in %.253s, which has no mirror; use a named "
+                          "volume for that data, or mark it with the label " LABEL_MOUNTS,
+                          left->name);
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
 
@@ -502,6 +512,9 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         }
     } else if (!m->is_misplaced) {
         gather_mirrors(p, &g, v);
+        /* Until the holder is lost, that is a finding about the service, and the mirror is sound. */
+        if (find_unmirrored(p, &g) != NULL && !is_holder_lost(p, v))
+            why.text[0] = '\0';
     }
     copy_set_error(p, &m->obstacle, why.text);
 }

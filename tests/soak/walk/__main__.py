@@ -14,6 +14,7 @@ from pathlib import Path
 from client import Client
 from lab import Lab
 from model import Broken
+from notes import Notes
 from owner import VERBS, Owner
 from project import SOURCE, Project
 from steps import FAULTS, ROLES, draw_step, parse_step
@@ -87,13 +88,15 @@ class Run:
             logs = self.logs / f"from-step-{self.step_count + 1}"
             lab = stack.enter_context(closing(Lab(build, self.arguments.program, self.arguments.disk, logs)))
             client = stack.enter_context(closing(Client()))
-            walk = Walk(Owner(lab, client, Project(work / "checkout", work / "repository"), self.dice))
+            notes = stack.enter_context(closing(Notes(lab, work / "notes")))
+            walk = Walk(Owner(lab, client, Project(work / "checkout", work / "repository"), notes, self.dice))
             try:
                 walk.set_up(archive)
                 yield walk
             finally:
                 walk.log_cluster()
                 self.write_count += len(client.history.writes)
+                self.write_count += sum(len(ledger.acknowledged) for ledger in notes.ledgers.values())
 
     def _holds(self, walk, step):
         began = time.monotonic()

@@ -41,6 +41,8 @@ class Lab:
                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         outside, *sockets = self._read_line().split("\t")
         self._sockets = dict(zip(NODES, sockets))
+        folder = sockets[0].rsplit("/1/", 1)[0]
+        self.disks = {node: f"{folder}/{node[1:]}/state" for node in NODES}  # as the nodes see them
         with open(f"/proc/{outside}/ns/net") as network:
             if ctypes.CDLL(None, use_errno=True).setns(network.fileno(), CLONE_NEWNET) != 0:
                 raise OSError(ctypes.get_errno(), "cannot enter the network of the lab's clients")

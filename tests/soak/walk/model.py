@@ -4,6 +4,7 @@ Each acknowledged write comes back with the content of both stores. A *state* of
 writes in it, as a bit mask; a write without an answer may or may not be there, so it is left out. A store *jumps*
 if a write finds another state than the previous write has left.
 """
+import itertools
 import math
 from dataclasses import dataclass, field
 
@@ -117,3 +118,28 @@ class History:
         wanted = promise.release or former
         if wanted not in (present, ANY_RELEASE) and (promise.is_certain or present != former):
             raise Broken("release", f"the client gets '{present}', not '{wanted}'")
+
+
+class Ledger:
+    """The notes of one service without `survive`. Each answer has all notes so far, as lines "TASK NUMBER"."""
+
+    def __init__(self, kind):
+        self.kind = kind
+        self.acknowledged = set()
+        self.last_began = 0
+        self._broken = None
+
+    def add(self, number, began, lines):
+        notes = [words for line in lines if len(words := line.split()) == 2]  # a power cut may tear the last line
+        lost = self.acknowledged - {note for _, note in notes}
+        turns = [task for task, _ in itertools.groupby(task for task, _ in notes)]
+        if lost:
+            self._broken = self._broken or Broken("stays", f"the {self.kind} service lacks {len(lost)} notes")
+        if len(turns) != len(set(turns)):
+            self._broken = self._broken or Broken("alone", f"a task of the {self.kind} service wrote after its successor")
+        self.acknowledged.add(str(number))
+        self.last_began = began
+
+    def judge(self):
+        if self._broken:
+            raise self._broken

@@ -44,8 +44,8 @@ def printed_moments(result):
 
 
 class Owner:
-    def __init__(self, lab, client, project, dice):
-        self.lab, self.client, self.project, self.dice = lab, client, project, dice
+    def __init__(self, lab, client, project, notes, dice):
+        self.lab, self.client, self.project, self.notes, self.dice = lab, client, project, notes, dice
         self.numbers = itertools.count(1)
         self.roles = {}  # the node that is the database's "holder", its "mirror", and "spare"
         self.loses_manager = False  # in this step, so a command that fails may yet be carried out
@@ -183,6 +183,13 @@ def typo_key(owner):
 @verb(weight=2, seconds=3)
 def typo_command(owner):
     return owner.mistype(migrator="pqsl")
+
+
+@verb(weight=4, seconds=5)
+def deploy_notes(owner):
+    owner.notes.save(next(owner.numbers))
+    owner.run("stack", "deploy", "--timeout", "150s", folder=owner.notes.folder)
+    return Promise()
 
 
 # --- The past

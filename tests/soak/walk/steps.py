@@ -22,6 +22,7 @@ FAULTS = {
     "isolate": Fault("cut {} from others", weight=2),
     "power": Fault("power {}", weight=4, seconds=2),
     "kill": Fault("kill {}", weight=2, seconds=3),
+    "stop": Fault("stop {}", weight=2, seconds=45),  # longer than the managers wait for a daemon
     "kill-mirror": Fault("kill-mirror {}", weight=2, seconds=0),
     "lag": Fault("link {} delay=400ms", weight=2, seconds=0, outlasts_verb=True, bytes_per_s=4e6),
     "disk-full": Fault("disk-full {}", weight=1, seconds=8),

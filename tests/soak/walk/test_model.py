@@ -1,9 +1,10 @@
 """Each rule of the model breaks for a history that is known to be wrong, and holds for its right neighbour."""
 import unittest
+from contextlib import nullcontext
 from types import SimpleNamespace
 
 from lab import Result
-from model import STORES, Broken, History, Moment, Promise
+from model import STORES, Broken, History, Ledger, Moment, Promise
 from owner import VERBS, Owner
 
 ALL = [1, 2, 3, 4]
@@ -47,10 +48,22 @@ class Rules(unittest.TestCase):
                 self.assertEqual(verdict(*case), rule)
 
 
+class Notes(unittest.TestCase):
+    def test_verdicts(self):
+        for lines, rule in [(["a 1", "b 2", "b 3"], None), (["a 1", "a 7", "b 2", "\0\0", "c 3"], None),
+                            (["c 3"], "stays"), (["a 1", "b 2", "a 3"], "alone")]:
+            ledger = Ledger("share")
+            ledger.add(1, 0, ["a 1"])
+            ledger.add(2, 1, ["a 1", "b 2"])
+            ledger.add(3, 2, lines)
+            with self.subTest(lines), self.assertRaisesRegex(Broken, f"^{rule}") if rule else nullcontext():
+                ledger.judge()
+
+
 class Excuses(unittest.TestCase):
     @staticmethod
     def rewind_without_points(status, has_fault):
-        owner = Owner(SimpleNamespace(shoal=lambda *_, **__: Result(status, "")), None, None, None)
+        owner = Owner(SimpleNamespace(shoal=lambda *_, **__: Result(status, "")), None, None, None, None)
         owner.last_replacement, owner.has_fault = Moment(0, 1), has_fault
         VERBS["rewind-before"].run(owner)
         return owner.misses

@@ -1,5 +1,6 @@
 """Takes steps on one cluster, and checks the rules after each."""
 import logging
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,13 +11,14 @@ from owner import VERBS
 from project import IMAGE, STACK, VOLUMES
 from steps import FAULTS
 
+CLAIM = re.compile(r"^notes_\S+ +h\d +held", re.MULTILINE)
 FAILOVER_LIMIT_S = 60
 RECOVERY_LIMIT_S = 120
 
 
 class Walk:
     def __init__(self, owner):
-        self.owner, self.lab, self.client = owner, owner.lab, owner.client
+        self.owner, self.lab, self.client, self.notes = owner, owner.lab, owner.client, owner.notes
 
     def set_up(self, archive):
         for node in NODES:
@@ -26,11 +28,15 @@ class Walk:
         self.owner.project.check_out()
         self.owner.run("address", "create", "public", PUBLIC_ADDRESS)
         self.owner.deploy()
+        VERBS["deploy-notes"].run(self.owner)
+        self.notes.begin()
         if any(self.owner.statuses):
             raise Broken("serves", "a command of the set-up fails")
         if not wait_for(lambda: self._get(f"/stacks/{STACK}").get("Backups", {}).get("GoodAt"), RECOVERY_LIMIT_S):
             raise Broken("settles", "the first backup is not made")
         self._recover()
+        if not wait_for(lambda: len(CLAIM.findall(self.lab.shoal("volume", "ls", "--cluster").output)) == 2, 30):
+            raise Broken("settles", "the notes get no claims")
 
     def take(self, step):
         """Raises Broken for the first rule that does not hold."""
@@ -42,10 +48,13 @@ class Walk:
         promise = self._act_with_fault(step) if step.fault else VERBS[step.verb].run(self.owner)
         self._recover()
         self.client.history.judge(promise)
+        for ledger in self.notes.ledgers.values():
+            ledger.judge()
         self._check_content()
 
     def log_cluster(self):
-        for command in "doctor", "survival", "operation ls", f"stack ps {STACK}", f"stack logs -n 10 {STACK}":
+        for command in "doctor", "survival", "operation ls", f"stack ps {STACK}", f"stack logs -n 10 {STACK}", \
+                "stack ps notes":
             self.lab.shoal(*command.split(), limit=10)
 
     def _get(self, path):
@@ -111,6 +120,9 @@ class Walk:
         if not self.client.is_served(FAILOVER_LIMIT_S):
             self.log_cluster()
             raise Broken("survives", f"nothing is served {FAILOVER_LIMIT_S} s after the loss of {victim}")
+        if self.notes.unserved(RECOVERY_LIMIT_S, ["share"]):
+            self.log_cluster()
+            raise Broken("survives", f"the notes on the share are not served after the loss of {victim}")
 
     # --- After a step
 
@@ -124,12 +136,14 @@ class Walk:
         found += [f"{node['Description']['Hostname']} is not ready" for node in self._get("/nodes")
                   if node["Status"]["State"] != "ready"]
         found += [f"the verdict of `survival` is '{stack['Verdict']}'" for stack in self._get("/survival")["Stacks"]
-                  if stack["Verdict"] != "survives"]
+                  if stack["Name"] == STACK and stack["Verdict"] != "survives"]
         return found
 
     def _expect_service(self):
         if not self.client.is_served(RECOVERY_LIMIT_S):
             raise Broken("serves", f"no write is acknowledged: {self.client.last_error}")
+        if unserved := self.notes.unserved(RECOVERY_LIMIT_S):
+            raise Broken("serves", f"no note is acknowledged by: {', '.join(unserved)}")
 
     def _recover(self):
         self._end_drains()

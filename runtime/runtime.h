@@ -652,8 +652,8 @@ void runtime_volume_set_aside(struct runtime *rt, const char *name, const char *
 void runtime_volume_sizes(struct runtime *rt,
                           void (*each)(void *owner, const char *name, uint64_t bytes),
                           runtime_done done, void *owner);
-/* Quickly finds those with ANONYMOUS_VOLUME_LABEL among them that have any file, and gives each the size 1. */
-void runtime_volume_find_filled(struct runtime *rt,
+/* Gives the size 1 to those of `names` that have any file and no mirror. Takes the items of `names`. */
+void runtime_volume_find_filled(struct runtime *rt, struct str_list *names,
                                 void (*each)(void *owner, const char *name, uint64_t bytes),
                                 runtime_done done, void *owner);
 /* Calls `changed` after runtime_volume_create() and runtime_volume_remove(); what is created with a

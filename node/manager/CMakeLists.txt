@@ -7,7 +7,7 @@ shoal_library(manager_storage DIR storage PURE FOLDERS claims USES base runtime_
 shoal_library(manager_liveness DIR liveness PURE USES base node_object manager_plan manager_storage)
 shoal_library(manager_scheduler DIR scheduler PURE USES base overlaynet_address node_object node_store manager_plan
   manager_storage)
-shoal_library(manager_orchestrator DIR orchestrator PURE USES base node_object node_store node_https manager_plan
+shoal_library(manager_orchestrator DIR orchestrator PURE USES base runtime_spec node_object node_store node_https manager_plan
   manager_storage manager_allocator manager_scheduler)
 shoal_library(manager_versions DIR versions PURE USES base node_object manager_plan manager_findings manager_storage
   manager_orchestrator)
@@ -15,7 +15,7 @@ shoal_library(manager_policy DIR policy PURE USES base node_object manager_plan 
   manager_scheduler manager_orchestrator)
 shoal_library(manager_images DIR images PURE USES base node_object node_store node_https manager_plan manager_storage)
 shoal_library(manager_volumes DIR storage/volumes PURE FOLDERS ../replication ../transfer ../rewind ../backup
-  ../protection USES base node_object node_store node_report manager_plan manager_storage manager_scheduler
+  ../protection USES base runtime_spec node_object node_store node_report manager_plan manager_storage manager_scheduler
   manager_orchestrator manager_images)
 shoal_library(manager_keys DIR keys PURE USES manager_plan)
 shoal_library(manager_scope DIR scope PURE USES base runtime_spec node_object node_store node_https manager_plan
@@ -25,7 +25,7 @@ shoal_library(manager_admission DIR admission PURE USES base overlaynet_address 
   manager_allocator manager_scheduler manager_orchestrator manager_policy manager_volumes manager_keys manager_scope)
 shoal_library(manager_takeover DIR storage/takeover PURE USES base node_object manager_plan manager_storage
   manager_admission)
-shoal_library(manager_stacks DIR stacks PURE FOLDERS ../storage/deploys ../storage/stack_backup USES base node_object
+shoal_library(manager_stacks DIR stacks PURE FOLDERS ../storage/deploys ../storage/stack_backup USES base runtime_spec node_object
   node_store node_oidc node_https manager_plan manager_storage manager_scheduler manager_orchestrator manager_policy
   manager_images manager_volumes manager_admission)
 shoal_library(manager_follow DIR images/follow PURE USES base node_object manager_orchestrator manager_admission

@@ -24,6 +24,7 @@ struct volume_job {
     char name[CONTAINER_NAME_LEN_MAX + 2];
     char heir[CONTAINER_NAME_LEN_MAX + 2];
     struct volume_meta wish;
+    struct str_list names;
     void (*each)(void *owner, const struct volume_info *volume);
     void (*each_size)(void *owner, const char *name, uint64_t bytes);
     runtime_volume_done done;
@@ -83,6 +84,7 @@ static void free_job(struct volume_job *j)
         str_map_clear(&j->copies[i].options);
     }
     free(j->copies);
+    str_list_clear(&j->names);
     fields_deinit(&volume_meta_type, &j->wish);
     free(j);
 }
@@ -251,28 +253,28 @@ void runtime_volume_sizes(struct runtime *rt,
     job_start(&j->job, POOL_SLOW);
 }
 
-static void note_if_kept(void *arg, const struct volume_info *v)
-{
-    if (str_map_get(v->labels, ANONYMOUS_VOLUME_LABEL) != NULL)
-        note_if_measured(arg, v);
-}
-
+/* A look into a mirrored volume could wait for its mirror. */
 static int run_find_filled(struct job *job)
 {
     struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
 
-    volume_each(&job->rt->volumes, note_if_kept, j);
+    for (size_t i = 0; i < j->names.count; i++)
+        IGNORE(volume_find(&job->rt->volumes, j->names.items[i], note_if_measured, j,
+                           &(struct errmsg){}));
     for (size_t i = 0; i < j->count; i++)
-        j->copies[i].bytes = tree_has_files(j->copies[i].mountpoint.text);
+        j->copies[i].bytes = !mirrored_is_set(j->copies[i].mountpoint.text) &&
+                             tree_has_files(j->copies[i].mountpoint.text);
     return j->copy_err < 0 ? errmsg_system(&job->errmsg, j->copy_err, "volumes") : 0;
 }
 
-void runtime_volume_find_filled(struct runtime *rt,
+void runtime_volume_find_filled(struct runtime *rt, struct str_list *names,
                                 void (*each)(void *owner, const char *name, uint64_t bytes),
                                 runtime_done done, void *owner)
 {
     struct volume_job *j = new_job(rt, NULL, run_find_filled, report_sizes, owner);
 
+    j->names = *names;
+    *names = (struct str_list){};
     j->each_size = each;
     j->plain_done = done;
     job_start(&j->job, POOL_QUICK);

@@ -372,13 +372,13 @@ void runtime_volume_watch(struct runtime *rt, void (*changed)(void *owner), void
     daemon_of_runtime(rt)->volumes_owner = owner;
 }
 
-void runtime_volume_find_filled(struct runtime *rt,
+void runtime_volume_find_filled(struct runtime *rt, struct str_list *names,
                                 void (*each)(void *owner, const char *name, uint64_t bytes),
                                 runtime_done done, void *owner)
 {
     const struct sim_volume *v = &daemon_of_runtime(rt)->computer->volumes[0];
 
-    if (exists(v) && v->content != 0)
+    if (exists(v) && v->content != 0 && str_list_has(names, v->name))
         each(owner, v->name, 1);
     done(owner, 0, "");
 }

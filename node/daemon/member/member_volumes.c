@@ -86,14 +86,26 @@ static void measure(struct member *m)
         runtime_volume_sizes(m->cfg.runtime, on_size, on_measured, m->volumes.measuring);
 }
 
+static bool seems_empty(const struct node_volume *v)
+{
+    return v->size == 0 && !v->has_new_files && !v->is_removed && !v->is_in_image &&
+           !v->has_options;
+}
+
+/* A volume without a name gets its claim as soon as it has a size. */
 static void on_filled(void *owner, const char *name, uint64_t bytes)
 {
-    const struct volume_call *c = owner;
-    const struct node_volume *v =
-        c->member == NULL ? NULL : node_volume_find(&c->member->description.volumes, name);
+    struct volume_call *c = owner;
+    struct node_volumes *all = c->member == NULL ? NULL : &c->member->description.volumes;
+    const struct node_volume *v = all == NULL ? NULL : node_volume_find(all, name);
 
-    if (v != NULL && v->size == 0)
-        on_size(owner, name, bytes);
+    if (v == NULL || bytes == 0 || !seems_empty(v))
+        return;
+    if (slot_service_id(name, &(struct slot_name){}) != NULL)
+        all->list.items[v - all->list.items].size = bytes;
+    else
+        all->list.items[v - all->list.items].has_new_files = true;
+    c->has_changed = true;
 }
 
 static void on_searched(void *owner, UNUSED int err, UNUSED const char *message)
@@ -107,26 +119,19 @@ static void on_searched(void *owner, UNUSED int err, UNUSED const char *message)
     call_free(c);
 }
 
-static bool is_of_service(const char *volume)
-{
-    struct slot_name service = {};
-
-    (void)slot_of_name(volume, &service); /* is 0 for a global service too */
-    return service.text[0] != '\0';
-}
-
-/* The first file in a slot's volume ties the slot to this node, so the managers must hear of it soon. */
+/* The first file in a volume may tie a slot to this node, so the managers must hear of it soon. */
 static void search_first_files(struct member *m)
 {
     const struct node_volume_list *all = &m->description.volumes.list;
+    struct str_list names = {};
 
     for (size_t i = 0; i < all->count && m->volumes.searching == NULL; i++)
-        if (all->items[i].size == 0 && !all->items[i].is_removed &&
-            is_of_service(all->items[i].name) && (m->volumes.searching = call_new(m)) != NULL) {
-            runtime_volume_find_filled(m->cfg.runtime, on_filled, on_searched,
-                                       m->volumes.searching);
-            return;
-        }
+        if (seems_empty(&all->items[i]))
+            IGNORE(str_list_append(&names, all->items[i].name)); /* the next tick tries again */
+    if (names.count > 0 && (m->volumes.searching = call_new(m)) != NULL)
+        runtime_volume_find_filled(m->cfg.runtime, &names, on_filled, on_searched,
+                                   m->volumes.searching);
+    str_list_clear(&names);
 }
 
 /* --- The list */
@@ -182,6 +187,8 @@ static void on_volume(void *owner, const struct volume_info *v)
                               .stack = stack_of_volume(v),
                               .size = size,
                               .is_in_image = is_in_image,
+                              .has_new_files = known != NULL && known->made_at == v->created &&
+                                               known->has_new_files,
                               .has_options = v->options != NULL && v->options->count > 0 });
 }
 
@@ -267,6 +274,7 @@ static void on_listed(void *owner, int err, UNUSED const char *message)
         if (!c->has_failed && !m->volumes.is_outdated) {
             str_map_clear(&m->volumes.put_away);
             note_put_away(m, &m->record.copy_commands);
+            search_first_files(m); /* a volume may have arrived with its files */
         }
         if (c->has_failed)
             m->volumes.is_outdated = true; /* the next tick tries again */

@@ -14,6 +14,7 @@
 #include "node/manager/plan/names.h"
 #include "node/manager/policy/removed.h"
 #include "node/manager/scheduler/constraint.h"
+#include "node/shared/object/slot_data.h"
 #include "node/shared/object/text/log_options.h"
 
 #define MEMORY_MIN (INT64_C(4) * 1024 * 1024)
@@ -417,6 +418,8 @@ int admit_service_create(struct admit *a, const struct service_spec *wanted, str
     struct service s = { .id = admit_fresh_id(a) };
     int rc;
 
+    if (a->id_prefix != NULL)
+        memcpy(s.id.text, a->id_prefix, SLOT_ID_LEN);
     if (str_is_empty(wanted->name)) {
         find_name(a, name);
         named.name = name;

@@ -12,4 +12,11 @@
 NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes in,
                                 struct service_spec *spec, struct errmsg *why);
 
+/* Whether the paths that the images of `spec` declare matter to these functions. `now` may be NULL. */
+bool kept_volumes_need_paths(const struct store *store, const struct service *now,
+                             const struct service_spec *spec);
+
+/* Returns a path at which the main container gets a volume without a name that will tie its task; or NULL. */
+const char *kept_volumes_find_tie(const struct service_spec *spec, const struct str_list *declared);
+
 #endif /* NODE_MANAGER_ORCHESTRATOR_KEPT_VOLUMES_H */

@@ -18,8 +18,9 @@ struct admit {
     const char *author; /* for the history of services; NULL: the cluster itself */
     enum admit_voter (*voter)(void *ctx, const struct id *node); /* NULL: no node votes */
     void *voter_ctx;
-    bool sees_removed; /* specs may use what is kept for a rollback: policy/removed.h */
-    bool skips_run;    /* a service gets its spec, and starts no task until its next change */
+    const char *id_prefix; /* NULL, or the first SLOT_ID_LEN characters of a new service's ID */
+    bool sees_removed;     /* specs may use what is kept for a rollback: policy/removed.h */
+    bool skips_run;        /* a service gets its spec, and starts no task until its next change */
 };
 
 /* False for objects of other kinds. */

@@ -7,6 +7,7 @@
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/stacks/run.h"
+#include "node/manager/storage/storage.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/point_marks.h"
@@ -114,6 +115,37 @@ static int take_image(const struct service_spec *from, struct service_spec *to)
     return 0;
 }
 
+/* A service that a rollback brings back finds its volumes without a name, because their names depend only on the
+ * beginning of its ID. Returns that beginning, or NULL. */
+static const char *former_id(const struct run *r, const char *service)
+{
+    const struct node_volume *v =
+        restores(r) && service_named(r->a->store, service) == NULL
+            ? slot_claims_find_former(r->a->store, service, r->st.created_at,
+                                      &(const struct node *){})
+            : NULL;
+
+    return v == NULL ? NULL : slot_service_id(v->name, &(struct slot_name){});
+}
+
+/* The tasks of the removed service may still be stopping, and writing to those volumes. */
+static bool waits_for_former(const struct run *r, const char *service)
+{
+    const char *id = former_id(r, service);
+    struct store_iter it;
+
+    if (id == NULL)
+        return false;
+    STORE_EACH (&it, r->a->store, OBJECT_TASK, struct task, t) {
+        const struct node *n = store_node(r->a->store, &t->node_id);
+
+        if (strncmp(t->service_id.text, id, SLOT_ID_LEN) == 0 && n != NULL && !node_is_down(n) &&
+            !task_state_is_terminal(t->status.state))
+            return true;
+    }
+    return false;
+}
+
 /* Creates the service, or updates the existing service `live`. The spec is validated in the same
  * way as a user's request. */
 static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
@@ -126,6 +158,7 @@ static int put_service(struct run *r, const struct service *live, const struct s
     /* A rollback's old spec may refer to networks, secrets or configs that have since been removed.
      * The store keeps hidden copies of those for this purpose. Let a rollback use them. */
     r->a->sees_removed = restores(r);
+    r->a->id_prefix = former_id(r, wanted->name);
     if (rc == 0)
         rc = deploy_keep_converted(r, &spec);
     if (rc == 0 && is_image)
@@ -143,6 +176,7 @@ static int put_service(struct run *r, const struct service *live, const struct s
                          : admit_service_update(r->a, &live->id, live->version.index, &spec);
     else if (rc == 0)
         rc = admit_service_create(r->a, &spec, &id);
+    r->a->id_prefix = NULL;
     if (rc == 0 && live != NULL && !restores(r) && !is_image)
         rc = service_reopen_slots(r->a, live);
     fields_deinit(&service_spec_type, &spec);
@@ -314,7 +348,7 @@ int deploy_start_next(struct run *r)
         } else if (!s->is_changed) {
             /* An unchanged step sends no spec, so start() cannot fail. */
             (void)start(r, s, spec);
-        } else if (!waits_for_port(r, s, spec)) {
+        } else if (!waits_for_port(r, s, spec) && !waits_for_former(r, s->name)) {
             rc = await_point(r, s);
             if (rc == 0)
                 rc = start(r, s, spec);

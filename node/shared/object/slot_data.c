@@ -10,15 +10,13 @@
 #include "node/shared/object/sources.h"
 #include "runtime/spec/names.h"
 
-#define ID_PART_LEN 8
-
 struct slot_name slot_volume_prefix(const char *service, const char *service_id, uint64_t slot,
                                     const char *sidecar)
 {
     struct slot_name name;
 
     (void)snprintf(name.text, sizeof(name.text), "%.63s.%" PRIu64 ".%.*s%s%.40s", service, slot,
-                   ID_PART_LEN, service_id, sidecar == nullptr ? "" : ".", str_or_empty(sidecar));
+                   SLOT_ID_LEN, service_id, sidecar == nullptr ? "" : ".", str_or_empty(sidecar));
     return name;
 }
 
@@ -49,8 +47,8 @@ static bool follows_slot(const char *text)
 {
     return text[0] == ':' ||
            (text[0] == '.' &&
-            strspn(text + 1, "0123456789abcdefghijklmnopqrstuvwxyz") == ID_PART_LEN &&
-            text[1 + ID_PART_LEN] != '\0');
+            strspn(text + 1, "0123456789abcdefghijklmnopqrstuvwxyz") == SLOT_ID_LEN &&
+            text[1 + SLOT_ID_LEN] != '\0');
 }
 
 /* The name of a service may have dots too. */
@@ -66,6 +64,19 @@ uint64_t slot_of_name(const char *name, struct slot_name *out_service)
         return leading_uint(dot + 1);
     }
     return 0;
+}
+
+const char *slot_service_id(const char *name, struct slot_name *out_service)
+{
+    const char *at;
+
+    *out_service = (struct slot_name){};
+    (void)slot_of_name(name, out_service); /* is 0 for a global service too */
+    if (out_service->text[0] == '\0')
+        return nullptr;
+    at = name + strlen(out_service->text) + 1;
+    at += strspn(at, "0123456789");
+    return *at == '.' ? at + 1 : nullptr;
 }
 
 static bool is_kept(const struct str_map *labels, const struct mount *m)

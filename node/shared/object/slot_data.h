@@ -12,6 +12,8 @@
 
 #include "node/shared/object/task.h"
 
+#define SLOT_ID_LEN 8 /* of the service's ID */
+
 struct slot_name {
     char text[VOLUME_NAME_LEN_MAX + 1];
 };
@@ -26,6 +28,9 @@ const char *slot_folder_path(const char *name);
 
 /* Returns the slot in such a name, and sets *out_service. Returns 0 if the name has another shape. */
 uint64_t slot_of_name(const char *name, struct slot_name *out_service);
+
+/* Returns where the name of such a volume has the service's ID, and sets *out_service; or returns NULL. */
+const char *slot_service_id(const char *name, struct slot_name *out_service);
 
 /* Appends the names that the container does not use: those of the paths at which it mounts something else, or
  * which `labels`, the service's, mark as a cache.  -ENOMEM */

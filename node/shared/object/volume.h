@@ -104,7 +104,9 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
     X(S, 6, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL,                                              \
       OPTIONAL) /* or Compose project, by its label */                                               \
     /* NAME.removed-ID, whose files have not been copied out of the image. `size` is the image's. */ \
-    X(S, 7, BOOL, ANY, is_in_image, NULL, OPTIONAL)
+    X(S, 7, BOOL, ANY, is_in_image, NULL, OPTIONAL)                                                  \
+    /* It has got a file since it was measured as empty. */                                          \
+    X(S, 8, BOOL, ANY, has_new_files, NULL, OPTIONAL)
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
 /* Describes leftover volume data on a node's disk, such as a mirror from a former cluster. Data

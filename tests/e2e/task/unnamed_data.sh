@@ -28,6 +28,7 @@ declare_volume db:2 /moved
 
 say "-- an image's volume outlives updates, a crash and a scale to 0"
 create --name db --constraint node.role==worker --update-order start-first db:1
+expect_match 'each task stays with its volume at /data'
 create --name idle --constraint node.role==worker db:1
 create --name fresh --label shoal.mounts=/data=cache db:1
 for each in db fresh; do expect_exit 0 in_task $each.1 'echo row >/data/rows'; done
@@ -52,8 +53,9 @@ expect_prints row in_task db.1 'cat /data/rows'
 activate "$home"
 
 say "-- an image that has moved its VOLUME does not start empty"
-expect_error 'no longer declares a VOLUME.*shoal.mounts=/data=cache' shoal 1 service update --image db:2 db
-expect_exit 0 shoal 1 service rollback db
+task=$(rows 1 db)
+expect_error 'declares /moved instead of the VOLUME /data.*shoal.mounts=/data=cache' shoal 1 service update --image db:2 db
+expect_prints "$task" rows 1 db
 expect_prints row in_task db.1 'cat /data/rows'
 
 say "-- another mount at that path hides the data, with a warning"
@@ -66,9 +68,36 @@ expect_within 30 prints_no 'db\.1\.' shoal "$home" ps -a
 expect_within 30 prints_no '^db\..* held' claims
 expect_within 30 prints_no '^idle\.' claims
 create --name db --constraint "node.hostname==h$home" db:1
+expect_match 'An earlier service of that name has left data in volume db\.1\.'
 expect_exit 0 in_task db.1 '[ ! -e /data/rows ]'
 expect_success 'db\.1\..{8}-data' shoal "$home" volume prune
 expect_exit 0 shoal 1 service rm db
+
+say "-- a rollback brings a service back with its data, once the former task has stopped"
+stack_file() { # SERVICE..
+    echo services:
+    printf '  %s: {image: "db:1", command: [sleep, 1d], stop_grace_period: 3s, deploy: {update_config: {monitor: 100ms}}}\n' "$@"
+} >"$WORK/shop.yaml"
+stack_file db web
+expect_exit 0 shoal 1 stack deploy -c "$WORK/shop.yaml" shop
+expect_exit 0 in_task shop_db.1 'echo row >/data/rows'
+expect_match_within 30 '^shop_db\.1\..* held' claims
+home=$(node_of shop_db)
+former=$(shoal "$home" ps | grep -Eo 'shop_db\.1\.[a-z0-9]+')
+stack_file web
+expect_exit 0 shoal 1 stack deploy --prune -c "$WORK/shop.yaml" shop
+expect_exit 0 shoal 1 stack rollback shop
+expect_absent "$former" shoal "$home" ps
+expect_prints row in_task shop_db.1 'cat /data/rows'
+expect_exit 0 shoal 1 stack rm shop
+
+say "-- a drain waits for a replica's directory of a volume that all replicas mount"
+create --name pair --replicas 2 --constraint node.role==worker --mount type=volume,source=uploads,target=/up web:1
+home=$(node_of pair)
+expect_exit 0 in_task pair.1 'echo row >/up/rows'
+expect_error 'the folder uploads has data' shoal 1 node update --wait --availability drain "h$home"
+activate "$home"
+expect_exit 0 shoal 1 service rm pair
 
 say "-- a global service keeps its volume on its node"
 create --name each --mode global --constraint node.hostname==h2 --update-order start-first db:1
@@ -81,7 +110,7 @@ expect_exit 0 shoal 1 service rm each
 say "-- a drain waits for a host's folder, until its claim ends or the folder is marked"
 mkdir "$WORK/srv"
 create --name files --constraint node.role==worker --mount "type=bind,source=$WORK/srv,target=/data" web:1
-expect_match "stays on its node once the host's folder $WORK/srv has files"
+expect_match "stays on its node once the host's path $WORK/srv has data"
 home=$(node_of files)
 expect_exit 0 in_task files.1 'echo row >/data/rows'
 expect_error "the folder $WORK/srv has data" shoal 1 node update --wait --availability drain "h$home"

@@ -10,6 +10,7 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/text/reference.h"
+#include "base/utf8.h"
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/images/auth.h"
 #include "node/daemon/api/images/platforms.h"
@@ -34,6 +35,7 @@ struct pin {
     char image[256];                  /* the name being resolved, for a warning */
     /* The index of the next container whose image will be inspected for VOLUME paths. */
     unsigned next_described;
+    bool is_compose, has_warned;
     /* For each container, the VOLUME paths of its image, stored as consecutive NUL-terminated
      * strings. An empty string ends the list. */
     char volumes[TASK_CONTAINERS_MAX][VOLUMES_LEN_MAX];
@@ -131,7 +133,7 @@ static void on_described(void *owner, UNUSED int err, UNUSED const char *why,
         "VOLUME path that is new in this image, so data at such a path will be lost when a task is "
         "replaced. Check that the image can be pulled, and then run `shoal stack deploy`",
         p->image);
-    if ((paths != NULL && count == paths->count) || request_warn(r, warning))
+    if (!p->is_compose || (paths != NULL && count == paths->count) || request_warn(r, warning))
         request_ready(r);
     request_release(r);
 }
@@ -369,7 +371,21 @@ static bool next_new_image(struct pin *p, const struct service *now, const struc
     return out[0] != '\0';
 }
 
-static int name_volumes(struct request *r, const struct pin *p, const struct service *now,
+static int warn_of_tie(struct request *r, const char *path)
+{
+    struct errmsg text;
+
+    if (path == NULL)
+        return 0;
+    errmsg_set(&text, 0,
+               "each task stays with its volume at %.300s once that has files. If the files may be "
+               "lost, add the label " LABEL_MOUNTS "=%.300s=cache",
+               path, path);
+    utf8_repair(text.text);
+    return json_array_append_new(r->warnings, json_string(text.text)) < 0 ? -ENOMEM : 0;
+}
+
+static int name_volumes(struct request *r, struct pin *p, const struct service *now,
                         struct service_spec *spec, struct errmsg *why)
 {
     struct str_list paths[TASK_CONTAINERS_MAX] = { { 0 } };
@@ -383,14 +399,17 @@ static int name_volumes(struct request *r, const struct pin *p, const struct ser
     }
     if (rc == 0)
         rc = kept_volumes_name(request_store(r), in, spec, why);
+    if (rc == 0 && now == NULL && !p->is_compose && !p->has_warned)
+        rc = warn_of_tie(r, kept_volumes_find_tie(spec, &paths[MAIN_CONTAINER]));
+    p->has_warned = true;
     for (size_t i = 0; i < TASK_CONTAINERS_MAX; i++)
         str_list_clear(&paths[i]);
     return rc;
 }
 
 /* Mounts a named volume at each VOLUME path of the service's images. The data there then outlasts
- * the container, as under Docker Compose. Does nothing if the service was deployed with Swarm's
- * semantics instead of Compose's.
+ * the container, as under Docker Compose. With Swarm's semantics the nodes name the volumes, so this only
+ * refuses an image that has moved a VOLUME, and announces the volumes of a new service.
  *
  * Returns false if the caller must stop, which happens in two cases:
  *   - An error reply has been sent.
@@ -402,8 +421,9 @@ static bool keep_volumes(struct request *r, struct pin *p, const struct service 
     struct errmsg why = { "" };
     int rc;
 
-    if (!service_is_read_as_compose(spec))
+    if (!kept_volumes_need_paths(request_store(r), now, spec))
         return true;
+    p->is_compose = service_is_read_as_compose(spec);
     if (!next_new_image(p, now, &spec->task, image)) {
         rc = name_volumes(r, p, now, spec, &why);
     } else if ((rc = scoped_check_image(r, image, IMAGE_TO_RUN)) < 0) {

@@ -311,7 +311,7 @@ static bool has_files(const struct node *n, const char *path)
     const struct node_volume *directory = n == nullptr ? nullptr : node_copy(n, path);
 
     if (directory != nullptr)
-        return directory->size > 0;
+        return directory->size > 0 || directory->has_new_files;
     return report == nullptr ? strstr(path, "{{") != nullptr
                              : report->state > SOURCE_EMPTY && !report->has_no_data;
 }
@@ -432,17 +432,56 @@ static int warn_of_unused(struct plan *p, const struct service *now,
 static int warn_of_ties(struct plan *p, const struct service *s, struct str_list *out)
 {
     struct mounted all = mounted_by(p, s, &s->spec.task, 1, nullptr);
-    struct errmsg text = {};
+    struct errmsg text;
+    int rc = 0;
 
-    if (all.folders.count > 0 && all.folders.items[0][0] == '/')
-        errmsg_set(
-            &text, 0,
-            "each task stays on its node once the host's folder %.300s has files, unless that "
-            "is a network file system. If the files may be lost, or are the same on every "
-            "node, add the label " LABEL_MOUNTS "=%.300s=cache or =share",
-            all.folders.items[0], all.folders.items[0]);
+    for (size_t i = 0; rc == 0 && i < all.folders.count && all.folders.items[i][0] == '/'; i++) {
+        errmsg_set(&text, 0,
+                   "each task stays on its node once the host's path %.300s has data, unless that "
+                   "is on a network file system. If the data may be lost, or is the same on every "
+                   "node, add the label " LABEL_MOUNTS "=%.300s=cache or =share",
+                   all.folders.items[i], all.folders.items[i]);
+        rc = str_list_append(out, text.text);
+    }
     mounted_clear(&all);
-    return text.text[0] == '\0' ? 0 : str_list_append(out, text.text);
+    return rc;
+}
+
+const struct node_volume *slot_claims_find_former(const struct store *store, const char *service,
+                                                  wall_ns since, const struct node **out_node)
+{
+    const struct node_volume *newest = nullptr;
+    struct slot_name owner;
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
+        for (size_t i = 0; i < n->description.volumes.list.count; i++) {
+            const struct node_volume *v = &n->description.volumes.list.items[i];
+
+            if (v->is_removed || v->made_at < since || !begins_with(v->name, service) ||
+                slot_service_id(v->name, &owner) == nullptr || strcmp(owner.text, service) != 0 ||
+                kept_name_of(v->name).how != KEPT_NOT ||
+                (newest != nullptr && newest->made_at > v->made_at))
+                continue;
+            newest = v;
+            *out_node = n;
+        }
+    return newest;
+}
+
+static int warn_of_former(const struct store *store, const char *service, struct str_list *out)
+{
+    const struct node *n;
+    const struct node_volume *v = slot_claims_find_former(store, service, 0, &n);
+    struct errmsg text;
+
+    if (v == nullptr || v->size == 0)
+        return 0;
+    errmsg_set(&text, 0,
+               "the service gets new volumes. An earlier service of that name has left data in "
+               "volume %s on %.64s; to use that data, mount the volume by its name",
+               v->name, node_name(n));
+    return str_list_append(out, text.text);
 }
 
 int slot_claims_warn(const struct store *store, const struct service_spec *spec,
@@ -459,7 +498,9 @@ int slot_claims_warn(const struct store *store, const struct service_spec *spec,
     plan_init(&p, store, (struct control_time){}, nullptr);
     if (has_slots(now))
         rc = warn_of_unused(&p, now, spec, out);
-    else if (now == nullptr && store_count(store, OBJECT_NODE) > 1)
+    else if (now == nullptr && !str_is_empty(spec->name))
+        rc = warn_of_former(store, spec->name, out);
+    if (rc == 0 && now == nullptr && store_count(store, OBJECT_NODE) > 1)
         rc = warn_of_ties(&p, &s, out);
     rc = p.err < 0 ? p.err : rc;
     plan_deinit(&p);

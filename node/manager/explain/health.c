@@ -202,6 +202,16 @@ static void check_programs(struct checkup *c, const struct node *n)
     }
 }
 
+static bool has_writer_of_share(const struct store *s, const struct node *n)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, s, &n->id, t)
+        if (t->lease.owns_share && !task_state_is_terminal(t->status.state))
+            return !n->status.have_leases_ended || !t->lease.guards_share;
+    return false;
+}
+
 static void check_node(struct checkup *c, const struct node *n)
 {
     bool is_manager = n->spec.role == ROLE_MANAGER;
@@ -239,6 +249,8 @@ static void check_node(struct checkup *c, const struct node *n)
         finding_add(c->out, FINDING_NODE_DOWN, &n->id, "node %s is down; %s", node_name(n),
                     node_holds_volumes(c->s, &n->id)
                         ? "tasks with its volumes wait for it, the others run elsewhere"
+                    : has_writer_of_share(c->s, n)
+                        ? "its tasks run elsewhere once they can no longer write to their shares"
                         : "its tasks run elsewhere");
 }
 

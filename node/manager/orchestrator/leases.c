@@ -39,6 +39,7 @@ void lease_reconcile(struct plan *p, const struct task *t)
         node_is_down(n) || task_is_fenced(p, t))
         return;
     has_share = writers_own_share(p, t) == OWN_SHARE_CERTAIN;
+    lease.owns_share = has_share;
     lease.is_held = has_share && t->desired_state == TASK_READY;
     if (!previous_may_run(cluster_version(p->store))) {
         /* With fewer than three managers, the loss of one would end the leases, and nobody would renew them. */
@@ -51,7 +52,8 @@ void lease_reconcile(struct plan *p, const struct task *t)
         t->status.lease > had.number ||
         (t->status.lease == had.number && t->status.has_lease_ended))
         lease.number = MAX(had.number, t->status.lease) + 1;
-    if ((lease.number != had.number || lease.is_held != had.is_held) &&
+    if ((lease.number != had.number || lease.is_held != had.is_held ||
+         lease.owns_share != had.owns_share) &&
         (edited = plan_edit_task(p, &t->id)) != NULL)
         edited->lease = lease;
 }
@@ -82,6 +84,18 @@ bool lease_is_awaited(struct plan *p, const struct task *t)
            writers_own_share(p, t) == OWN_SHARE_CERTAIN;
 }
 
+/* A service that is removed and created again, perhaps under another name, continues on the same files. */
+static const struct task *find_of_removed_service(struct plan *p, const struct task *t)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_TASK, struct task, other)
+        if (other->lease.owns_share && writers_is_removed(p, other) && lease_may_write(p, other) &&
+            writers_have_same_share(p, t, other))
+            return other;
+    return NULL;
+}
+
 const struct task *lease_find_rival(struct plan *p, const struct task *t, struct tasks_view others)
 {
     for (size_t i = 0; i < others.count; i++) {
@@ -91,5 +105,5 @@ const struct task *lease_find_rival(struct plan *p, const struct task *t, struct
             is_unaccounted_for(p, other) && (task_is_live(other) || !is_frozen(p, other)))
             return other;
     }
-    return NULL;
+    return writers_own_share(p, t) == OWN_SHARE_NONE ? NULL : find_of_removed_service(p, t);
 }

@@ -21,7 +21,7 @@
 #include "node/shared/object/compose_view.h"
 #include "node/shared/store/survey.h"
 
-#define DRAIN_CHECK_NS (INT64_C(500) * 1000000)
+#define CHECK_AGAIN_NS (INT64_C(500) * 1000000)
 
 bool service_uses_host_network(const struct service_spec *spec)
 {
@@ -257,7 +257,7 @@ static void reconcile_global_node(struct plan *p, const struct service *s, struc
 
     if (!service_suits_node(s, n)) {
         if (at != NULL && outlasts_others(p, s, plan_get_task(p, &at->live), n))
-            plan_wake_at(p, p->now.wall + DRAIN_CHECK_NS);
+            plan_wake_at(p, p->now.wall + CHECK_AGAIN_NS);
         else if (at != NULL)
             close_slot(p, s, at, TASK_SHUTDOWN);
         return;
@@ -305,13 +305,17 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
 {
     for (size_t i = 0; i < count; i++) {
         const struct task *t = plan_get_task(p, &slot[i]->id);
+        const struct task *rival;
         struct task *edited;
 
         if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, s, slot, count) ||
-            replace_awaits_loss(p, t) || lease_is_awaited(p, t) ||
-            lease_find_rival(p, t, (struct tasks_view){ .items = slot, .count = count }) != NULL)
+            replace_awaits_loss(p, t) || lease_is_awaited(p, t))
             continue;
-        if (!plan_is_due(p, t->start_after))
+        rival = lease_find_rival(p, t, (struct tasks_view){ .items = slot, .count = count });
+        if (rival != NULL &&
+            !id_equal(&rival->service_id, &s->id)) /* its end does not wake this service */
+            plan_wake_at(p, p->now.wall + CHECK_AGAIN_NS);
+        if (rival != NULL || !plan_is_due(p, t->start_after))
             continue;
         if (must_be_known && (t->status.state < TASK_ASSIGNED || !task_is_known(p, t)))
             continue;

@@ -305,14 +305,36 @@ static int find_own_share(const struct plan *p, const struct task *t, const stru
     return 0;
 }
 
+bool writers_is_removed(const struct plan *p, const struct task *t)
+{
+    const struct service *s = plan_get_service(p, &t->service_id);
+
+    return s == NULL || s->pending_delete;
+}
+
+/* The labels that marked a folder of `other` as a share may have gone with its service. */
+bool writers_have_same_share(struct plan *p, const struct task *t, const struct task *other)
+{
+    struct written_data own = data_of(p, t), its = data_of(p, other);
+    bool found = false;
+
+    for (size_t i = 0; i < own.remote.count && !found; i++)
+        found = str_list_has(&its.remote, own.remote.items[i]) ||
+                str_list_has(&its.local, own.remote.items[i]);
+    data_clear(&own);
+    data_clear(&its);
+    return found;
+}
+
 enum own_share writers_own_share(struct plan *p, const struct task *t)
 {
     const struct service *s = plan_get_service(p, &t->service_id);
     enum own_share found = OWN_SHARE_NONE;
 
-    if (s != NULL && !s->pending_delete && !service_is_global(&s->spec) &&
-        !service_is_job(&s->spec) && !label_is_true(&s->spec.labels, LABEL_VOLUME_TWO_WRITERS) &&
-        !https_is_proxy(&s->spec))
+    if (writers_is_removed(p, t))
+        return t->lease.owns_share ? OWN_SHARE_CERTAIN : OWN_SHARE_NONE;
+    if (!service_is_global(&s->spec) && !service_is_job(&s->spec) &&
+        !label_is_true(&s->spec.labels, LABEL_VOLUME_TWO_WRITERS) && !https_is_proxy(&s->spec))
         each_mount(p, t, find_own_share, &found);
     return found;
 }

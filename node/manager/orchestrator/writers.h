@@ -21,6 +21,11 @@ enum own_share {
  * only p->err. */
 enum own_share writers_own_share(struct plan *p, const struct task *t);
 
+bool writers_is_removed(const struct plan *p, const struct task *t); /* its service */
+
+/* Whether `other` writes to one of the shares of `t`. Sets only p->err. */
+bool writers_have_same_share(struct plan *p, const struct task *t, const struct task *other);
+
 /* Appends a warning if `config`, the update or rollback settings of `next`, asks for start-first, but a
  * slot of the service will stop first. `config` may be NULL.  -ENOMEM */
 NODISCARD int writers_warn(const struct store *store, const struct service_spec *next,

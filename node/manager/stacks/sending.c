@@ -128,24 +128,6 @@ static const char *former_id(const struct run *r, const char *service)
     return v == NULL ? NULL : slot_service_id(v->name, &(struct slot_name){});
 }
 
-/* The tasks of the removed service may still be stopping, and writing to those volumes. */
-static bool waits_for_former(const struct run *r, const char *service)
-{
-    const char *id = former_id(r, service);
-    struct store_iter it;
-
-    if (id == NULL)
-        return false;
-    STORE_EACH (&it, r->a->store, OBJECT_TASK, struct task, t) {
-        const struct node *n = store_node(r->a->store, &t->node_id);
-
-        if (strncmp(t->service_id.text, id, SLOT_ID_LEN) == 0 && n != NULL && !node_is_down(n) &&
-            !task_state_is_terminal(t->status.state))
-            return true;
-    }
-    return false;
-}
-
 /* Creates the service, or updates the existing service `live`. The spec is validated in the same
  * way as a user's request. */
 static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
@@ -348,7 +330,7 @@ int deploy_start_next(struct run *r)
         } else if (!s->is_changed) {
             /* An unchanged step sends no spec, so start() cannot fail. */
             (void)start(r, s, spec);
-        } else if (!waits_for_port(r, s, spec) && !waits_for_former(r, s->name)) {
+        } else if (!waits_for_port(r, s, spec)) {
             rc = await_point(r, s);
             if (rc == 0)
                 rc = start(r, s, spec);

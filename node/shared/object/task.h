@@ -137,7 +137,9 @@ enum task_order {
     X(S, 2, BOOL, ANY, guards_share, NULL, OPTIONAL)                                              \
     X(S, 3, BOOL, ANY, guards_mirror, NULL, OPTIONAL)                                             \
     /* The task writes to a share, but has never been told to start. */                           \
-    X(S, 4, BOOL, ANY, is_held, NULL, OPTIONAL)
+    X(S, 4, BOOL, ANY, is_held, NULL, OPTIONAL)                                                   \
+    /* No other slot writes to that share. This still counts once the service is removed. */      \
+    X(S, 5, BOOL, ANY, owns_share, NULL, OPTIONAL)
 FIELDS_STRUCT(task_lease, TASK_LEASE_FIELDS);
 
 #define TASK_FIELDS(X, S)                                                                     \

@@ -8,6 +8,7 @@
 
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/slot_data.h"
 #include "node/shared/object/text/template.h"
 
 /* A name that cannot be expanded is left out: its task is rejected. */
@@ -112,13 +113,17 @@ bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_
 {
     const bool is_same_service = id_equal(&own->service_id, &other->service_id);
     const bool has_same_slot = is_same_service && own->slot == other->slot;
+    /* A service that a rollback has brought back has the volumes without a name of the removed service. */
+    const bool has_same_volumes =
+        own->slot == other->slot &&
+        strncmp(own->service_id.text, other->service_id.text, SLOT_ID_LEN) == 0;
 
     if (t->sharing == TASK_SHARING_BESIDE)
         return false;
     if (!other->is_known) /* its row was gone before this daemon started */
         return true;
     if (state == OTHER_TASK_STOPS)
-        return has_same_slot || overlap(&own->volumes, &other->volumes) ||
+        return has_same_volumes || overlap(&own->volumes, &other->volumes) ||
                (!is_same_service && overlap(&own->binds, &other->binds));
     return has_same_slot && t->sharing == TASK_SHARING_ALONE;
 }

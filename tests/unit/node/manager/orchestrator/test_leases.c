@@ -236,6 +236,32 @@ TEST(test_a_slot_that_is_closed_and_opened_again_still_waits)
     world_deinit(&w);
 }
 
+TEST(test_a_service_that_is_created_again_waits_for_the_task_of_the_removed_one)
+{
+    static const struct {
+        size_t managers;
+        const char *next;
+        int waits_s; /* 0: not at all; 100: until the node is removed */
+    } rows[] = { { 3, NFS, 19 }, { 1, NFS, 100 }, { 1, MOUNT(NFS_AT(":/b"), ON_WORKERS), 0 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const struct id old = run(rows[i].managers, NFS), node = lose_node_of(&old);
+
+        assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &service)), 0);
+        assert_int_equal(create_from(&w, rows[i].next, &service), 0);
+        wait_for(rows[i].waits_s);
+        assert_false(has_successor(&old));
+        assert_int_equal(slot_says("may still write to its share"), rows[i].waits_s > 0);
+        if (rows[i].waits_s == 100)
+            assert_int_equal(
+                world_apply(&w, admit_node_remove(world_admit(&w), &node, ADMIT_CAREFUL)), 0);
+        wait_for(3);
+        assert_true(has_successor(&old));
+        assert_int_equal(store_task(w.store, &old) != NULL, rows[i].waits_s == 0);
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +273,8 @@ int main(void)
         cmocka_unit_test(test_nodes_that_were_lost_earlier_are_no_witnesses),
         cmocka_unit_test(test_a_folder_may_be_a_share_until_a_node_has_reported_on_it),
         cmocka_unit_test(test_a_slot_that_is_closed_and_opened_again_still_waits),
+        cmocka_unit_test(
+            test_a_service_that_is_created_again_waits_for_the_task_of_the_removed_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

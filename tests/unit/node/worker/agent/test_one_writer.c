@@ -18,6 +18,7 @@ static void add(struct assign *f, unsigned n, enum task_state desired, struct sh
     struct mount *m;
 
     t->service_id = id_of(100 + shape.service);
+    t->service_id.text[0] = (char)('a' + shape.service % 10); /* 10 is 0 after a rollback */
     t->slot = shape.slot;
     t->sharing = shape.sharing;
     if (shape.volume == NULL)
@@ -79,6 +80,7 @@ TEST(test_which_tasks_wait)
         { { .slot = 1 }, TASK_SHUTDOWN, { .slot = 1, .sharing = TASK_SHARING_BESIDE }, false },
         { { .slot = 1 }, TASK_SHUTDOWN, { .slot = 2 }, false },
         { { .slot = 1 }, TASK_REMOVE, { .service = 1, .slot = 1 }, false },
+        { { .slot = 1 }, TASK_REMOVE, { .service = 10, .slot = 1 }, true },
         { { .volume = "a" }, TASK_REMOVE, { .service = 1, .volume = "a" }, true },
         { { .volume = "a" }, TASK_REMOVE, { .service = 1, .volume = "b" }, false },
         { { .volume = "a" }, TASK_RUNNING, { .service = 1, .volume = "a" }, false },

@@ -157,11 +157,9 @@ static int check_awaited(const struct container *c, struct errmsg *f)
         if (!mounts_volume(c, awaited->items[i]) && find_fresh_path(c) != NULL)
             return errmsg_set(
                 f, ERR_INVALID,
-                "the service has data in volume %s, but its image no longer declares a VOLUME "
-                "there, "
-                "and has a new one at %.200s; mount that volume where the image expects the data. "
-                "To "
-                "start without the data, add the label " LABEL_MOUNTS "=%.200s=cache",
+                "the image no longer declares a VOLUME for the data in %.200s; mount that volume "
+                "at %.200s, or "
+                "start without it with the label " LABEL_MOUNTS "=%.200s=cache",
                 awaited->items[i], find_fresh_path(c),
                 kept_volume_path(c->record.spec.volume_prefix, awaited->items[i], path)
                     ? path

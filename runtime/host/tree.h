@@ -12,7 +12,7 @@
 /* Bytes of its files; what cannot be read or is deeper than any path is left out, and so is the rest
  * once *cancel is set. */
 uint64_t tree_size(const char *path, const atomic_bool *cancel);
-/* False only if it was read to its end, and has nothing but directories. */
+/* False only if it was read to its end, and has nothing but directories, sockets, pipes and devices. */
 bool tree_has_files(const char *path);
 
 /* Removes a file or a whole tree; never follows a link nor leaves the file system that the path

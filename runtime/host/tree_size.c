@@ -25,7 +25,7 @@ uint64_t tree_size(const char *path, const atomic_bool *cancel)
 bool tree_has_files(const char *path)
 {
     char *const paths[] = { (char *)(uintptr_t)path, NULL };
-    FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     const FTSENT *entry;
     bool has_files;
 
@@ -33,7 +33,8 @@ bool tree_has_files(const char *path)
         return true;
     do
         entry = fts_read(tree);
-    while (entry != NULL && (entry->fts_info == FTS_D || entry->fts_info == FTS_DP));
+    while (entry != NULL && (entry->fts_info == FTS_D || entry->fts_info == FTS_DP ||
+                             entry->fts_info == FTS_DEFAULT));
     has_files = entry != NULL || errno != 0; /* fts_read() clears it at the end */
     (void)fts_close(tree);                   /* was only read */
     return has_files;

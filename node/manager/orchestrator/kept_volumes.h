@@ -1,5 +1,5 @@
-/* node/manager/orchestrator/kept_volumes.h - Chooses names for the volumes that a service's images
- * declare with VOLUME. Pure. */
+/* node/manager/orchestrator/kept_volumes.h - Decides what the volumes that a service's images
+ * declare with VOLUME mean for its data. Pure. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_KEPT_VOLUMES_H
 #define NODE_MANAGER_ORCHESTRATOR_KEPT_VOLUMES_H
 
@@ -16,7 +16,8 @@ NODISCARD int kept_volumes_name(const struct store *store, struct image_volumes 
 bool kept_volumes_need_paths(const struct store *store, const struct service *now,
                              const struct service_spec *spec);
 
-/* Returns a path at which the main container gets a volume without a name that will tie its task; or NULL. */
-const char *kept_volumes_find_tie(const struct service_spec *spec, const struct str_list *declared);
+/* Appends what the user of a new service with Swarm's semantics should know of its volumes without a name.  -ENOMEM */
+NODISCARD int kept_volumes_warn(const struct store *store, const struct image_volumes *in,
+                                const struct service_spec *spec, struct str_list *out);
 
 #endif /* NODE_MANAGER_ORCHESTRATOR_KEPT_VOLUMES_H */

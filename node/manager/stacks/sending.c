@@ -121,7 +121,7 @@ static const char *former_id(const struct run *r, const char *service)
 {
     const struct node_volume *v =
         restores(r) && service_named(r->a->store, service) == NULL
-            ? slot_claims_find_former(r->a->store, service, r->st.created_at,
+            ? slot_claims_find_volume(r->a->store, service, r->st.created_at,
                                       &(const struct node *){})
             : NULL;
 

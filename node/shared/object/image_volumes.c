@@ -148,11 +148,7 @@ static int name_mount(const struct naming *n, struct mount *m)
                           : choose_name(n, m->target, &m->source);
 }
 
-/* Mounts a named volume at `path`. If the service already has one there, that volume is reused.
- *
- * If the service has `survive: false`, a new volume is labelled as a cache, so that a task may
- * leave the data behind and move to another node. Without that label, an unmirrored volume would
- * tie the task to one node. */
+/* Mounts a named volume at `path`. If the service already has one there, that volume is reused. */
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));
@@ -171,11 +167,7 @@ static int add_mount(const struct naming *n, const char *path)
     }
     m->type = MOUNT_VOLUME;
     rc = str_set(&m->target, path);
-    if (rc == 0)
-        rc = name_mount(n, m);
-    return rc == 0 && strcmp(survives, "false") == 0
-               ? str_map_set(&m->volume_options->labels, LABEL_VOLUME_CACHE, "true")
-               : rc;
+    return rc < 0 ? rc : name_mount(n, m);
 }
 
 static int keep_declared(const struct naming *n, const char *path)

@@ -25,14 +25,14 @@ enum source_state {
 
 /* A node reports this for each source that it has checked. A source is a host path, device or
  * file server that a service needs; see sources.h. */
-#define SOURCE_REPORT_FIELDS(X, S)                                                   \
-    X(S, 1, STR, LEN(SOURCE_NAME_LEN_MAX), name, NULL, OPTIONAL)                     \
-    X(S, 2, U32, ANY, state, NULL, OPTIONAL) /* enum source_state */                 \
-    /* If the path is on a network share: the address of the share's server. */      \
-    X(S, 3, STR, LEN(64), server, NULL, OPTIONAL)                                    \
-    /* The path is on a network or cluster file system, which may have no server. */ \
-    X(S, 4, BOOL, ANY, is_shared, NULL, OPTIONAL)                                    \
-    /* The path is a socket, a pipe or a device, or a folder that has only those. */ \
+#define SOURCE_REPORT_FIELDS(X, S)                                                      \
+    X(S, 1, STR, LEN(SOURCE_NAME_LEN_MAX), name, NULL, OPTIONAL)                        \
+    X(S, 2, U32, ANY, state, NULL, OPTIONAL) /* enum source_state */                    \
+    /* If the path is on a network share: the address of the share's server. */         \
+    X(S, 3, STR, LEN(64), server, NULL, OPTIONAL)                                       \
+    /* The path is on a network or cluster file system, which may have no server. */    \
+    X(S, 4, BOOL, ANY, is_shared, NULL, OPTIONAL)                                       \
+    /* The path is a socket, a pipe or a device, or a folder without any other file. */ \
     X(S, 5, BOOL, ANY, has_no_data, NULL, OPTIONAL)
 FIELDS_STRUCT(source_report, SOURCE_REPORT_FIELDS);
 

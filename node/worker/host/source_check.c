@@ -17,6 +17,7 @@
 
 #include "base/sys/file.h"
 #include "runtime/host/cdi.h"
+#include "runtime/host/tree.h"
 
 #define CONNECT_S 3
 
@@ -34,28 +35,21 @@ void source_check_free(struct source_check *c)
 
 /* --- Paths */
 
-static bool is_special(mode_t mode)
+/* Returns whether the directory has any entries. "lost+found" does not count, because even a new
+ * file system has it. */
+static bool has_entries(const char *path)
 {
-    return S_ISSOCK(mode) || S_ISFIFO(mode) || S_ISCHR(mode) || S_ISBLK(mode);
-}
-
-/* "lost+found" does not count, because even a new file system has it. */
-static enum source_state check_folder(struct source_check *c)
-{
-    DIR *dir = opendir(c->name);
-    bool has_entries = false, has_data = false;
+    DIR *dir = opendir(path);
+    const struct dirent *e = NULL;
 
     if (dir == NULL)
-        return SOURCE_EMPTY;
-    for (const struct dirent *e; !has_data && (e = readdir(dir)) != NULL;)
-        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 &&
-            strcmp(e->d_name, "lost+found") != 0) {
-            has_entries = true;
-            has_data = !is_special(DTTOIF((mode_t)e->d_type));
-        }
+        return false;
+    while ((e = readdir(dir)) != NULL &&
+           (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
+            strcmp(e->d_name, "lost+found") == 0))
+        ;
     (void)closedir(dir); /* an error cannot lose data, because nothing was written */
-    c->report.has_no_data = has_entries && !has_data;
-    return has_entries ? SOURCE_FOLDER : SOURCE_EMPTY;
+    return e != NULL;
 }
 
 static bool is_in_folder(const char *path, const char *folder)
@@ -111,8 +105,10 @@ static enum source_state check_path(struct source_check *c)
     if (stat(c->name, &st) < 0)
         return SOURCE_MISSING;
     find_share(c);
-    c->report.has_no_data = is_special(st.st_mode);
-    return S_ISDIR(st.st_mode) ? check_folder(c) : SOURCE_FILE;
+    if (S_ISDIR(st.st_mode) && !has_entries(c->name))
+        return SOURCE_EMPTY;
+    c->report.has_no_data = !c->report.is_shared && !tree_has_files(c->name);
+    return S_ISDIR(st.st_mode) ? SOURCE_FOLDER : SOURCE_FILE;
 }
 
 static enum source_state check_cdi_device(const struct source_check *c)

@@ -76,4 +76,11 @@ expect_match_within 60 '[Ss]tarting' shoal 1 service ps shop_db
 expect_within 60 shoal 1 exec shop_db.1 sh -c 'set | busybox grep ^ILL= && echo ill >/unnamed/rows'
 back_up
 expect_prints ill restic --no-cache -r repository/shop_db-unnamed_volume -p password dump latest /data/rows
+
+say "-- a stack that has been restored can go back to a backup from before that"
+expect_exit 0 shoal 1 stack rm shop
+expect_exit 0 shoal 1 stack restore --at "$first" shop
+fill bad
+expect_exit 0 shoal 1 stack restore --replace --at "$first" shop
+expect_match_within 30 '^one$' shoal 1 exec shop_db.1 cat /declared/rows
 say "no backup buries a volume in silence"

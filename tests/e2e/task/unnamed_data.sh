@@ -55,6 +55,7 @@ activate "$home"
 say "-- an image that has moved its VOLUME does not start empty"
 task=$(rows 1 db)
 expect_error 'declares /moved instead of the VOLUME /data.*shoal.mounts=/data=cache' shoal 1 service update --image db:2 db
+expect_error 'declares nothing instead of the VOLUME /data' shoal 1 service update --image web:1 db
 expect_prints "$task" rows 1 db
 expect_prints row in_task db.1 'cat /data/rows'
 
@@ -87,6 +88,7 @@ former=$(shoal "$home" ps | grep -Eo 'shop_db\.1\.[a-z0-9]+')
 stack_file web
 expect_exit 0 shoal 1 stack deploy --prune -c "$WORK/shop.yaml" shop
 expect_exit 0 shoal 1 stack rollback shop
+[[ $ERR != *'new volumes'* ]] || unexpected 'warned of new volumes'
 expect_absent "$former" shoal "$home" ps
 expect_prints row in_task shop_db.1 'cat /data/rows'
 expect_exit 0 shoal 1 stack rm shop
@@ -105,7 +107,20 @@ expect_exit 0 in_task each 'echo row >/data/rows'
 expect_match_within 30 'stops first.*volume each\.0\.' warnings_of_update each
 expect_exit 0 shoal 1 service update --force each
 expect_prints row in_task each 'cat /data/rows'
+expect_error 'declares /moved instead of the VOLUME /data' shoal 1 service update --image db:2 each
+expect_exit 0 shoal 1 node update --wait --availability drain h2
+expect_within 30 prints_no 'each\.' shoal 2 ps -a
+expect_absent '^each\.0\.' shoal 2 volume prune
+activate 2
+expect_match_within 30 '^row$' in_task each 'cat /data/rows'
 expect_exit 0 shoal 1 service rm each
+
+say "-- a sidecar's volumes are kept too"
+create --name aided --sidecar 'name=aide,image=db:1,args=sleep 1d,stop-signal=KILL' web:1
+expect_exit 0 in_task aided.1.aide 'echo row >/data/rows'
+expect_match_within 30 '^aided\.1\..*\.aide-data .* held' claims
+expect_error 'declares /moved instead' shoal 1 service update --sidecar-add 'name=aide,image=db:2,args=sleep 1d' aided
+expect_exit 0 shoal 1 service rm aided
 
 say "-- a drain waits for a host's folder, until its claim ends or the folder is marked"
 mkdir "$WORK/srv"

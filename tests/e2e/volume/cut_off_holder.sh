@@ -68,4 +68,13 @@ expect_within 30 is_frozen 2
 expect_within 30 prints_no "$second" ask 3
 daemon_start 2
 expect_within 60 runs_no_command 2 /outside/log
+
+say "-- the mirror does not take over from a task that may still write to a share"
+expect_mirror_on 2
+expect_exit 0 shoal 1 service update -d --label-add shoal.mounts=/outside=share db
+expect_settled
+third=$(ask 3)
+daemon_stop 3
+expect_match_within 90 'cannot fail over: its task may still write to a share' shoal 1 volume status data
+expect_prints "$third" ask 3
 say "no former holder served"

@@ -112,7 +112,8 @@ static json_t *part_json(const char *kind, const char *name)
 }
 
 /* With the digests of its images, unless it is only to be checked: a diff has built none of them. */
-static json_t *resolve(struct stack_api *api, const json_t *wanted, bool is_check)
+static json_t *resolve(struct stack_api *api, const json_t *wanted,
+                       const struct stack_submission *s)
 {
     json_auto_t *spec = json_deep_copy(wanted), *answer = NULL;
     int status;
@@ -121,9 +122,10 @@ static json_t *resolve(struct stack_api *api, const json_t *wanted, bool is_chec
     for (size_t i = 0; i < STACK_DATA_KINDS; i++)
         EACH_ITEM (ref, at(spec, stack_data_kinds[i].references))
             spec_put(ref.value, stack_data_kinds[i].id, json_string(STACK_NO_ID));
-    if (is_check)
+    if (s->is_check)
         return json_incref(spec);
-    status = stack_api_post(api, "stacks", NULL, "/resolve", spec, &answer);
+    status = stack_api_post(api, "stacks", NULL,
+                            s->is_rollback ? "/resolve?rollback=1" : "/resolve", spec, &answer);
     if (!stack_api_check(api, status, text_at(spec, "Name")))
         return NULL;
     return json_incref(spec_at(answer, "Spec"));
@@ -138,7 +140,7 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
     struct json_builder b = { 0 };
 
     if (json_object_get(plan->changed, name) != NULL) {
-        resolved = resolve(api, spec, s->is_check);
+        resolved = resolve(api, spec, s);
         if (resolved == NULL)
             return NULL;
         /* Only for the warning about an image that a single node has. */

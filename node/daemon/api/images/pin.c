@@ -10,8 +10,8 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/text/reference.h"
-#include "base/utf8.h"
 #include "node/daemon/api/http/scoped.h"
+#include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/auth.h"
 #include "node/daemon/api/images/platforms.h"
 #include "node/manager/orchestrator/followed.h"
@@ -35,6 +35,7 @@ struct pin {
     char image[256];                  /* the name being resolved, for a warning */
     /* The index of the next container whose image will be inspected for VOLUME paths. */
     unsigned next_described;
+    bool is_described[TASK_CONTAINERS_MAX]; /* `volumes` has all paths of that image */
     bool is_compose, has_warned;
     /* For each container, the VOLUME paths of its image, stored as consecutive NUL-terminated
      * strings. An empty string ends the list. */
@@ -126,7 +127,7 @@ static void on_described(void *owner, UNUSED int err, UNUSED const char *why,
                strlen(paths->items[count]) + 1);
         len += strlen(paths->items[count]) + 1;
     }
-    p->next_described++;
+    p->is_described[p->next_described++] = paths != NULL && count == paths->count;
     (void)snprintf(
         warning, sizeof(warning),
         "cannot find out which volumes the image %s declares. Shoal cannot create a volume for a "
@@ -371,36 +372,24 @@ static bool next_new_image(struct pin *p, const struct service *now, const struc
     return out[0] != '\0';
 }
 
-static int warn_of_tie(struct request *r, const char *path)
-{
-    struct errmsg text;
-
-    if (path == NULL)
-        return 0;
-    errmsg_set(&text, 0,
-               "each task stays with its volume at %.300s once that has files. If the files may be "
-               "lost, add the label " LABEL_MOUNTS "=%.300s=cache",
-               path, path);
-    utf8_repair(text.text);
-    return json_array_append_new(r->warnings, json_string(text.text)) < 0 ? -ENOMEM : 0;
-}
-
 static int name_volumes(struct request *r, struct pin *p, const struct service *now,
                         struct service_spec *spec, struct errmsg *why)
 {
     struct str_list paths[TASK_CONTAINERS_MAX] = { { 0 } };
     struct image_volumes in = { .now = now == NULL ? NULL : &now->spec };
+    struct str_list texts = {};
     int rc = 0;
 
     for (size_t i = 0; i < TASK_CONTAINERS_MAX; i++) {
         for (const char *path = p->volumes[i]; rc == 0 && *path != '\0'; path += strlen(path) + 1)
             rc = str_list_append(&paths[i], path);
-        in.declared[i] = &paths[i];
+        in.declared[i] = p->is_compose || p->is_described[i] ? &paths[i] : NULL;
     }
     if (rc == 0)
         rc = kept_volumes_name(request_store(r), in, spec, why);
     if (rc == 0 && now == NULL && !p->is_compose && !p->has_warned)
-        rc = warn_of_tie(r, kept_volumes_find_tie(spec, &paths[MAIN_CONTAINER]));
+        rc = warnings_add_all(r, kept_volumes_warn(request_store(r), &in, spec, &texts), &texts,
+                              NULL);
     p->has_warned = true;
     for (size_t i = 0; i < TASK_CONTAINERS_MAX; i++)
         str_list_clear(&paths[i]);
@@ -421,10 +410,11 @@ static bool keep_volumes(struct request *r, struct pin *p, const struct service 
     struct errmsg why = { "" };
     int rc;
 
-    if (!kept_volumes_need_paths(request_store(r), now, spec))
-        return true;
     p->is_compose = service_is_read_as_compose(spec);
-    if (!next_new_image(p, now, &spec->task, image)) {
+    if (!p->is_compose && request_flag(r, "rollback")) /* it returns to the data that it had */
+        return true;
+    if (!kept_volumes_need_paths(request_store(r), now, spec) ||
+        !next_new_image(p, now, &spec->task, image)) {
         rc = name_volumes(r, p, now, spec, &why);
     } else if ((rc = scoped_check_image(r, image, IMAGE_TO_RUN)) < 0) {
         why = r->err;

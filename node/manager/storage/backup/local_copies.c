@@ -23,12 +23,6 @@ struct search {
     struct local_copies *all;
 };
 
-bool mount_is_left_out(const struct service_spec *spec, const struct mount *m)
-{
-    return mount_is_cache(m) &&
-           (service_is_to_survive(spec) || !image_volumes_is_name(str_or_empty(m->source)));
-}
-
 bool volume_is_left_out(const struct volume *v)
 {
     return v != NULL && v->protection.backups == ORIGIN_COMMAND && v->backup.settings == NULL;
@@ -205,7 +199,7 @@ static int add_mount(void *search, const struct mount *m)
     const uint64_t slots = strstr(m->source, "{{") == NULL ? 1 : parts_slots_of(&q->s->spec);
     struct store_iter it;
 
-    if (mount_is_folder(q->p, m) || mount_is_left_out(&q->s->spec, m) ||
+    if (mount_is_folder(q->p, m) || mount_is_cache(&q->s->spec, m) ||
         backup_names(&q->s->spec, LABEL_BACKUP_EXCLUDE, m->source))
         return 0;
     STORE_EACH_OF_SERVICE (&it, q->p->store, &q->s->id, t) {
@@ -322,7 +316,7 @@ static bool is_excluded(const struct service_spec *spec, const char *path)
         const struct mount *m = &c->mounts.items[i];
 
         if (strcmp(m->target, path) == 0)
-            return !str_is_empty(m->source) || mount_has_options(m) || mount_is_cache(m);
+            return !str_is_empty(m->source) || mount_has_options(m) || mount_is_cache(spec, m);
     }
     return false;
 }

@@ -53,10 +53,6 @@ bool mount_is_folder(const struct plan *p, const struct mount *m);
 enum data_place folder_place(const struct service_spec *spec, const struct mount *m,
                              const struct node *n);
 
-/* Whether a user has declared the mount's volume a cache. Shoal itself gives that label to volumes
- * that an image declares, so that their tasks may move; those are saved. */
-bool mount_is_left_out(const struct service_spec *spec, const struct mount *m);
-
 /* Whether a user has excluded the volume with `volume backup --off`. Accepts NULL. */
 bool volume_is_left_out(const struct volume *v);
 

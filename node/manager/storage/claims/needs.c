@@ -149,9 +149,16 @@ static int note_services(const struct store *s, struct volume_need_list *all)
                            all->items[i].name))
                 all->items[i].has_service = true;
     }
-    for (size_t i = 0; i < all->count; i++)
-        if (slot_claims_service(s, all->items[i].name, &(uint64_t){ 0 }) != NULL)
+    for (size_t i = 0; i < all->count; i++) {
+        struct slot_name name;
+        const char *id = slot_service_id(all->items[i].name, &name);
+        const struct service *owner =
+            id == NULL ? NULL : object_service(store_find_name(s, OBJECT_SERVICE, name.text));
+
+        if (owner != NULL && strncmp(owner->id.text, id, SLOT_ID_LEN) == 0 &&
+            kept_name_of(all->items[i].name).how == KEPT_NOT)
             all->items[i].has_service = true;
+    }
     rc = p.err;
     plan_deinit(&p);
     return rc;

@@ -447,7 +447,7 @@ static int warn_of_ties(struct plan *p, const struct service *s, struct str_list
     return rc;
 }
 
-const struct node_volume *slot_claims_find_former(const struct store *store, const char *service,
+const struct node_volume *slot_claims_find_volume(const struct store *store, const char *service,
                                                   wall_ns since, const struct node **out_node)
 {
     const struct node_volume *newest = nullptr;
@@ -469,21 +469,6 @@ const struct node_volume *slot_claims_find_former(const struct store *store, con
     return newest;
 }
 
-static int warn_of_former(const struct store *store, const char *service, struct str_list *out)
-{
-    const struct node *n;
-    const struct node_volume *v = slot_claims_find_former(store, service, 0, &n);
-    struct errmsg text;
-
-    if (v == nullptr || v->size == 0)
-        return 0;
-    errmsg_set(&text, 0,
-               "the service gets new volumes. An earlier service of that name has left data in "
-               "volume %s on %.64s; to use that data, mount the volume by its name",
-               v->name, node_name(n));
-    return str_list_append(out, text.text);
-}
-
 int slot_claims_warn(const struct store *store, const struct service_spec *spec,
                      struct str_list *out)
 {
@@ -498,9 +483,7 @@ int slot_claims_warn(const struct store *store, const struct service_spec *spec,
     plan_init(&p, store, (struct control_time){}, nullptr);
     if (has_slots(now))
         rc = warn_of_unused(&p, now, spec, out);
-    else if (now == nullptr && !str_is_empty(spec->name))
-        rc = warn_of_former(store, spec->name, out);
-    if (rc == 0 && now == nullptr && store_count(store, OBJECT_NODE) > 1)
+    else if (now == nullptr && store_count(store, OBJECT_NODE) > 1)
         rc = warn_of_ties(&p, &s, out);
     rc = p.err < 0 ? p.err : rc;
     plan_deinit(&p);

@@ -50,8 +50,8 @@ void slot_claims_follow_task(struct plan *p, const struct service *s, const stru
 /* Whether a drain has to leave the task alone for some seconds, in which its node can report a first file. */
 bool slot_claims_delay_drain(struct plan *p, const struct service *s, const struct task *t);
 
-/* Returns the newest volume that a removed service of that name has made since that time, or nullptr. */
-const struct node_volume *slot_claims_find_former(const struct store *store, const char *service,
+/* Returns the newest volume without a name that a service of that name, perhaps a removed one, has made since that time, or nullptr. */
+const struct node_volume *slot_claims_find_volume(const struct store *store, const char *service,
                                                   wall_ns since, const struct node **out_node);
 
 /* Appends a notice if `spec` is that of a new service whose folders will tie its tasks, or if it stops using a

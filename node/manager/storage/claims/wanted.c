@@ -6,9 +6,11 @@
 
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/slot_claims.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/one_off.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/sources.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -72,13 +74,16 @@ static bool is_local(const struct mount *m)
     return m->type == MOUNT_VOLUME && !str_is_empty(m->source) && !mount_has_options(m);
 }
 
-bool mount_is_cache(const struct mount *m)
+/* A restore labels the volumes that it has named as caches, although they have the service's data. */
+bool mount_is_cache(const struct service_spec *spec, const struct mount *m)
 {
-    const char *label = m->volume_options == NULL
-                            ? NULL
-                            : str_map_get(&m->volume_options->labels, LABEL_VOLUME_CACHE);
+    const bool has_label =
+        m->volume_options != NULL && label_is_true(&m->volume_options->labels, LABEL_VOLUME_CACHE);
 
-    return label != NULL && strcmp(label, "true") == 0;
+    if (!image_volumes_is_name(str_or_empty(m->source)))
+        return has_label;
+    return (has_label && service_is_to_survive(spec)) ||
+           mount_mark(&spec->labels, m->target) != DATA_ON_NODE;
 }
 
 uint64_t mount_mirror_size(const struct mount *m)
@@ -115,7 +120,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
         return;
     if (at < out->count) {
         out->items[at].mirror_size = MAX(out->items[at].mirror_size, mount_mirror_size(m));
-        out->items[at].is_cache = out->items[at].is_cache && mount_is_cache(m);
+        out->items[at].is_cache = out->items[at].is_cache && mount_is_cache(&s->spec, m);
         out->items[at].is_read_only = out->items[at].is_read_only && m->read_only;
         return;
     }
@@ -127,7 +132,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     out->items[out->count++] = (struct wanted_volume){
         .name = memcpy(kept, name.text, len + 1),
         .mirror_size = mount_mirror_size(m),
-        .is_cache = mount_is_cache(m),
+        .is_cache = mount_is_cache(&s->spec, m),
         .is_read_only = m->read_only,
         .is_of_replicas = !has_one_slot(s) &&
                           strcmp(name.text, expand(p, m->source, t, t->slot + 1, 'a').text) == 0,

@@ -60,7 +60,8 @@ bool service_claims_volumes(struct plan *p, const struct service *s);
 
 bool wanted_has_mirror(const struct wanted_volumes *all);
 uint64_t mount_mirror_size(const struct mount *m);
-bool mount_is_cache(const struct mount *m);
+bool mount_is_cache(const struct service_spec *spec,
+                    const struct mount *m);    /* by the user's word */
 bool mount_has_options(const struct mount *m); /* it is a volume whose data is elsewhere */
 /* Whether it is a named volume on the node's disk that gets no claim, because the service is global or the name
  * differs from node to node or from task to task. */

@@ -26,6 +26,7 @@
 
 #include "base/err.h"
 #include "base/previous/mirror_protocols.h"
+#include "node/manager/orchestrator/leases.h"
 #include "node/manager/plan/invariants.h"
 #include "node/manager/plan/reach.h"
 #include "node/manager/storage/claims/claim.h"
@@ -193,6 +194,25 @@ static const struct volume *find_unmirrored(struct plan *p, const struct group *
     return NULL;
 }
 
+/* A failover would freeze such a task, and its successor could not start. */
+static bool has_writer_without_lease(struct plan *p, const struct group *g)
+{
+    const struct node *holder =
+        g->count == 0 ? NULL : plan_get_node(p, &plan_get_volume(p, &g->volumes[0])->node_id);
+    struct store_iter it;
+
+    if (holder == NULL || !node_is_down(holder))
+        return false;
+    STORE_EACH_OF_NODE (&it, p->store, &holder->id, t)
+        for (size_t i = 0; i < t->volumes.count; i++) {
+            const struct volume *v = plan_get_volume(p, &t->volumes.items[i].id);
+
+            if (v != NULL && group_has(g, v) && lease_may_write(p, t) && !lease_is_enforced(t))
+                return true;
+        }
+    return false;
+}
+
 /* Fails unless every volume of the group has a mirror on `node`. Otherwise a failover would spread
  * a task's volumes over two nodes, and the task could run on neither. */
 static int check_together(struct plan *p, const struct group *g, const struct id *node,
@@ -200,6 +220,11 @@ static int check_together(struct plan *p, const struct group *g, const struct id
 {
     const struct volume *left = find_unmirrored(p, g);
 
+    if (has_writer_without_lease(p, g))
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "its task may still write to a share, so no other task could start; bring the "
+            "holder back, or remove it with `shoal node rm` if it is switched off");
     if (left != NULL)
         return errmsg_set(why, ERR_CONFLICT,
                           "its task also has data in %.253s, which has no mirror; use a named "

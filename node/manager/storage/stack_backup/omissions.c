@@ -251,14 +251,14 @@ static struct reason why_mount_is_omitted(struct survey *s, const struct mount *
         return why_folder_is_omitted(s, m);
     if (m->type != MOUNT_VOLUME)
         return IS_SAVED;
-    if (mount_is_left_out(spec, m))
+    if (mount_is_cache(spec, m))
         return is_saved(s, str_or_empty(m->source))
                    ? IS_SAVED
-                   : HARMLESS("that volume has the label " LABEL_VOLUME_CACHE);
+                   : HARMLESS("that volume has the label " LABEL_VOLUME_CACHE ", or " LABEL_MOUNTS
+                              " names it");
     if (!str_is_empty(m->source))
-        return mount_is_cache(m) || mount_is_per_node(&s->plan, &s->service, m)
-                   ? why_volume_is_omitted(s, m->source)
-                   : IS_SAVED;
+        return mount_is_per_node(&s->plan, &s->service, m) ? why_volume_is_omitted(s, m->source)
+                                                           : IS_SAVED;
     if (backup_excludes_path(s->settings, spec->name, m->target))
         return IS_EXCLUDED;
     if (mount_place(&spec->labels, m, NULL) == DATA_NOWHERE)

@@ -24,6 +24,18 @@ static int warn(struct restore *r, const char *volume, const char *reason)
     return str_list_append(&r->answer->warnings, text.text);
 }
 
+static int warn_of_local(struct restore *r, const struct saved_volume *part)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0,
+               "%s on node %s stays as it is, because --replace reaches only volumes that have a "
+               "claim of their own; --as can restore it",
+               str_or(part->folder, str_or(part->anonymous, str_or(part->copy_of, part->name))),
+               str_or_empty(part->node_name));
+    return str_list_append(&r->answer->warnings, text.text);
+}
+
 static bool is_used_by(struct plan *p, const char *stack, const struct volume *v)
 {
     const struct service *owner = slot_claims_service(p->store, v->name, &(uint64_t){ 0 });
@@ -88,10 +100,8 @@ static int choose_volumes(struct plan *p, struct restore *r)
             continue;
         }
         if (rc == 0)
-            rc = warn(r, str_or(part->folder, part->name),
-                      !str_is_empty(part->folder) ? "belongs to a host, so only --as can restore it"
-                      : is_local ? "is a cache or has no claim, so only --as can restore it"
-                                 : "is no longer used by the stack");
+            rc = is_local ? warn_of_local(r, part)
+                          : warn(r, part->name, "is no longer used by the stack");
         fields_deinit(&saved_volume_type, part);
     }
     all->count = kept;

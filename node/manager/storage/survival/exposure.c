@@ -382,7 +382,7 @@ static void warn_of_global_readers(struct plan *p, const struct service *s, stru
     for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
         const struct mount *m = &c->mounts.items[i];
 
-        if (m->read_only && !mount_is_cache(m) && mount_is_per_node(p, s, m) &&
+        if (m->read_only && !mount_is_cache(&s->spec, m) && mount_is_per_node(p, s, m) &&
             volume_may_be_claimed(p, m->source))
             warn(p, out,
                  "the global service sees the files of volume %.200s only on the node that holds "

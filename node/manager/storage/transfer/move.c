@@ -384,6 +384,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     /* The target's copy is valid only for the data that the move began with. If a user has unbound
      * the volume meanwhile, a handover would bring back abandoned data. Only a failover may do
      * so. */
+    if (v->epoch != m->copy.epoch && v->state == VOLUME_BOUND && volume_is_mirrored(v))
+        return errmsg_set(why, ERR_CONFLICT, "volume %s has failed over meanwhile", v->name);
     if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_BOUND) ||
         (!m->is_failover && v->state == VOLUME_UNBOUND))
         return errmsg_set(why, ERR_CONFLICT, "volume %s was unbound or is missing", v->name);

@@ -192,7 +192,7 @@ TEST(test_each_volume_that_no_file_names_is_kept)
         { .why = "of a service that has opted out",
           "",
           "[['/a']]",
-          "s_db-a_volume:/a(cache)",
+          "s_db-a_volume:/a",
           "/a",
           NULL,
           LABELS(",'" LABEL_SURVIVE "':'false'") },

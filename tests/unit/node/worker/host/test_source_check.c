@@ -36,7 +36,9 @@ TEST(test_a_path_is_missing_empty_a_folder_or_a_file)
     expect(dir, SOURCE_EMPTY, "");
     expect(path_of("%s/link", dir).text, SOURCE_MISSING, "");
     assert_int_equal(mkfifo(path_of("%s/pipe", dir).text, 0600), 0);
+    assert_int_equal(mkdir(path_of("%s/empty", dir).text, 0700), 0);
     assert_true(expect(dir, SOURCE_FOLDER, ""));
+    assert_int_equal(rmdir(path_of("%s/empty", dir).text), 0);
     assert_int_equal(symlink("/dev/null", path_of("%s/link", dir).text), 0);
     assert_false(expect(dir, SOURCE_FOLDER, ""));
     assert_true(expect(path_of("%s/link", dir).text, SOURCE_FILE, ""));

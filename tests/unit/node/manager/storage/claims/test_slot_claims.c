@@ -180,6 +180,22 @@ TEST(test_only_a_local_folder_with_files_keeps_its_task_on_a_lost_node)
     }
 }
 
+TEST(test_an_images_volume_that_shoal_has_named_ties_its_task_unless_it_is_marked)
+{
+    for (int is_marked = 0; is_marked < 2; is_marked++) {
+        struct world w;
+        const struct id db = create_on_h2(
+            &w, "'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'s_db-data_volume',"
+                "'Target':'/data','VolumeOptions':{'Labels':{'" LABEL_VOLUME_CACHE "':'true'}}}]}");
+
+        if (is_marked)
+            change(&w, &db, MARK("/data=cache"));
+        lose(&w, 1);
+        assert_int_equal(runs_off(&w, &db, 1, 1), is_marked);
+        world_deinit(&w);
+    }
+}
+
 TEST(test_a_folder_draws_its_slot_back_even_after_the_service_was_removed)
 {
     struct world w;
@@ -384,6 +400,8 @@ int main(void)
         cmocka_unit_test(test_a_name_tells_its_slot),
         cmocka_unit_test(test_different_paths_get_different_volumes),
         cmocka_unit_test(test_only_a_local_folder_with_files_keeps_its_task_on_a_lost_node),
+        cmocka_unit_test(
+            test_an_images_volume_that_shoal_has_named_ties_its_task_unless_it_is_marked),
         cmocka_unit_test(test_a_folder_draws_its_slot_back_even_after_the_service_was_removed),
         cmocka_unit_test(test_a_folder_is_claimed_for_a_task_that_has_ended_before_the_report),
         cmocka_unit_test(test_an_update_stays_with_a_folder_that_no_node_has_reported_yet),

@@ -60,11 +60,13 @@ static struct errmsg back_up(size_t omissions)
     site_run(30);
     assert_int_equal(site.recorded, recorded + 1);
     assert_int_equal(stack_manifest_read(buf_slice(&site.manifest), &m, &world_error), 0);
-    for (size_t i = 2; i < m.volumes.count; i++) {
+    for (size_t i = 0; i < m.volumes.count; i++) {
         const struct saved_volume *v = &m.volumes.items[i];
         const struct errmsg before = names;
 
-        errmsg_set(&names, 0, "%s%s%s%s", before.text, i > 2 ? " " : "",
+        if (strcmp(v->name, "s_a") == 0 || strcmp(v->name, "s_b") == 0)
+            continue;
+        errmsg_set(&names, 0, "%s%s%s%s", before.text, before.text[0] != '\0' ? " " : "",
                    str_is_empty(v->copy_of) ? "" : "+",
                    str_or(v->folder, str_or(v->copy_of, v->name)));
     }
@@ -106,7 +108,7 @@ TEST(test_each_copy_that_a_task_may_mount_is_saved)
     }
 }
 
-TEST(test_a_cache_that_shoal_has_made_of_an_images_volume_is_saved)
+TEST(test_a_volume_that_a_restore_has_named_is_no_cache)
 {
     put_volume(0, "c-d_volume");
     add_service("'Replicated':{}", "'Source':'c-d_volume'," CACHE);
@@ -365,7 +367,7 @@ int main(void)
         CASE(test_a_backup_that_lacks_data_is_restored_only_by_its_time),
         cmocka_unit_test(test_each_restored_service_gets_the_data_that_it_had),
         cmocka_unit_test(test_each_copy_that_a_task_may_mount_is_saved),
-        CASE(test_a_cache_that_shoal_has_made_of_an_images_volume_is_saved),
+        CASE(test_a_volume_that_a_restore_has_named_is_no_cache),
         CASE(test_a_cache_that_a_user_has_declared_is_named),
         CASE(test_a_copy_that_fails_is_named_and_costs_no_other_volume),
         CASE(test_a_restore_leaves_a_volume_that_is_there_and_claims_none_of_a_global_service),

@@ -195,6 +195,15 @@ int admit_node_remove(struct admit *a, const struct id *id, enum admit_force for
         return refuse(a, ERR_INVALID, "node %s is not down and can't be removed", id->text);
     if (check_keeps_majority(a, n, "be removed") < 0)
         return ERR_INVALID;
+    STORE_EACH_OF_NODE (&it, a->store, id, t)
+        if (force == ADMIT_CAREFUL && n->description.stopped && t->lease.owns_share &&
+            !task_state_is_terminal(t->status.state))
+            return refuse(
+                a, ERR_IN_USE,
+                "only the daemon of node %s has stopped, so a task of service %s may still "
+                "write to its share, and its successor would be a second writer; start that "
+                "daemon, or switch the machine off and add --force",
+                node_name(n), str_or_empty(t->service_name));
     rc = force == ADMIT_CAREFUL ? last_copies_check(a->store, n, a->err) : 0;
     if (rc < 0)
         return rc;

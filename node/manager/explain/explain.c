@@ -339,9 +339,9 @@ static void explain_rival(struct explainer *e, struct why_reason *r, const struc
     explain_text(
         e, &r->message,
         "the previous task on %s may still write to its share, so this one waits until %s. "
-        "If %s is switched off, run `shoal node rm %s`. If two writers are safe, set the "
+        "If %s is switched off, run `shoal node rm %s%s`. If two writers are safe, set the "
         "label " LABEL_VOLUME_TWO_WRITERS "=true",
-        name, until, name, name);
+        name, until, name, name, n->description.stopped ? " --force" : "");
 }
 
 /* What the node has to do: "waiting 5s for h1 to ..". */

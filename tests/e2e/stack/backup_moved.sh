@@ -79,7 +79,7 @@ expect_prints ill restic --no-cache -r repository/shop_db-unnamed_volume -p pass
 
 say "-- a stack that has been restored can go back to a backup from before that"
 expect_exit 0 shoal 1 stack rm shop
-expect_exit 0 shoal 1 stack restore --at "$first" shop
+expect_exit 0 shoal 1 stack restore --repository "$WORK/repository" --password-file password --at "$first" shop
 fill bad
 expect_exit 0 shoal 1 stack restore --replace --at "$first" shop
 expect_match_within 30 '^one$' shoal 1 exec shop_db.1 cat /declared/rows

@@ -35,6 +35,7 @@ new=$((9 - old))
 expect_within 30 is_leased "$old"
 daemon_stop "$old"
 expect_why db "previous task on h$old may still write to its share.* daemon .* started again.*shoal node rm h$old"
+expect_error 'only the daemon of node .* has stopped.*--force' shoal 1 node rm "h$old"
 expect_writes 5
 expect_within 30 has_no_guard "$old"
 daemon_start "$old"

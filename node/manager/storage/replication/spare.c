@@ -285,17 +285,21 @@ int spare_check_points(const struct plan *p, const struct volume *v, const struc
     const struct volume_mirror *m = v->mirror;
     const bool is_holder_shorter =
         points_are_kept(&m->points) && m->of_holder.points_shortage > m->of_mirror.points_shortage;
+    /* A holder may drop a point at any time without having reported a shortage. */
+    const bool is_spare_full = points_are_kept(&m->points) && m->set.is_spare_in_sync &&
+                               m->spare.view.points_shortage == SHORT_OF_DISK &&
+                               m->of_mirror.points_shortage != SHORT_OF_DISK;
 
     if (spare_returns_with_points(m) ||
         (id_equal(&m->set.spare.node_id, node)
-             ? lacks_points_of_mirror(m)
+             ? lacks_points_of_mirror(m) || is_spare_full
              : is_holder_shorter && !id_equal(&m->set.mirror.node_id, node) &&
                    !spare_is_possible(p, v)))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "volume %s would lose its older points, because its holder has no room "
-                          "for them, and the new mirror cannot take them; free disk space there, "
-                          "or add --drop-points",
-                          v->name);
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "volume %s would lose points, because the new mirror cannot take them; free disk "
+            "space on its node and on the holder, or add --drop-points",
+            v->name);
     return 0;
 }
 

@@ -284,7 +284,8 @@ TEST(test_a_mirror_that_a_user_moves_stays_if_its_successor_cannot_take_the_poin
         { SHORT_OF_DISK, SHORT_OF_DISK, false, true },
         { SHORT_OF_DISK, SHORT_OF_DISK, true, false },
         { SHORT_OF_DISK, SHORT_OF_NOTHING, false, false },
-        { SHORT_OF_NOTHING, SHORT_OF_DISK, false, false },
+        { SHORT_OF_NOTHING, SHORT_OF_DISK, false, true },
+        { SHORT_OF_NOTHING, SHORT_OF_BUDGET, false, false },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {

@@ -181,10 +181,12 @@ bool volumes_were_unbound(const struct world *w, const char *name, uint64_t epoc
 
 /* The task's node was cut off, and has not heard that others go on without it. A task that has no claim, and
  * is older than the last writer, was placed before its slot had any data. */
-static bool is_superseded(const struct sim_data *data, const struct sim_container *k)
+static bool is_superseded(const struct sim_data *data, const struct computer *c,
+                          const struct sim_container *k)
 {
     return (k->epoch < data->epoch && is_unbound(data, k->epoch)) ||
-           (k->epoch == 0 && data->is_reported && k->task_made_at < data->task_made_at);
+           (k->epoch == 0 && data->at != c && data->is_reported &&
+            k->task_made_at < data->task_made_at);
 }
 
 static void write_to(struct computer *c, const char *name, const struct sim_container *k)
@@ -194,7 +196,7 @@ static void write_to(struct computer *c, const char *name, const struct sim_cont
     volume_on(c, name)->content = lineage_write(c->world, volume_on(c, name)->content);
     sim_trace_line(&c->world->trace, c->world->clock.now, "%u: content %llu in %s", c->index,
                    (unsigned long long)volume_on(c, name)->content, name);
-    if (is_superseded(data, k))
+    if (is_superseded(data, c, k))
         return;
     data->content = volume_on(c, name)->content;
     /* A task gets the claim on its slot's data only after its start. */
@@ -261,8 +263,9 @@ static void check_plain_start(struct computer *c, const struct sim_container *k,
 
     if (data->at != NULL && content == data->content)
         w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
-    else if (data->at != NULL && w->recovery == NULL && !w->is_split && !is_superseded(data, k) &&
-             !is_unbound(data, data->epoch) && (is_named_by_user(name) || data->is_reported))
+    else if (data->at != NULL && w->recovery == NULL && !w->is_split &&
+             !is_superseded(data, c, k) && !is_unbound(data, data->epoch) &&
+             (is_named_by_user(name) || data->is_reported))
         world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
                    k->task.text, content == 0 ? "an empty" : "an old copy of", name,
                    data->at->index);

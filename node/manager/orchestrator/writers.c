@@ -219,6 +219,9 @@ bool writers_may_overlap(struct plan *p, const struct service_spec *next, const 
         return false;
     if (guarded_data(p, next).text[0] == '\0')
         return true;
+    /* Nothing would be gained, and the node would not wait for a task that the managers have given up. */
+    if (!may_be_writing(old))
+        return false;
     STORE_EACH_OF_SERVICE (&it, p->store, &old->service_id, t)
         if (is_same_slot(t, old) && may_be_writing(t) && own_data(p, t).text[0] != '\0')
             return false;

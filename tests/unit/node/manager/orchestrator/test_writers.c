@@ -150,9 +150,22 @@ TEST(test_the_unproven_task_of_an_earlier_update_counts_as_a_writer)
     world_deinit(&w);
 }
 
+/* Its node may still run a task that the managers have given up. */
+TEST(test_a_writer_does_not_start_beside_a_task_that_has_no_node)
+{
+    run(1, BIND("/srv") START_FIRST REPLICAS(0));
+    set_node(&w, 0, AVAILABILITY_PAUSE);
+    assert_int_equal(update_from(&w, &service, "'Mode':{'Replicated':{'Replicas':1}}"), 0);
+    assert_int_equal(update_from(&w, &service, FORCED(1)), 0);
+    pass(&w, 10);
+    assert_false(has_overlap());
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_writer_does_not_start_beside_a_task_that_has_no_node),
         cmocka_unit_test(test_the_only_writer_stops_first_and_the_update_says_so),
         cmocka_unit_test(test_a_rollback_stops_the_only_writer_first),
         cmocka_unit_test(test_a_drain_stops_the_only_writers_first_and_one_at_a_time),

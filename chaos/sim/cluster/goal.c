@@ -222,10 +222,11 @@ static const char *service_is_off(const struct world *w, const struct store *s,
             return why;
         }
     }
-    if (running == wanted)
+    /* The tasks of a bad image run for a moment, until their user repairs the service. */
+    if (running == wanted && (wanted == 0 || strncmp(image, "bad", 3) != 0))
         return NULL;
-    (void)snprintf(why, sizeof(why), "%s has %llu of %llu replicas", service->spec.name,
-                   (unsigned long long)running, (unsigned long long)wanted);
+    (void)snprintf(why, sizeof(why), "%s has %llu of %llu replicas of %.40s", service->spec.name,
+                   (unsigned long long)running, (unsigned long long)wanted, image);
     return why;
 }
 

@@ -232,7 +232,12 @@ struct tying_volumes tying_volumes_of(const struct schedule *s, struct plan *p,
         const struct wanted_volume w = all.items[i];
         const struct volume *v = volume_named(p, w.name);
         struct question q = {
-            s, p, t, &w, old, .had_own = !wanted_leaves_own_copy(&w) && had_own_copy(p, old, w.name)
+            s,
+            p,
+            t,
+            &w,
+            old,
+            .had_own = !w.is_of_slot && !wanted_leaves_own_copy(&w) && had_own_copy(p, old, w.name)
         };
 
         if (old != NULL && q.had_own)

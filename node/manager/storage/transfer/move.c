@@ -397,6 +397,14 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
      * move continues anyway: the outage has begun, and would have been for nothing. */
     if (m->is_drain && !volume_is_paused(v) && source->spec.availability != AVAILABILITY_DRAIN)
         return errmsg_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
+    /* The mirror is brought only to a node that could take over, so the move would wait for ever. */
+    if (volume_swaps(v) && !volume_is_paused(v) &&
+        !id_equal(&v->mirror->set.mirror.node_id, &m->copy.node_id)) {
+        const struct group g = group_by_tasks(p, v);
+
+        if (check_mounting_target(p, &g, plan_get_node(p, &m->copy.node_id), why) < 0)
+            return errmsg_prefix(why, ERR_CONFLICT, "the target");
+    }
     /* Another round of copying gives a new estimate of the pause. If a user has lifted the limit,
      * there is nothing to wait for. */
     if (m->copy.phase == PHASE_WAITING)

@@ -130,7 +130,7 @@ expect_success 'is restored without its placement rule `node.hostname == h2`' re
 expect_one_instant 3 shop
 expect_settled
 run_command shoal 3 survival --format json
-expect_json '.Stacks[0] | [.Backups[].BackedUpAt] - [null] == [.AllMachines | .BackedUpAt, .BackedUpAt, .BackedUpAt]'
+expect_json '.Stacks[0] | [.Backups[].BackedUpAt] - [null] == [.AllMachines | limit(5; .BackedUpAt | repeat(.))]'
 expect_prints token inside 3 shop_db 'cat /run/secrets/token'
 expect_within 30 host client curl -sf -o /dev/null --noproxy '*' "http://$(address 3):8080/last"
 expect_exit 0 shoal 3 image inspect base:1

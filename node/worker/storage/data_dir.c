@@ -149,7 +149,10 @@ static int move_by_copying(struct background_job *bg, const char *data_dir, cons
         rc = incomplete_clear(to);
     if (rc == 0)
         rc = fills ? data_dir_rename(other, passing.text) : data_dir_rename(passing.text, other);
-    recovered = data_dir_recover(bg, data_dir);
+    /* A mirrored volume that has lost its mount comes back with a part of the data, so the note must stay. */
+    recovered = mirrored_is_set(data_dir) && !dir_is_mount_point(data_dir)
+                    ? ERR_UNAVAILABLE
+                    : data_dir_recover(bg, data_dir);
     tree_remove_leftover(passing.text);
     return rc < 0 ? rc : recovered;
 }

@@ -128,6 +128,7 @@ void mirror_abandon(struct plan *p, struct volume *v, struct id node)
     mirror_set_replace(&m->set, &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
     fields_deinit(&mirror_view_type, &m->of_mirror);
     str_clear(&m->obstacle);
+    m->refused_size = 0; /* the new mirror's disk may have the room */
     m->is_hindered = false;
     m->is_relayed = false;
     m->unfit_since = m->relayed_since = 0;

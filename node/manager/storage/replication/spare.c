@@ -166,6 +166,7 @@ static void exchange(struct volume *v)
     m->points.mirror_lacks_past = m->spare.lacks_past;
     m->spare.lacks_past = lacked_past;
     str_clear(&m->obstacle);
+    m->refused_size = 0; /* the new mirror's disk may have the room */
     m->is_misplaced = m->is_hindered = m->is_relayed = false;
     m->unfit_since = m->relayed_since = 0;
     m->remaining = m->spare.remaining = 0;

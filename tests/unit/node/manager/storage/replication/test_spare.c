@@ -147,6 +147,20 @@ TEST(test_a_drained_mirror_stays_in_sync_until_its_successor_has_the_data_and_th
     assert_only_deleted_on(MIRROR);
 }
 
+TEST(test_a_growth_that_was_refused_is_tried_again_with_the_next_mirror)
+{
+    volume()->mirror->refused_size = 2 * SIZE;
+    drain_mirror();
+    fill_spare();
+    assert_int_equal(volume()->mirror->refused_size, 2 * SIZE);
+    report_spare(/*lacks_past=*/false);
+    assert_int_equal(volume()->mirror->refused_size, 0);
+
+    volume()->mirror->refused_size = 2 * SIZE;
+    mirror_replace(&plan, volume(), state_id(MIRROR)); /* as without a spare */
+    assert_int_equal(volume()->mirror->refused_size, 0);
+}
+
 TEST(test_a_drain_warns_if_the_mirror_leaves_a_holder_that_is_short_of_points)
 {
     struct errmsg text;
@@ -660,6 +674,7 @@ int main(void)
         WITH_VOLUME(test_a_move_waits_for_points_only_if_the_holder_has_some),
         WITH_VOLUME(test_the_spare_takes_over_if_the_holder_is_lost_while_such_a_mirror_is_away),
         WITH_VOLUME(test_a_spare_of_an_older_release_is_not_trusted_to_have_taken_the_points),
+        WITH_VOLUME(test_a_growth_that_was_refused_is_tried_again_with_the_next_mirror),
         WITH_VOLUME(test_a_drain_that_ends_leaves_the_mirror_as_it_was),
         WITH_VOLUME(test_a_drained_mirror_takes_over_while_its_successor_is_filled),
 

@@ -152,6 +152,8 @@ FIELDS_STRUCT(spare_record, SPARE_RECORD_FIELDS);
     X(S, 54, U64, RANGE(0, MIRROR_SIZE_MAX), reserved, "Reserved", OPTIONAL)                       \
     X(S, 55, U64, RANGE(0, MIRROR_SIZE_MAX), held, "Held", OPTIONAL)                               \
     X(S, 57, BOOL, ANY, is_limited, "Limited", OPTIONAL) /* to `reserved`, by a label's size */    \
+    /* An obstacle that concerns the task's other data. Unlike `obstacle`, it fails no deploy. */  \
+    X(S, 60, STR, LEN(COPY_ERROR_MAX), task_obstacle, "TaskObstacle", OPTIONAL)                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 

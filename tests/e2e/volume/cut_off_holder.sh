@@ -69,9 +69,14 @@ expect_within 30 prints_no "$second" ask 3
 daemon_start 2
 expect_within 60 runs_no_command 2 /outside/log
 
-say "-- the mirror does not take over from a task that may still write to a share"
+say "-- a host's folder shows as an obstacle before the holder is lost"
 expect_mirror_on 2
+expect_exit 0 shoal 1 service update -d --label-rm shoal.mounts db
+expect_match_within 60 'cannot fail over: its task also has data in db\.1:' shoal 1 volume status data
+
+say "-- the mirror does not take over from a task that may still write to a share"
 expect_exit 0 shoal 1 service update -d --label-add shoal.mounts=/outside=share db
+expect_within 60 prints_no 'also has data' shoal 1 volume status data
 expect_settled
 third=$(ask 3)
 daemon_stop 3

@@ -385,14 +385,16 @@ static void print_points(const char *volume, const struct volume_mirror *m)
 
 static void print_mirror(struct invocation *in, const struct volume_mirror *m)
 {
-    const char *const texts[][2] = { { m->failure, "the last change of its mirror failed" },
-                                     { m->of_holder.error, "its holder has a fault" },
-                                     { m->of_mirror.error, "its mirror has a fault" },
-                                     { m->spare.view.error, m->spare.cause == SPARE_FOR_RETURN
-                                                                ? "its former mirror has a fault"
-                                                                : "its next mirror has a fault" },
-                                     { m->obstacle, "it cannot fail over" },
-                                     { m->lost_files, "it has blocks that cannot be read, in" } };
+    const char *const texts[][2] = {
+        { m->failure, "the last change of its mirror failed" },
+        { m->of_holder.error, "its holder has a fault" },
+        { m->of_mirror.error, "its mirror has a fault" },
+        { m->spare.view.error, m->spare.cause == SPARE_FOR_RETURN ? "its former mirror has a fault"
+                                                                  : "its next mirror has a fault" },
+        { m->obstacle, "it cannot fail over" },
+        { m->phase == MIRROR_OFF ? "" : m->task_obstacle, "it cannot fail over" },
+        { m->lost_files, "it has blocks that cannot be read, in" }
+    };
     char age[64];
 
     if (!str_is_empty(m->set.mirror.node_id.text)) {

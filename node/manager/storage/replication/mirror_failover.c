@@ -496,6 +496,7 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
     const struct group g = group_by_tasks(p, v);
     struct errmsg why = { "" };
+    bool is_of_task = false;
 
     /* A missing or damaged mirror is created again on the same node, provided that the holder can
      * supply the data. */
@@ -538,10 +539,10 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     } else if (!m->is_misplaced) {
         gather_mirrors(p, &g, v);
         /* Until the holder is lost, that is a finding about the service, and the mirror is sound. */
-        if (find_unmirrored(p, &g) != NULL && !is_holder_lost(p, v))
-            why.text[0] = '\0';
+        is_of_task = find_unmirrored(p, &g) != NULL && !is_holder_lost(p, v);
     }
-    copy_set_error(p, &m->obstacle, why.text);
+    copy_set_error(p, &m->obstacle, is_of_task ? "" : why.text);
+    copy_set_error(p, &m->task_obstacle, is_of_task ? why.text : "");
 }
 
 /* Records the end of a full comparison, and the damage that the holder knows of. */

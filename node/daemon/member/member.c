@@ -176,9 +176,9 @@ void member_tick(struct member *m)
         task_tokens_tick(m->tokens);
     IGNORE(process_child_poll(&m->guard, &(struct errmsg){})); /* it exits after the last lease */
     problems_tick(m);
+    volumes_tick(m);
     observed_tick(m);
     fence_tick(m);
-    volumes_tick(m);
     own_images_turn(m);
     restore_call_workers(m);
     hand_over_tick(m);

@@ -123,6 +123,7 @@ struct own_volumes {
     struct volume_call *listing, *measuring, *searching; /* in progress; NULL: none */
     struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
+    wall_ns searched_for; /* the drain that the node knew of when its last finished search began */
     /* Whether the disk may hold volume data that the managers have not assigned to this node. An
      * example is a mirror from a former cluster; see copier_list_pending().
      *

@@ -5,7 +5,8 @@
  *   - the round-trip times to distant managers;
  *   - whether another member has left with `shoal recover --take-over`;
  *   - which sources exist on this host. A source is something that a service needs from its host,
- *     such as the path of a bind mount. */
+ *     such as the path of a bind mount;
+ *   - whether it has looked for first files since it heard of its drain. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,6 +48,8 @@ struct watched_source {
     /* The check in progress and the last finished check; each may be NULL. */
     struct source_check *running, *ended;
     mono_ns due_at, began_at;
+    /* The drain that the node knew of when the last check began, and when the last finished check began. */
+    wall_ns began_for, ended_for;
     char name[];
 };
 
@@ -252,7 +255,7 @@ static void forget_source(struct member *m, struct slice name)
     free(s);
 }
 
-static void collect_check(struct watched_source *s, mono_ns now)
+static void collect_check(struct watched_source *s, wall_ns drain, mono_ns now)
 {
     const struct source_report *r = source_check_result(s->running);
 
@@ -262,6 +265,7 @@ static void collect_check(struct watched_source *s, mono_ns now)
      * or the new check hangs and the state is now unknown. */
     source_check_free(s->ended);
     s->ended = NULL;
+    s->ended_for = r == NULL ? drain : s->began_for;
     if (r == NULL)
         return;
     s->ended = s->running;
@@ -272,11 +276,14 @@ static void collect_check(struct watched_source *s, mono_ns now)
         s->due_at = s->name[0] == '/' && !r->is_shared ? now : now + ABSENT_EVERY_NS;
 }
 
-static void follow_sources(struct member *m)
+/* Returns whether each path was checked since the node heard of its drain. One that hangs counts as checked. */
+static bool follow_sources(struct member *m)
 {
     struct omap *all = &m->observations.sources;
     const mono_ns now = uv_hrtime();
-    size_t begun = 0;
+    const wall_ns drain = m->record.drained_at;
+    size_t begun = 0, begun_for_drain = 0;
+    bool are_checked = true;
 
     for (const struct omap_node *n = omap_first(all), *next; n != NULL; n = next) {
         const struct watched_source *s = omap_value(n);
@@ -289,17 +296,23 @@ static void follow_sources(struct member *m)
         const char *name = m->record.sources.items[i];
         struct watched_source *s =
             omap_open_record(all, slice_of_str(name), sizeof(*s) + strlen(name) + 1);
+        bool is_awaited;
 
         if (s == NULL)
-            return; /* the next tick tries again */
+            return false; /* the next tick tries again */
         memcpy(s->name, name, strlen(name) + 1);
         if (s->running != NULL)
-            collect_check(s, now);
-        if (s->running == NULL && now >= s->due_at && begun++ < CHECKS_PER_TICK) {
+            collect_check(s, drain, now);
+        is_awaited = drain != 0 && name[0] == '/' && s->ended_for != drain;
+        are_checked = are_checked && !is_awaited;
+        if (s->running == NULL && (is_awaited ? begun_for_drain++ < CHECKS_PER_TICK
+                                              : now >= s->due_at && begun++ < CHECKS_PER_TICK)) {
             s->running = source_check_begin(name);
             s->began_at = now;
+            s->began_for = drain;
         }
     }
+    return are_checked;
 }
 
 static int list_sources(const struct member *m, struct source_report_list *out)
@@ -326,7 +339,9 @@ void observed_update(struct member *m)
     if (m->links == NULL || m->is_closing)
         return;
     follow_ways(m);
-    follow_sources(m);
+    now.searched_for = follow_sources(m) && m->volumes.searched_for == m->record.drained_at
+                           ? m->record.drained_at
+                           : was.searched_for;
     now.needs_relay = needs_relay(m);
     now.replaced_by = find_replacement(m);
     if (list_ways(m, &now) < 0 || list_distant(m, &now.distant) < 0 ||

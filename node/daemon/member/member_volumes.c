@@ -23,6 +23,7 @@ struct volume_call {
     struct member *member; /* NULL: nobody waits for it */
     struct node_volumes found;
     mono_ns began;
+    wall_ns drain; /* that a search answers */
     bool has_changed, has_failed;
 };
 
@@ -108,7 +109,7 @@ static void on_filled(void *owner, const char *name, uint64_t bytes)
     c->has_changed = true;
 }
 
-static void on_searched(void *owner, UNUSED int err, UNUSED const char *message)
+static void on_searched(void *owner, int err, UNUSED const char *message)
 {
     struct volume_call *c = owner;
 
@@ -116,6 +117,10 @@ static void on_searched(void *owner, UNUSED int err, UNUSED const char *message)
         c->member->volumes.searching = NULL;
     if (c->member != NULL && c->has_changed)
         traffic_describe(c->member);
+    if (c->member != NULL && err == 0 && c->member->volumes.searched_for != c->drain) {
+        c->member->volumes.searched_for = c->drain;
+        observed_update(c->member);
+    }
     call_free(c);
 }
 
@@ -123,14 +128,22 @@ static void on_searched(void *owner, UNUSED int err, UNUSED const char *message)
 static void search_first_files(struct member *m)
 {
     const struct node_volume_list *all = &m->description.volumes.list;
+    /* A listing in progress may bring further volumes. */
+    const wall_ns drain =
+        m->volumes.listing == NULL ? m->record.drained_at : m->volumes.searched_for;
     struct str_list names = {};
+    bool may_begin = m->volumes.searching == NULL; /* or else the next tick tries again */
 
-    for (size_t i = 0; i < all->count && m->volumes.searching == NULL; i++)
-        if (seems_empty(&all->items[i]))
-            IGNORE(str_list_append(&names, all->items[i].name)); /* the next tick tries again */
-    if (names.count > 0 && (m->volumes.searching = call_new(m)) != NULL)
+    for (size_t i = 0; i < all->count && may_begin; i++)
+        may_begin =
+            !seems_empty(&all->items[i]) || str_list_append(&names, all->items[i].name) == 0;
+    if (may_begin && names.count == 0) {
+        m->volumes.searched_for = drain;
+    } else if (may_begin && (m->volumes.searching = call_new(m)) != NULL) {
+        m->volumes.searching->drain = drain;
         runtime_volume_find_filled(m->cfg.runtime, &names, on_filled, on_searched,
                                    m->volumes.searching);
+    }
     str_list_clear(&names);
 }
 

@@ -545,6 +545,8 @@ static void offer_cluster(const struct derivation *d)
                                  .floating = c->floating,
                                  .kept_images = n->kept_images,
                                  .raft_id = n->manager == NULL ? 0 : n->manager->raft_id,
+                                 .drained_at =
+                                     n->spec.availability == AVAILABILITY_DRAIN ? n->drained_at : 0,
                                  .stopped = n->description.stopped };
     if (two_machines_rival(d->store) != NULL)
         r.floating.count = 0;

@@ -138,6 +138,9 @@ static void explain_unmoved(struct explainer *e, const struct task *t)
         say(e, WHY_MOVING, t, &state, "the job is left to finish");
     else if (handover_of(&e->p, t) == HANDOVER_STAY)
         (folder_of(e, t) != NULL ? explain_folder : explain_tied)(e, t, &state);
+    else if (state.cause == REPLACE_DRAIN && slot_claims_delay_drain(&e->p, e->s, t))
+        say(e, WHY_MOVING, t, &state,
+            "that node has yet to report whether the task has files there");
     else
         say(e, WHY_MOVING, t, &state, "it waits for its turn to be replaced");
 }

@@ -109,6 +109,8 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     /* The host paths, devices and file servers that services need. The node reports which of */  \
     /* them it finds; see sources.h. */                                                           \
     X(S, 52, LIST_STR, COUNT(SOURCES_MAX), sources, NULL, OPTIONAL)                               \
+    /* Not 0 while the node is drained. It answers with `searched_for` of observed.h. */          \
+    X(S, 53, TIME, ANY, drained_at, NULL, OPTIONAL)                                               \
     X(S, 24, LIST, OF(copy_command, COPY_COMMANDS_MAX), copy_commands, NULL, OPTIONAL)            \
     X(S, 25, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)                  \
     X(S, 26, LIST, OF(kept_image, NODE_IMAGES_MAX), kept_images, NULL, OPTIONAL)                  \

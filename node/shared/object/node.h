@@ -2,6 +2,7 @@
 #ifndef NODE_SHARED_OBJECT_NODE_H
 #define NODE_SHARED_OBJECT_NODE_H
 
+#include "base/previous/previous.h"
 #include "node/shared/object/claim.h"
 #include "node/shared/object/common.h"
 #include "node/shared/object/condition.h"
@@ -172,5 +173,14 @@ FIELDS_STRUCT(manager_status, MANAGER_STATUS_FIELDS);
     X(S, 4, STR, LEN(64), addr6, "Address6", OPTIONAL) /* absent = IPv4 only */
 FIELDS_STRUCT(attachment_ref, ATTACHMENT_REF_FIELDS);
 FIELDS_STRUCT(node, NODE_FIELDS);
+
+/* Whether the drained node has yet to report which of its volumes and folders have files. A node of the last release
+ * never does. */
+static inline bool node_owes_search(const struct node *n)
+{
+    return (n->description.observed.searched_for != n->drained_at ||
+            n->description.volumes.is_stale) &&
+           !previous_may_run(release_of(n->description.engine.version));
+}
 
 #endif /* NODE_SHARED_OBJECT_NODE_H */

@@ -55,7 +55,10 @@ FIELDS_STRUCT(distance, DISTANCE_FIELDS);
     X(S, 5, LIST, OF(distance, OBSERVED_MANAGERS_MAX), distant, NULL, OPTIONAL) /* managers */   \
     /* The ID of a peer that has formed a new cluster with `shoal recover --take-over`. It is */ \
     /* set only after the peer has proved its identity in a handshake. */                        \
-    X(S, 6, ID, ANY, replaced_by, NULL, OPTIONAL)
+    X(S, 6, ID, ANY, replaced_by, NULL, OPTIONAL)                                                \
+    /* The `drained_at` of its node, once it has heard of that drain and has then looked for */  \
+    /* files in its volumes and sources. */                                                      \
+    X(S, 7, TIME, ANY, searched_for, NULL, OPTIONAL)
 FIELDS_STRUCT(observed, OBSERVED_FIELDS);
 
 #endif /* NODE_SHARED_OBJECT_OBSERVED_H */

@@ -680,7 +680,8 @@ int operation_of_drain(struct operation *op, const struct node *n, const struct 
                              "node %s is down, so its tasks may still run there", op->target);
     rc = operation_say(op, OUTCOME_IN_PROGRESS, "waiting for %" PRIu64 " task%s to leave %s",
                        left->tasks, left->tasks == 1 ? "" : "s", op->target);
-    for (size_t i = 0; rc == 0 && i < left->blocked.count; i++)
+    /* A failure ends the user's wait, so it must name the services that the node's report will block too. */
+    for (size_t i = 0; rc == 0 && !node_owes_search(n) && i < left->blocked.count; i++)
         rc = add_obstacle(op, left->blocked.items[i]);
     for (size_t i = 0; rc == 0 && op->state != OUTCOME_FAILED && i < left->volume_count; i++)
         if (has_failed_attempt(&left->volumes[i]))

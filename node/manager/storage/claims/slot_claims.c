@@ -32,9 +32,6 @@
  * of all machines in turn would empty each replica of a database that replicates itself. */
 #define REBOOT_WAIT_NS (300 * (int64_t)NS_PER_S)
 
-/* A node reports a first file within two of its ticks. */
-#define FIRST_FILE_NS (6 * (int64_t)NS_PER_S)
-
 static bool has_slots(const struct service *s)
 {
     return s != nullptr && !service_is_global(&s->spec) && !service_is_job(&s->spec) &&
@@ -339,12 +336,13 @@ bool slot_claims_delay_drain(struct plan *p, const struct service *s, const stru
     struct mounted mounted;
     bool may_have_files;
 
-    if (!has_slots(s) || n == nullptr || node_is_down(n) || t->running_since == 0)
+    if (!has_slots(s) || n == nullptr || node_is_down(n) || t->running_since == 0 ||
+        !node_owes_search(n))
         return false;
     mounted = mounted_by(p, s, &t->spec, t->slot, n);
     may_have_files = mounted.folders.count > 0 || task_has_unnamed_volumes(t);
     mounted_clear(&mounted);
-    return may_have_files && !plan_is_due(p, n->drained_at + FIRST_FILE_NS);
+    return may_have_files;
 }
 
 /* A rollback needs the claims of the previous spec. A folder is there for the next service of that name. */

@@ -47,7 +47,7 @@ void slot_claims_follow(struct plan *p);
 /* Claims the folders in which the node of a task that has run has found files. */
 void slot_claims_follow_task(struct plan *p, const struct service *s, const struct task *t);
 
-/* Whether a drain has to leave the task alone for some seconds, in which its node can report a first file. */
+/* Whether a drain has to leave the task alone, because its node has yet to report whether it has files. */
 bool slot_claims_delay_drain(struct plan *p, const struct service *s, const struct task *t);
 
 /* Returns the newest volume without a name that a service of that name, perhaps a removed one, has made since that time, or nullptr. */

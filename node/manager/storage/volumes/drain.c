@@ -202,6 +202,8 @@ void drain_volume(struct plan *p, const struct volume *v)
     if (stops == DRAIN_FAILED_STOPS_MAX || check_copies(holder, &why) < 0 ||
         claim_is_cache(p->store, v))
         return;
+    if (node_owes_search(holder)) /* its tasks may have further data, which has no claim yet */
+        return;
     /* Back off after a failure, because each attempt may interrupt the service. */
     if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))
         return;

@@ -103,8 +103,6 @@ TEST(test_the_order_of_a_drain)
         print_message("  %s\n", rows[i].json);
         open_scene(&s, rows[i].json);
         set_node(&s.w, 1, AVAILABILITY_DRAIN);
-        world_advance(&s.w, 6 * SECOND); /* a folder may get its claim meanwhile */
-        (void)world_settle(&s.w);
         assert_int_equal(old_stays(&s), rows[i].starts_first);
         assert_int_equal(successor(&s)->desired_state,
                          rows[i].starts_first ? TASK_RUNNING : TASK_READY);

@@ -362,6 +362,11 @@ TEST(test_a_drain_waits_for_tasks_that_can_leave)
     expect_drain(&n, &left, 0,
                  "drain:h1 in_progress moving tasks 0/0: waiting for 2 tasks to leave h1");
     left.blocked = (struct str_list){ lines, 2 };
+    n.description.engine.version = (char[]){ "0.17.0" };
+    n.drained_at = SECOND; /* its report may block further services */
+    expect_drain(&n, &left, 0,
+                 "drain:h1 in_progress moving tasks 0/0: waiting for 2 tasks to leave h1");
+    n.description.observed.searched_for = SECOND;
     expect_drain(&n, &left, 0, "drain:h1 failed moving tasks 0/0: one|two");
     n.status.state = NODE_DOWN;
     expect_drain(&n, &left, 0,

@@ -251,18 +251,78 @@ TEST(test_a_drain_waits_for_a_folder_until_its_claim_is_unbound)
     world_deinit(&w);
 }
 
-TEST(test_a_drain_gives_the_node_time_to_report_a_first_file)
+static void drain_h2(struct world *w, const char *version)
+{
+    struct node_description d = store_node(w->store, &w->nodes[1])->description; /* borrows */
+
+    d.engine.version = unconst(version);
+    describe_node(w, &w->nodes[1], &d);
+    set_node(w, 1, AVAILABILITY_DRAIN);
+    pass(w, 600);
+}
+
+/* One report has both the answer and the files. */
+static void answer_drain(struct world *w, enum source_state state)
+{
+    const struct node *n = store_node(w->store, &w->nodes[1]);
+    struct node_description d = n->description; /* borrows */
+
+    d.observed.searched_for = n->drained_at;
+    d.observed.sources = (struct source_report_list){
+        .items = &(struct source_report){ .name = unconst("/srv"), .state = state }, .count = 1
+    };
+    describe_node(w, &w->nodes[1], &d);
+    pass(w, 30);
+}
+
+TEST(test_a_drain_waits_until_the_node_has_looked_for_first_files)
 {
     for (int is_filled = 0; is_filled < 2; is_filled++) {
         struct world w;
         const struct id db = create_on_h2(&w, FOLDER);
 
-        set_node(&w, 1, AVAILABILITY_DRAIN);
-        pass(&w, 4);
-        if (is_filled)
-            fill_folder(&w, 1);
-        pass(&w, 10);
+        drain_h2(&w, "0.17.0");
+        assert_int_equal(node_of(&w, &db, 1), 1);
+        assert_true(why_says(&w, &db, "has yet to report"));
+        answer_drain(&w, is_filled ? SOURCE_FOLDER : SOURCE_EMPTY);
         assert_int_equal(runs_off(&w, &db, 1, 1), !is_filled);
+        world_deinit(&w);
+    }
+}
+
+TEST(test_a_drain_does_not_move_a_volume_before_its_task_may_get_another_claim)
+{
+    struct world w;
+    const struct id db = create_on_h2(&w, FOLDER);
+
+    change(
+        &w, &db,
+        "'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'up','Target':'/up'},"
+        "{'Type':'bind','Source':'/srv','Target':'/data'}]}}");
+    list_size(&w, 1, "up", 1);
+    drain_h2(&w, "0.17.0");
+    assert_null(claim_of(&w, "up")->move);
+    answer_drain(&w, SOURCE_EMPTY);
+    assert_non_null(claim_of(&w, "up")->move);
+    world_deinit(&w);
+}
+
+TEST(test_a_drain_waits_for_no_answer_of_a_lost_node_or_of_the_last_release)
+{
+    for (int is_lost = 0; is_lost < 2; is_lost++) {
+        struct world w;
+        const struct id db = create_on_h2(&w, FOLDER);
+        struct cluster c = *store_the_cluster(w.store); /* borrows */
+
+        c.oldest_release = unconst("0.16");
+        assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_CLUSTER,
+                                                            cluster_object(&c))),
+                         0);
+        report_folder(&w, 1, (struct source_report){ .state = SOURCE_EMPTY });
+        drain_h2(&w, is_lost ? "0.17.0" : "0.16.0");
+        if (is_lost)
+            lose(&w, 1);
+        assert_true(runs_off(&w, &db, 1, 1));
         world_deinit(&w);
     }
 }
@@ -406,7 +466,9 @@ int main(void)
         cmocka_unit_test(test_a_folder_is_claimed_for_a_task_that_has_ended_before_the_report),
         cmocka_unit_test(test_an_update_stays_with_a_folder_that_no_node_has_reported_yet),
         cmocka_unit_test(test_a_drain_waits_for_a_folder_until_its_claim_is_unbound),
-        cmocka_unit_test(test_a_drain_gives_the_node_time_to_report_a_first_file),
+        cmocka_unit_test(test_a_drain_waits_until_the_node_has_looked_for_first_files),
+        cmocka_unit_test(test_a_drain_does_not_move_a_volume_before_its_task_may_get_another_claim),
+        cmocka_unit_test(test_a_drain_waits_for_no_answer_of_a_lost_node_or_of_the_last_release),
         cmocka_unit_test(
             test_a_volume_is_claimed_with_its_first_file_and_then_counts_as_a_named_one),
         cmocka_unit_test(test_the_claim_on_a_volume_ends_with_its_service_or_with_a_mark),

@@ -32,6 +32,10 @@ END
 }
 all_files() { shoal "$1" exec shop_db.1 cat /data/sub/rows /file && shoal "$1" exec shop_reader.1 cat /sub/rows; }
 
+say "-- a name that matches nothing is refused"
+write_file 'include: [medai]'
+expect_error 'backup.include: medai matches nothing' shoal 1 stack deploy -c shop.yaml shop
+
 say "-- a share that nobody has named fails the backup, which saves the rest"
 write_file ''
 expect_success 'leave out shop_media .* and fail, because it is a share' shoal 1 stack deploy -c shop.yaml shop

@@ -21,7 +21,8 @@ for h in 1 2; do
     nsenter -t "$(cat $h/mounts.pid)" -m sh -ec '
         for dir in /var/lib /etc/docker; do [ ! -d $dir ] || mount -t tmpfs tmpfs $dir; done
         mkdir -p /var/lib/docker/volumes/shop_data/_data
-        seq 1000 >/var/lib/docker/volumes/shop_data/_data/orders'
+        seq 1000 >/var/lib/docker/volumes/shop_data/_data/orders
+        cp -r /var/lib/docker/volumes/shop_data /var/lib/docker/volumes/lone'
 done
 
 expect_success '^\+ volume shop_data \(new, empty, on the node that gets its task\)' shoal 1 stack diff
@@ -50,4 +51,12 @@ sed 's/data: {}/data: {external: true, name: outside}/' compose.yaml >external.y
 expect_error 'the external volume outside does not exist.*--start-empty outside' shoal 1 stack deploy -c external.yaml other
 expect_exit 0 shoal 2 volume create outside
 expect_exit 0 shoal 1 stack deploy -c external.yaml other
+
+say "-- a single service is refused too"
+create() { shoal 1 service create -d --name "$1" --stop-signal KILL --mount "source=$2,target=/data" web:1 sleep 1d; }
+expect_error 'volume lone would start empty, although Docker on h[12] has .*shoal volume create lone' create lone lone
+expect_exit 0 create plain unknown
+expect_error 'volume lone would start empty' shoal 1 service update -d --mount-add source=lone,target=/more plain
+expect_exit 0 shoal 1 volume create lone
+expect_exit 0 create lone lone
 say "no volume starts empty by surprise"

@@ -31,6 +31,7 @@ create --name db --constraint node.role==worker --update-order start-first db:1
 expect_match 'each task stays with its volume at /data'
 create --name idle --constraint node.role==worker db:1
 create --name fresh --label shoal.mounts=/data=cache db:1
+expect_error 'label shoal.mounts: /dada is neither' shoal 1 service update --label-add shoal.mounts=/dada=cache idle
 for each in db fresh; do expect_exit 0 in_task $each.1 'echo row >/data/rows'; done
 expect_match_within 30 '^db\.1\..{8}-data +h. +held' claims
 expect_absent '^(idle|fresh)\..* held' claims
@@ -127,8 +128,13 @@ mkdir "$WORK/srv"
 create --name files --constraint node.role==worker --mount "type=bind,source=$WORK/srv,target=/data" web:1
 expect_match "stays on its node once the host's path $WORK/srv has data"
 home=$(node_of files)
+mkdir "$WORK/late"
+create --name late --constraint "node.hostname==h$home" --mount "type=bind,source=$WORK/late,target=/data" web:1
 expect_exit 0 in_task files.1 'echo row >/data/rows'
+expect_exit 0 in_task late.1 'echo row >/data/rows'
 expect_error "the folder $WORK/srv has data" shoal 1 node update --wait --availability drain "h$home"
+expect_match "service late: .*the folder $WORK/late has data"
+expect_exit 0 shoal 1 service rm late
 expect_match_within 30 "^files\.1:$WORK/srv +h$home +held" claims
 expect_error "does not copy" shoal 1 volume move "files.1:$WORK/srv" h1
 expect_prints "$home" node_of files

@@ -1,34 +1,34 @@
 /* Asks the nodes before a change whether their programs listen on the ports of a spec, and whether
- * Docker has data in the volumes that a stack is about to use. */
+ * Docker has data in the volumes that a stack or a service is about to use. */
 #include "node/daemon/api/cluster/port_warnings.h"
 
 #include <stdlib.h>
 
 #include "base/sys/clock.h"
+#include "base/unconst.h"
 #include "node/manager/explain/node_report.h"
 #include "node/manager/storage/volumes/first_use.h"
+#include "node/shared/object/image_volumes.h"
 
 struct inquiry {
     struct request *request;
     struct survey survey;
     struct first_uses uses;
-    bool is_of_stack;
 };
 
 static void on_surveyed(void *owner)
 {
     struct inquiry *q = owner;
     struct request *r = q->request;
-    struct stack_inquiry *of_stack = q->is_of_stack ? r->state : NULL;
+    struct stack_inquiry *of_stack = q->uses.is_of_service ? NULL : r->state;
     struct str_list warnings = { 0 };
     bool goes_on = !request_is_over(r);
 
     IGNORE(survey_warn_of_ports(&q->survey, &warnings)); /* then there are fewer */
     IGNORE(survey_warn_of_docker(&q->survey, &q->uses, clock_wall(), &warnings));
-    if (of_stack != NULL) {
-        IGNORE(first_uses_check(&q->uses, &q->survey, clock_wall(), &of_stack->refusal));
+    IGNORE(first_uses_check(&q->uses, &q->survey, clock_wall(), &r->objection));
+    if (of_stack != NULL)
         of_stack->warning_count = json_array_size(r->warnings) + warnings.count;
-    }
     fields_deinit(&survey_type, &q->survey);
     fields_deinit(&first_uses_type, &q->uses);
     free(q);
@@ -48,7 +48,7 @@ static bool should_ask(const struct request *r)
     return r->attempts == 0 && r->api->cfg.backend.survey != NULL;
 }
 
-/* Takes `survey` and `uses`, which is NULL for a service. False: it was not started. The nodes protect their ports without it, so that is no
+/* Takes `survey` and `uses`. False: it was not started. The nodes protect their ports without it, so that is no
  * reason to refuse the change. */
 static bool start(struct request *r, struct survey *survey, struct first_uses *uses, int rc)
 {
@@ -56,17 +56,14 @@ static bool start(struct request *r, struct survey *survey, struct first_uses *u
     struct inquiry *q = rc < 0 || survey->probes.count == 0 ? NULL : malloc(sizeof(*q));
 
     if (q != NULL) {
-        *q = (struct inquiry){ .request = r, .survey = *survey, .is_of_stack = uses != NULL };
-        if (uses != NULL)
-            q->uses = *uses;
+        *q = (struct inquiry){ .request = r, .survey = *survey, .uses = *uses };
         if (b->survey(b->ctx, &q->survey, on_surveyed, q) == 0) {
             request_hold(r);
             return true;
         }
     }
     fields_deinit(&survey_type, survey);
-    if (uses != NULL)
-        fields_deinit(&first_uses_type, uses);
+    fields_deinit(&first_uses_type, uses);
     free(q);
     return false;
 }
@@ -74,10 +71,26 @@ static bool start(struct request *r, struct survey *survey, struct first_uses *u
 bool port_warnings_of_service(struct request *r, const struct service *now,
                               struct service_spec *spec)
 {
+    struct stack_service changed = { .name = unconst(str_or_empty(spec->name)), .spec = spec };
     struct survey survey = { 0 };
+    struct str_list mounted = {};
+    struct first_uses uses;
+    int rc;
 
-    if (!should_ask(r) ||
-        !start(r, &survey, NULL, survey_plan_ports(request_store(r), now, spec, &survey)))
+    if (!should_ask(r))
+        return true;
+    rc = first_uses_find(request_store(r), &(struct stack_service_list){ &changed, 1 },
+                         clock_wall(), &uses);
+    uses.is_of_service = true;
+    if (rc == 0 && now != NULL) /* its earlier volumes may have been allowed to start empty */
+        rc = image_volumes_list(&now->spec, &mounted);
+    first_uses_allow(&uses, &mounted);
+    str_list_clear(&mounted);
+    if (rc == 0)
+        rc = survey_plan_ports(request_store(r), now, spec, &survey);
+    if (rc == 0)
+        rc = survey_plan_docker(request_store(r), &uses, &survey);
+    if (!start(r, &survey, &uses, rc))
         return true;
     fields_deinit(&service_spec_type, spec);
     return false;

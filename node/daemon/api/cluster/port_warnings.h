@@ -1,5 +1,5 @@
 /* node/daemon/api/cluster/port_warnings.h - Before a change, the API asks the nodes whether their programs listen on
- * the ports of a spec. For a stack, the same survey asks whether Docker has data in volumes of the same names.
+ * the ports of a spec. The same survey asks whether Docker has data in volumes of the same names, and sets r->objection.
  *
  * It comes before admission, which must see the store as it is when the change is proposed. */
 #ifndef NODE_DAEMON_API_CLUSTER_PORT_WARNINGS_H
@@ -15,8 +15,7 @@ bool port_warnings_of_service(struct request *r, const struct service *now,
 
 /* The state of a request about a stack. */
 struct stack_inquiry {
-    size_t warning_count;  /* of the survey */
-    struct errmsg refusal; /* because a volume would start empty; "": none */
+    size_t warning_count; /* of the survey */
 };
 
 /* The same, and it sets r->state. */

@@ -22,6 +22,7 @@
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/stacks/stacks.h"
+#include "node/manager/storage/deploys/unmatched.h"
 #include "node/manager/storage/stack_backup/life.h"
 #include "node/manager/storage/stack_backup/stack_backup.h"
 #include "node/manager/storage/survival/exposure.h"
@@ -180,6 +181,22 @@ static int warn_of_spec(struct request *r, const struct service_spec *spec)
     return rc < 0 ? rc : warnings_of_service(r, spec, NULL);
 }
 
+/* The scope comes first, because these refusals tell of other data. A rollback returns to what has run before. */
+static int check_data(struct request *r, const struct service_spec *spec)
+{
+    struct str_list texts = {};
+    int rc = services_keep_backups(r);
+
+    if (rc == 0)
+        rc = scoped_check_changes(r);
+    if (rc < 0 || request_flag(r, "rollback"))
+        return rc;
+    if (r->objection.text[0] != '\0')
+        return errmsg_set(&r->err, ERR_INVALID, "%s", r->objection.text);
+    return warnings_add_all(r, unmatched_check_marks(request_store(r), spec, &texts, &r->err),
+                            &texts, NULL);
+}
+
 static int warn_of_rollback(struct request *r, const struct service *s)
 {
     const struct service_spec *spec = s->previous_spec;
@@ -226,9 +243,9 @@ void handle_service_create(struct request *r)
         rc = warn_of_spec(r, &spec);
     if (rc == 0)
         rc = warn_of_names(r, NULL, &spec);
-    fields_deinit(&service_spec_type, &spec);
     if (rc == 0)
-        rc = services_keep_backups(r);
+        rc = check_data(r, &spec);
+    fields_deinit(&service_spec_type, &spec);
     request_commit(r, rc, MHD_HTTP_CREATED,
                    json_pack("{s:s,s:o}", "ID", id.text, "Warnings", request_warnings(r)));
 }
@@ -297,6 +314,8 @@ void handle_service_update(struct request *r)
         rc = admit_service_rollback(&a, &s->id, version);
         if (rc == 0)
             rc = warn_of_rollback(r, s);
+        if (rc == 0)
+            rc = services_keep_backups(r);
     } else {
         if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, s, &spec) ||
             !images_pin(r, s, &spec) || !port_warnings_of_service(r, s, &spec))
@@ -317,10 +336,10 @@ void handle_service_update(struct request *r)
             rc = warn_of_names(r, s, &spec);
         if (rc == 0)
             rc = warn_of_backups(r, s, &spec);
+        if (rc == 0)
+            rc = check_data(r, &spec);
         fields_deinit(&service_spec_type, &spec);
     }
-    if (rc == 0)
-        rc = services_keep_backups(r);
     request_commit(r, rc, MHD_HTTP_OK,
                    json_pack("{s:o,s:I}", "Warnings", request_warnings(r), "Revision",
                              (json_int_t)s->spec_version + 1));

@@ -23,6 +23,7 @@
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/successor.h"
+#include "node/manager/storage/deploys/unmatched.h"
 #include "node/manager/storage/stack_backup/life.h"
 #include "node/manager/storage/stack_backup/stack_backup.h"
 #include "node/manager/storage/survival/exposure.h"
@@ -213,8 +214,26 @@ static void reset_warnings(struct request *r)
 /* Returns why the deploy must not begin, or "". A rollback returns to what has run before. */
 static const char *refusal_of(const struct request *r, const struct stack_request *request)
 {
-    return request->rollback_to != NULL ? ""
-                                        : ((const struct stack_inquiry *)r->state)->refusal.text;
+    return request->rollback_to != NULL ? "" : r->objection.text;
+}
+
+static int check_entries(struct request *r, const struct stack_service_list *services)
+{
+    struct str_list texts = {};
+    int rc = warnings_add_all(
+        r, unmatched_check_backups(request_store(r), services, &texts, &r->err), &texts, NULL);
+
+    for (size_t i = 0; rc == 0 && i < services->count; i++) {
+        const struct stack_service *s = &services->items[i];
+
+        if (s->spec != NULL)
+            rc = warnings_add_all(r,
+                                  unmatched_check_marks(request_store(r), s->spec, &texts, &r->err),
+                                  &texts, s->name);
+        if (rc == ERR_INVALID)
+            (void)errmsg_prefix(&r->err, rc, "%s", s->name);
+    }
+    return rc;
 }
 
 /* Fills the request's transaction. The scope comes before the specs, whose refusals may name other objects. */
@@ -252,7 +271,9 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
         rc = admit_stack_deploy(&a, r->args[0], request, out_revision);
     if (rc == 0)
         rc = scoped_check_changes(r);
-    return rc < 0 ? rc : admit_stack_specs(&a, r->args[0], request);
+    if (rc == 0)
+        rc = admit_stack_specs(&a, r->args[0], request);
+    return rc < 0 || request->rollback_to != NULL ? rc : check_entries(r, &request->services);
 }
 
 /* Appends the volumes that will start empty to `list`, and warns of other data with the names of volumes. */

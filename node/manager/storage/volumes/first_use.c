@@ -373,7 +373,8 @@ static int plan_node(const struct node *n, const struct first_uses *uses, struct
     for (size_t i = 0; i < uses->list.count && len < QUESTION_LEN_MAX; i++) {
         const struct first_use *use = &uses->list.items[i];
 
-        if (id_equal(&use->filled_on, &n->id) || strlen(use->name) > VOLUME_NAME_LEN_MAX)
+        if (id_equal(&use->filled_on, &n->id) || strlen(use->name) > VOLUME_NAME_LEN_MAX ||
+            (uses->is_of_service && (!first_use_is_new(use) || use->may_be_empty)))
             continue;
         if (p == NULL) {
             p = LIST_ADD(&out->probes);
@@ -483,8 +484,8 @@ static bool is_just_created(const struct first_use *use, const struct survey *su
     return false;
 }
 
-static int check_use(const struct first_use *use, const struct survey *survey, wall_ns now,
-                     struct errmsg *why)
+static int check_use(const struct first_use *use, bool is_of_service, const struct survey *survey,
+                     wall_ns now, struct errmsg *why)
 {
     for (size_t i = 0; i < survey->probes.count; i++) {
         const struct node_probe *p = &survey->probes.items[i];
@@ -494,12 +495,14 @@ static int check_use(const struct first_use *use, const struct survey *survey, w
                 return errmsg_set(why, ERR_INVALID,
                                   "volume %s would start empty, although Docker on %s has a volume "
                                   "of that name (%s); to move in with that data, run `shoal stack "
-                                  "import` on %s. To do without it, deploy with `--start-empty %s`",
+                                  "import` on %s. To do without it, %s %s`",
                                   use->name, p->name,
                                   describe_docker(&p->docker.list.items[k], now).text, p->name,
+                                  is_of_service ? "first run `shoal volume create"
+                                                : "deploy with `--start-empty",
                                   use->name);
     }
-    if (!use->is_external)
+    if (!use->is_external || is_of_service)
         return 0;
     return errmsg_set(why, ERR_INVALID,
                       "the external volume %s %s; check its name, create it with `shoal volume "
@@ -517,7 +520,7 @@ int first_uses_check(const struct first_uses *uses, const struct survey *survey,
         const struct first_use *use = &uses->list.items[i];
 
         if (first_use_is_new(use) && !use->may_be_empty && !is_just_created(use, survey) &&
-            check_use(use, survey, now, why) < 0)
+            check_use(use, uses->is_of_service, survey, now, why) < 0)
             return ERR_INVALID;
     }
     return 0;

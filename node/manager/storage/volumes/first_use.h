@@ -23,10 +23,12 @@
     X(S, 8, BOOL, ANY, may_be_empty, NULL, OPTIONAL)
 FIELDS_STRUCT(first_use, FIRST_USE_FIELDS);
 
-#define FIRST_USES_FIELDS(X, S)                                        \
-    X(S, 1, LIST, OF(first_use, FIRST_USES_MAX), list, NULL, OPTIONAL) \
-    X(S, 2, LIST_STR, COUNT(FIRST_USES_MAX), warnings, NULL,           \
-      OPTIONAL) /* of other data on Shoal's nodes */
+#define FIRST_USES_FIELDS(X, S)                                                   \
+    X(S, 1, LIST, OF(first_use, FIRST_USES_MAX), list, NULL, OPTIONAL)            \
+    X(S, 2, LIST_STR, COUNT(FIRST_USES_MAX), warnings, NULL,                      \
+      OPTIONAL) /* of other data on Shoal's nodes */                              \
+    /* Not of a stack: only new volumes are asked about, and none is external. */ \
+    X(S, 3, BOOL, ANY, is_of_service, NULL, OPTIONAL)
 FIELDS_STRUCT(first_uses, FIRST_USES_FIELDS);
 
 static inline bool first_use_is_new(const struct first_use *use)

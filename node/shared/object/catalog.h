@@ -98,7 +98,9 @@ NODISCARD int stack_manifest_add_unsaved(struct stack_manifest *m, const struct 
     /* If the stack exists, only the data of its volumes is replaced. */                           \
     X(S, 12, BOOL, ANY, replaces, "Replace", OPTIONAL)                                             \
     /* Of a damaged backup, all that can be read is restored. */                                   \
-    X(S, 13, BOOL, ANY, skips_damaged, "SkipDamaged", OPTIONAL)
+    X(S, 13, BOOL, ANY, skips_damaged, "SkipDamaged", OPTIONAL)                                    \
+    /* A replacement goes on although it cannot reach some of the backup's data. */                \
+    X(S, 14, BOOL, ANY, is_partial, "Partial", OPTIONAL)
 FIELDS_STRUCT(catalog_request, CATALOG_REQUEST_FIELDS);
 
 /* Validates the address of the backup repository, and the fields that depend on its kind:

@@ -19,37 +19,44 @@ enum saved_form {
     SAVED_NOTHING = 2, /* a socket, a device or a pipe */
 };
 
-#define SAVED_VOLUME_FIELDS(X, S)                                                     \
-    X(S, 1, STR, LEN(1, 253), name, "Name", REQUIRED)                                 \
-    X(S, 2, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                             \
-    X(S, 3, U64, ANY, files, "Files", OPTIONAL) /* bytes */                           \
-    /* The volume's capacity, if it is mirrored. */                                   \
-    X(S, 4, U64, ANY, size, "Size", OPTIONAL)                                         \
-    /* Volumes that must share a node have the same group number. */                  \
-    X(S, 5, U32, ANY, group, NULL, OPTIONAL)                                          \
-    X(S, 6, LIST_STR, COUNT(PART_SERVICES_MAX), services, NULL, OPTIONAL)             \
-    /* In a restore: the volume's name in the repository. */                          \
-    X(S, 7, STR, LEN(253), source, NULL, OPTIONAL)                                    \
-    /* The job that saves or fetches the volume; it runs on `node_id`. */             \
-    X(S, 8, ID, ANY, job, NULL, OPTIONAL)                                             \
-    X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)                                         \
-    /* If it is not saved by a claim: the record that stores its job instead. */      \
-    X(S, 10, ID, ANY, stand_in, NULL, OPTIONAL)                                       \
-    /* If it is a further node's volume of one name: that name. */                    \
-    X(S, 11, STR, LEN(253), copy_of, "CopyOf", OPTIONAL)                              \
-    /* Tasks mount a volume of this name on any node, so it gets no lasting claim. */ \
-    X(S, 12, BOOL, ANY, is_per_node, NULL, OPTIONAL)                                  \
-    /* If it is anonymous: its place in the first of `services`, and the source, */   \
-    /* perhaps a template, of the mount that the manifest has there. */               \
-    X(S, 13, STR, LEN(4096), path, NULL, OPTIONAL)                                    \
-    X(S, 14, STR, LEN(512), mounted_as, NULL, OPTIONAL)                               \
-    /* If it is anonymous: its name on the node, which is another for each task. */   \
-    X(S, 15, STR, LEN(253), anonymous, NULL, OPTIONAL)                                \
-    X(S, 16, STR, LEN(253), node_name, NULL, OPTIONAL) /* if it has no claim */       \
-    /* If it is a folder (saved_folders.h): its source. */                            \
-    X(S, 17, STR, LEN(253), folder, "Folder", OPTIONAL)                               \
-    X(S, 18, BOOL, ANY, is_share, NULL, OPTIONAL) /* one node saves it for all */     \
-    X(S, 19, U32, ANY, form, NULL, OPTIONAL)      /* enum saved_form */
+#define SAVED_VOLUME_FIELDS(X, S)                                                          \
+    X(S, 1, STR, LEN(1, 253), name, "Name", REQUIRED)                                      \
+    X(S, 2, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)                                  \
+    X(S, 3, U64, ANY, files, "Files", OPTIONAL) /* bytes */                                \
+    /* The volume's capacity, if it is mirrored. */                                        \
+    X(S, 4, U64, ANY, size, "Size", OPTIONAL)                                              \
+    /* Volumes that must share a node have the same group number. */                       \
+    X(S, 5, U32, ANY, group, NULL, OPTIONAL)                                               \
+    X(S, 6, LIST_STR, COUNT(PART_SERVICES_MAX), services, NULL, OPTIONAL)                  \
+    /* In a restore: the volume's name in the repository. */                               \
+    X(S, 7, STR, LEN(253), source, NULL, OPTIONAL)                                         \
+    /* The job that saves or fetches the volume; it runs on `node_id`. */                  \
+    X(S, 8, ID, ANY, job, NULL, OPTIONAL)                                                  \
+    X(S, 9, ID, ANY, node_id, NULL, OPTIONAL)                                              \
+    /* If it is not saved by a claim: the record that stores its job instead. */           \
+    X(S, 10, ID, ANY, stand_in, NULL, OPTIONAL)                                            \
+    /* If it is a further node's volume of one name: that name. */                         \
+    X(S, 11, STR, LEN(253), copy_of, "CopyOf", OPTIONAL)                                   \
+    /* Tasks mount a volume of this name on any node, so it gets no lasting claim. */      \
+    X(S, 12, BOOL, ANY, is_per_node, NULL, OPTIONAL)                                       \
+    /* If it is anonymous: its place in the first of `services`, and the source, */        \
+    /* perhaps a template, of the mount that the manifest has there. */                    \
+    X(S, 13, STR, LEN(4096), path, NULL, OPTIONAL)                                         \
+    X(S, 14, STR, LEN(512), mounted_as, NULL, OPTIONAL)                                    \
+    /* If it is anonymous: its name on the node, which is another for each task. */        \
+    X(S, 15, STR, LEN(253), anonymous, NULL, OPTIONAL)                                     \
+    X(S, 16, STR, LEN(253), node_name, NULL, OPTIONAL) /* if it has no claim */            \
+    /* If it is a folder (saved_folders.h): its source. */                                 \
+    X(S, 17, STR, LEN(253), folder, "Folder", OPTIONAL)                                    \
+    X(S, 18, BOOL, ANY, is_share, NULL, OPTIONAL) /* one node saves it for all */          \
+    X(S, 19, U32, ANY, form, NULL, OPTIONAL)      /* enum saved_form */                    \
+    /* If it is per node: the replicas that used it, as SERVICE.SLOT. */                   \
+    X(S, 20, LIST_STR, COUNT(PART_SERVICES_MAX), slots, NULL, OPTIONAL)                    \
+    /* In a restore: the node that takes the place of `node_id` (homes.c), and the name */ \
+    /* that a further copy gets there. No claim records the fetch of such a copy. */       \
+    X(S, 21, ID, ANY, home, NULL, OPTIONAL)                                                \
+    X(S, 22, STR, LEN(253), installed_as, NULL, OPTIONAL)                                  \
+    X(S, 23, BOOL, ANY, is_installed, NULL, OPTIONAL)
 FIELDS_STRUCT(saved_volume, SAVED_VOLUME_FIELDS);
 
 /* Holds changed backup settings until they have passed a test. The test opens the backup repository

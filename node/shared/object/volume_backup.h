@@ -160,25 +160,25 @@ enum copy_failure {
     COPY_FAILURE_NO_REPOSITORY = 2,
 };
 
-#define BACKUP_JOB_FIELDS(X, S)                                                                            \
-    X(S, 1, ID, ANY, id, "ID", REQUIRED)                                                                   \
-    X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                                                          \
-    X(S, 3, ENUM, backup_step, step, "Step", ALWAYS)                                                       \
-    X(S, 4, STRUCT, backup_command, command, NULL, REQUIRED)                                               \
-    X(S, 5, U64, ANY, epoch, NULL, OPTIONAL)                                                               \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL)                                      \
-    X(S, 7, TIME, ANY, taken_at, NULL, OPTIONAL) /* of what was saved or fetched */                        \
-    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                                       \
-    X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */                 \
-    X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)                                            \
-    X(S, 51, U32, ANY, failure, NULL, OPTIONAL) /* enum copy_failure, of the last report */                \
-    X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */                     \
-    /* Only in a stand-in (volume_is_stand_in()): the volume's name on the node, or a path of its host. */ \
-    X(S, 18, STR, LEN(253), volume, NULL, OPTIONAL)                                                        \
-    X(S, 25, STRUCT, mirror_copy, image, NULL, OPTIONAL) /* that its node has installed */                 \
-    X(S, 17, ENUM, barrier, reached, NULL, OPTIONAL)                                                       \
-    X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL)                                           \
-    X(S, 16, STR, LEN(BACKUP_ERROR_MAX), complaint, "Complaint",                                           \
+#define BACKUP_JOB_FIELDS(X, S)                                                                  \
+    X(S, 1, ID, ANY, id, "ID", REQUIRED)                                                         \
+    X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                                                \
+    X(S, 3, ENUM, backup_step, step, "Step", ALWAYS)                                             \
+    X(S, 4, STRUCT, backup_command, command, NULL, REQUIRED)                                     \
+    X(S, 5, U64, ANY, epoch, NULL, OPTIONAL)                                                     \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL)                            \
+    X(S, 7, TIME, ANY, taken_at, NULL, OPTIONAL) /* of what was saved or fetched */              \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                             \
+    X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */       \
+    X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)                                  \
+    X(S, 51, U32, ANY, failure, NULL, OPTIONAL) /* enum copy_failure, of the last report */      \
+    X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */           \
+    /* Only for a copy without a claim: the volume's name on the node, or a path of its host. */ \
+    X(S, 18, STR, LEN(253), volume, NULL, OPTIONAL)                                              \
+    X(S, 25, STRUCT, mirror_copy, image, NULL, OPTIONAL) /* that its node has installed */       \
+    X(S, 17, ENUM, barrier, reached, NULL, OPTIONAL)                                             \
+    X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL)                                 \
+    X(S, 16, STR, LEN(BACKUP_ERROR_MAX), complaint, "Complaint",                                 \
       OPTIONAL) /* why restic tries again */
 FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
 

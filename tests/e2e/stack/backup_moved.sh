@@ -58,6 +58,12 @@ second=$AT
 expect_match "/unnamed of service shop_db on node h2 was replaced.*--at $first"
 expect_match_within 30 "was replaced.*--at $first" shoal 1 doctor
 
+say "-- a replacement fills the volumes of a new service, which are empty and have no claim"
+deploy_afresh
+expect_exit 0 shoal 1 stack restore --replace shop
+expect_match_within 30 '^two$' shoal 1 exec shop_db.1 cat /declared/rows
+expect_prints two shoal 1 exec shop_db.1 cat /unnamed/rows
+
 say "-- another node"
 sed -i 's/== h2/== h1/' shop.yaml
 deploy_afresh

@@ -52,6 +52,10 @@ static const struct option_def restore_options[] = {
       .kind = OPTION_FLAG,
       .help = "if the stack exists, put the backup's data into all its volumes in one step; the "
               "existing data is set aside, and the services stay as they are" },
+    { .name = "partial",
+      .kind = OPTION_FLAG,
+      .help = "with --replace: leave hosts' folders and the volumes that each node has of its own "
+              "as they are" },
     { .name = "skip-damaged", .kind = OPTION_FLAG, .help = SKIP_DAMAGED_HELP },
     { .name = "as",
       .placeholder = "NAME",
@@ -168,6 +172,9 @@ static bool read_restore(const struct args *a, struct catalog_request *r)
     r->replaces = args_flag(a, "replace");
     if (r->replaces && args_given(a, "as"))
         return stack_report("--replace cannot be combined with --as");
+    r->is_partial = args_flag(a, "partial");
+    if (r->is_partial && !r->replaces)
+        return stack_report("--partial needs --replace");
     r->skips_damaged = args_flag(a, "skip-damaged");
     r->keeps_egress = args_flag(a, "egress");
     r->keeps_schedules = args_flag(a, "schedules");

@@ -525,7 +525,7 @@ static void finish(struct plan *p, struct volume *v)
         end(p, v, str_or(job.error, WAS_CANCELLED));
         return;
     }
-    if (job.step == BACKUP_INSTALLING)
+    if (job.step == BACKUP_INSTALLING && str_is_empty(job.volume))
         hand_over(p, v);
     if (job.step == BACKUP_COPYING && str_is_empty(job.error))
         note_copy(p, &v->backup);
@@ -641,7 +641,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return ERR_CONFLICT;
     if (backup_is_part(&job->command) && part_check(p, job, why) < 0)
         return ERR_CONFLICT;
-    if (!str_is_empty(job->volume))
+    if (job->step == BACKUP_SAVING && !str_is_empty(job->volume))
         return part_check_local_source(p, job->volume, &job->node_id, why) < 0 ? ERR_CONFLICT
                                                                                : STAY;
     /* These jobs do not touch the volume's data, so a change of its holder does not matter. */

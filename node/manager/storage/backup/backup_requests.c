@@ -442,11 +442,15 @@ static const struct node *choose_node_of_part(struct plan *p, const struct volum
 static int replace_part(struct plan *p, const struct saved_volume *part, struct backup_command like,
                         struct group *begun, struct errmsg *why)
 {
-    const struct node *on;
+    const struct node *on = plan_get_node(p, &part->home);
     struct volume *v;
-    int rc = backup_claim_for_job(p, part->name, &v, why);
+    int rc;
 
-    if (rc < 0)
+    /* A slot's empty volume has no claim, although a task uses it. */
+    if (on != NULL && volume_named(p, part->name) == NULL &&
+        (v = volume_create(p, part->name, on)) != NULL)
+        v->state = VOLUME_BOUND;
+    if ((rc = backup_claim_for_job(p, part->name, &v, why)) < 0)
         return rc;
     earlier_backups_drop_listing(v);
     cancel_saving(p, v);

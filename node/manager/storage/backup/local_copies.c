@@ -11,6 +11,7 @@
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/volumes/impl.h"
+#include "node/shared/object/deletion.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/saved_folders.h"
 #include "node/shared/object/text/template.h"
@@ -82,6 +83,9 @@ const char *local_copy_obstacle(const struct plan *p, const struct local_copy *c
 {
     if (c->is_share && !backup_names(&c->service->spec, LABEL_BACKUP_INCLUDE, c->source))
         return NAME_THE_SHARE;
+    if (c->is_astray)
+        return "it is an anonymous volume of a sidecar or with a very long path, and no task runs "
+               "there; mount a named volume, or name this one in `backup.exclude`";
     if (c->folder != NULL && previous_may_run(cluster_version(p->store)))
         return "folders are saved only once the cluster's upgrade is finished";
     return check_copies(c->node, &(struct errmsg){ "" }) < 0 ? "that node is down" : NULL;
@@ -355,24 +359,47 @@ static void add_anonymous(struct search *q, const struct task *t, const struct n
     str_list_clear(&taken);
 }
 
-/* The claims know the volumes of a slot in which no task runs, such as one that was scaled away. */
-static void add_idle_slot(struct search *q, uint64_t slot, const struct node *n)
+/* Whether the slot's volume of that name on `n` has data that a task will use. A global service has no claims. */
+static bool has_idle_data(const struct search *q, const char *name, const struct node *n)
 {
-    const struct slot_name prefix = slot_volume_prefix(q->s->spec.name, q->s->id.text, slot, NULL);
+    const struct node_volume *listed = node_copy(n, name);
+    const struct volume *v = volume_named(q->p, name);
+
+    if (service_is_global(&q->s->spec))
+        return listed != NULL && (listed->size > 0 || listed->has_new_files) &&
+               kept_name_of(name).how == KEPT_NOT && schedule_allows(q->s->spec.task.placement, n);
+    return v != NULL && v->state == VOLUME_BOUND && id_equal(&v->node_id, &n->id);
+}
+
+/* Adds the volumes of a slot in which no task runs on `n`, such as one that was scaled away. `names` has those of
+ * all slots. Only its name says where such a volume belongs. */
+static void add_idle_slot(struct search *q, uint64_t slot, const struct node *n,
+                          const struct str_list *names)
+{
+    const struct service_spec *spec = &q->s->spec;
+    const struct slot_name prefix = slot_volume_prefix(spec->name, q->s->id.text, slot, NULL);
     struct str_map paths = {};
     char path[NORMAL_PATH_MAX];
     struct store_iter it;
 
     STORE_EACH_OF_SERVICE (&it, q->p->store, &q->s->id, t)
-        if (t->slot == slot && node_of(q->p, t) != NULL && t->status.container != NULL)
+        if (t->slot == slot && t->status.container != NULL && node_of(q->p, t) != NULL &&
+            (slot != 0 || node_of(q->p, t) == n))
             return;
-    for (const struct volume *v =
-             object_volume(store_first_named(q->p->store, OBJECT_VOLUME, prefix.text, &it));
-         v != NULL && strncmp(v->name, prefix.text, strlen(prefix.text)) == 0;
-         v = object_volume(store_next(&it)))
-        if (v->state == VOLUME_BOUND && id_equal(&v->node_id, &n->id) &&
-            kept_volume_path(prefix.text, v->name, path) && str_map_set(&paths, path, v->name) < 0)
+    for (size_t i = 0; i < names->count; i++) {
+        const char *name = names->items[i];
+
+        if (strncmp(name, prefix.text, strlen(prefix.text)) != 0 || !has_idle_data(q, name, n))
+            continue;
+        name = keep_text(q->p, name);
+        if (!kept_volume_path(prefix.text, name, path)) {
+            if (!backup_excludes_path(spec, spec->name, "*"))
+                add(q, (struct local_copy){
+                           .name = name, .volume = name, .node = n, .is_astray = true });
+        } else if (str_map_set(&paths, path, name) < 0) {
             q->p->err = -ENOMEM;
+        }
+    }
     add_anonymous(q, &(struct task){ .service_id = q->s->id, .slot = slot }, n, &paths);
     str_map_clear(&paths);
 }
@@ -380,19 +407,35 @@ static void add_idle_slot(struct search *q, uint64_t slot, const struct node *n)
 static void add_idle_slots(struct search *q)
 {
     const char *service = q->s->spec.name;
+    struct str_list names = { 0 };
     struct store_iter it;
     uint64_t slot;
+    int rc = 0;
 
+    if (service_is_global(&q->s->spec))
+        STORE_EACH (&it, q->p->store, OBJECT_NODE, struct node, n) {
+            for (size_t i = 0; rc == 0 && i < n->description.volumes.list.count; i++)
+                if (strncmp(n->description.volumes.list.items[i].name, service, strlen(service)) ==
+                    0)
+                    rc = str_list_append(&names, n->description.volumes.list.items[i].name);
+            add_idle_slot(q, 0, n, &names);
+            str_list_clear(&names);
+        }
     for (const struct volume *v =
              object_volume(store_first_named(q->p->store, OBJECT_VOLUME, service, &it));
-         v != NULL && strncmp(v->name, service, strlen(service)) == 0;
-         v = object_volume(store_next(&it))) {
-        const struct service *owner = slot_claims_service(q->p->store, v->name, &slot);
-        const struct node *n = store_node(q->p->store, &v->node_id);
+         rc == 0 && v != NULL && strncmp(v->name, service, strlen(service)) == 0;
+         v = object_volume(store_next(&it)))
+        if (slot_claims_service(q->p->store, v->name, &slot) != NULL)
+            rc = str_list_append(&names, v->name);
+    for (size_t i = 0; rc == 0 && i < names.count; i++) {
+        const struct node *n =
+            store_node(q->p->store, &volume_named(q->p, names.items[i])->node_id);
 
-        if (owner != NULL && id_equal(&owner->id, &q->s->id) && n != NULL)
-            add_idle_slot(q, slot, n);
+        if (n != NULL)
+            add_idle_slot(q, slot_of_name(names.items[i], &(struct slot_name){}), n, &names);
     }
+    q->p->err = rc < 0 ? rc : q->p->err;
+    str_list_clear(&names);
 }
 
 void local_copies_add(struct plan *p, const struct service *s, struct local_copies *all)

@@ -23,7 +23,8 @@ struct local_copy {
     bool is_only_read; /* a folder that is saved only if another mount writes to it */
     bool is_per_node;  /* the service's tasks use that name on any node */
     bool is_in_use;
-    bool is_held; /* its node holds a claim, by which the stack's backups do not save it */
+    bool is_astray; /* it is anonymous, and nothing says at which path of the main container */
+    bool is_held;   /* its node holds a claim, by which the stack's backups do not save it */
     uint64_t size;
 };
 

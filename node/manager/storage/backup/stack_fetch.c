@@ -3,7 +3,8 @@
  * Invariants:
  * - A restore overwrites only volumes left by a failed restore or clone of the same stack.
  * - Once a volume contains the requested backup, it is fetched again only if its node is lost.
- * - Volumes that tasks mount together form a group, and are restored to the same node. */
+ * - Volumes that tasks mount together form a group, and are restored to the same node.
+ * - A further copy takes the name of another part only on its home, which that part does not use. */
 #include <errno.h>
 #include <string.h>
 
@@ -12,6 +13,7 @@
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/volumes/impl.h"
+#include "node/shared/object/slot_data.h"
 
 int part_check_target(struct plan *p, const char *volume, const char *stack, struct errmsg *why)
 {
@@ -35,14 +37,13 @@ static bool is_filled(const struct plan *p, const struct stack *st, const struct
 
 /* --- Choosing a node */
 
-static bool may_run_on(const struct stack_content *wanted, const struct str_list *services,
-                       const struct node *n)
+bool part_may_be_on(const struct stack_service_list *services, const struct saved_volume *part,
+                    const struct node *n)
 {
-    for (size_t i = 0; i < wanted->services.count; i++)
-        for (size_t k = 0; k < services->count; k++)
-            if (strcmp(wanted->services.items[i].name, services->items[k]) == 0 &&
-                !schedule_allows(wanted->services.items[i].spec->task.placement, n))
-                return false;
+    for (size_t i = 0; i < services->count; i++)
+        if (str_list_has(&part->services, services->items[i].name) &&
+            !schedule_allows(services->items[i].spec->task.placement, n))
+            return false;
     return true;
 }
 
@@ -60,7 +61,7 @@ static uint64_t rate_node(const struct saved_volume_list *all, const struct stac
     for (size_t i = 0; i < all->count; i++) {
         const struct saved_volume *v = &all->items[i];
 
-        if (v->group == group && !may_run_on(wanted, &v->services, n))
+        if (v->group == group && !part_may_be_on(&wanted->services, v, n))
             return 0;
         if (v->group == group || id_equal(&v->node_id, &n->id))
             room -= MIN(room, MAX(v->files, v->size));
@@ -72,10 +73,12 @@ static uint64_t rate_node(const struct saved_volume_list *all, const struct stac
 }
 
 static const struct node *choose_node(const struct plan *p, const struct stack *st,
-                                      const struct stack_content *wanted, uint32_t group)
+                                      const struct stack_content *wanted,
+                                      const struct saved_volume *part)
 {
     const struct saved_volume_list *all = &st->deploy.data.fetch.volumes;
-    const struct node *best = NULL;
+    const struct node *best = NULL, *home = plan_get_node(p, &part->home);
+    const uint32_t group = part->group;
     struct store_iter it;
     uint64_t most = 0;
 
@@ -88,6 +91,8 @@ static const struct node *choose_node(const struct plan *p, const struct stack *
         if (v != NULL && is_up(p, &v->node_id))
             return plan_get_node(p, &v->node_id);
     }
+    if (home != NULL && is_up(p, &home->id) && rate_node(all, wanted, group, home) > 0)
+        return home;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
         const uint64_t room = rate_node(all, wanted, group, n);
 
@@ -100,6 +105,16 @@ static const struct node *choose_node(const struct plan *p, const struct stack *
 }
 
 /* --- One volume */
+
+/* Whether the part's data may take the name `installed_as` on node `n`. */
+static bool may_take_name(const struct saved_volume_list *all, const struct saved_volume *part,
+                          const struct node *n)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (strcmp(all->items[i].name, str_or_empty(part->installed_as)) == 0)
+            return id_equal(&part->home, &n->id) && !id_equal(&all->items[i].node_id, &n->id);
+    return false;
+}
 
 static int begin(struct plan *p, const struct stack *st, const struct stack_content *wanted,
                  const struct node *n, struct saved_volume *part, struct errmsg *why)
@@ -129,11 +144,43 @@ static int begin(struct plan *p, const struct stack *st, const struct stack_cont
                                       .point.time = taken_at,
                                       .files = part->files,
                                       .size = part->size };
+    if (!may_take_name(&d->fetch.volumes, part, n))
+        str_clear(&part->installed_as);
+    else if (str_set(&v->backup.job->volume, part->installed_as) < 0)
+        return -ENOMEM;
     if (!part->is_per_node)
         v->backup.job->command.image = fetched_image_choose(p, wanted, v, n);
     part->job = v->backup.job->id;
     part->node_id = n->id;
+    part->is_installed = false;
     return 0;
+}
+
+/* The claim on a slot's directory ends at once unless the node lists that directory. */
+static int await_listing(const struct plan *p, const struct saved_volume *part)
+{
+    const struct node *n = plan_get_node(p, &part->node_id);
+
+    return part->slots.count == 0 || !n->description.volumes.is_complete ||
+           node_copy(n, str_or(part->installed_as, part->name)) != NULL;
+}
+
+static void claim_for_slots(struct plan *p, const struct saved_volume *part)
+{
+    for (size_t i = 0; i < part->slots.count && id_equal(&part->node_id, &part->home); i++) {
+        struct slot_name service;
+        struct errmsg name;
+        struct volume *v;
+
+        errmsg_set(&name, 0, "%s:%.160s", part->slots.items[i],
+                   str_or(part->installed_as, part->name));
+        if (slot_of_name(name.text, &service) == 0 || volume_named(p, name.text) != NULL ||
+            (v = volume_create(p, name.text, plan_get_node(p, &part->node_id))) == NULL)
+            continue;
+        v->state = VOLUME_BOUND;
+        if (str_list_append(&v->services, service.text) < 0)
+            p->err = -ENOMEM;
+    }
 }
 
 void parts_end_fetch(struct plan *p, const struct stack_fetch *fetch)
@@ -143,6 +190,7 @@ void parts_end_fetch(struct plan *p, const struct stack_fetch *fetch)
 
         if (v != NULL && fetch->volumes.items[i].is_per_node)
             plan_remove(p, OBJECT_VOLUME, &v->id);
+        claim_for_slots(p, &fetch->volumes.items[i]);
     }
 }
 
@@ -164,8 +212,13 @@ int part_await_fetch(struct plan *p, struct stack *st, const struct stack_conten
                    ? 0
                    : ERR_UNAVAILABLE;
     }
-    if (is_filled(p, st, v))
-        return 1;
+    if (!str_is_empty(part->installed_as) && v != NULL && !id_is_none(&part->job) &&
+        id_equal(&v->backup.last_job, &part->job) && str_is_empty(v->backup.last_job_error))
+        part->is_installed = true;
+    if (part->is_installed ? is_up(p, &part->node_id) : is_filled(p, st, v)) {
+        part->node_id = part->is_installed ? part->node_id : v->node_id;
+        return await_listing(p, part);
+    }
     if (v != NULL && !id_is_none(&part->job) && id_equal(&v->backup.last_job, &part->job) &&
         !str_is_empty(v->backup.last_job_error) && is_up(p, &part->node_id)) {
         copy_set_error(p, &st->deploy.data.fetch.error, v->backup.last_job_error);
@@ -177,7 +230,7 @@ int part_await_fetch(struct plan *p, struct stack *st, const struct stack_conten
     if (v != NULL &&
         (volume_check_begin(p->store, v, ACTIVITY_RESTORE, why) < 0 || v->backup.job != NULL))
         return ERR_UNAVAILABLE;
-    if ((n = choose_node(p, st, wanted, part->group)) == NULL)
+    if ((n = choose_node(p, st, wanted, part)) == NULL)
         return errmsg_set(why, ERR_UNAVAILABLE,
                           "the volume must be restored on a node that can run all services that "
                           "mount it, and no such node is available; see `shoal node "

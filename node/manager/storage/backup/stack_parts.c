@@ -9,6 +9,7 @@
 #include "node/manager/storage/backup/stack_parts.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -211,7 +212,7 @@ static int compare_copies(const void *a_, const void *b_)
                               : id_cmp(&a->node->id, &b->node->id);
 }
 
-static bool has_part(const struct saved_volume_list *all, const char *name)
+bool saved_volumes_have(const struct saved_volume_list *all, const char *name)
 {
     for (size_t i = 0; i < all->count; i++)
         if (strcmp(all->items[i].name, name) == 0)
@@ -226,10 +227,10 @@ static void name_part(const struct saved_volume_list *all, const struct local_co
 
     path_words(node_name(c->node), host);
     (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%s", c->name);
-    if (has_part(all, out))
+    if (saved_volumes_have(all, out))
         (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s" FURTHER_COPY_INFIX "%s", c->name,
                        host);
-    for (unsigned number = 2; has_part(all, out); number++)
+    for (unsigned number = 2; saved_volumes_have(all, out); number++)
         (void)snprintf(out, VOLUME_NAME_LEN_MAX + 1, "%.200s" FURTHER_COPY_INFIX "%s-%u", c->name,
                        host, number);
 }
@@ -265,6 +266,21 @@ static bool is_first_of_service(const struct plan *p, const struct saved_volume_
     return true;
 }
 
+static int add_slots(const struct plan *p, struct saved_volume *part, const struct local_copy *c)
+{
+    struct store_iter it;
+    struct errmsg slot;
+
+    STORE_EACH_OF_SERVICE (&it, p->store, &c->service->id, t) {
+        errmsg_set(&slot, 0, "%s.%" PRIu64, c->service->spec.name, t->slot);
+        if (c->is_per_node && t->slot != 0 && task_is_live(t) &&
+            id_equal(&t->node_id, &part->node_id) && part->slots.count < PART_SERVICES_MAX &&
+            !str_list_has(&part->slots, slot.text) && str_list_append(&part->slots, slot.text) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
 /* Records that a restore gives the part to the copy's service, and puts it into one group with the volumes that
  * this service has on the same node. */
 static int add_user(const struct plan *p, const struct saved_volume_list *all,
@@ -272,6 +288,8 @@ static int add_user(const struct plan *p, const struct saved_volume_list *all,
 {
     const char *service = c->service->spec.name;
 
+    if (add_slots(p, part, c) < 0)
+        return -ENOMEM;
     if (str_list_has(&part->services, service) || !is_first_of_service(p, all, part, c))
         return 0;
     for (size_t i = 0; i < all->count; i++) {

@@ -22,6 +22,7 @@ bool parts_include(struct plan *p, const char *stack, const struct volume *v);
 uint64_t parts_slots_of(const struct service_spec *spec);
 /* Returns the record that has or had the part's job, or NULL. */
 const struct volume *part_record(const struct store *s, const struct saved_volume *part);
+bool saved_volumes_have(const struct saved_volume_list *all, const char *name);
 struct local_copy;
 /* Whether the part has the data of that local copy (local_copies.h). */
 bool part_has_copy(const struct saved_volume *part, const struct local_copy *c);
@@ -59,13 +60,16 @@ NODISCARD int part_check(const struct plan *p, const struct backup_job *job, str
  * conflict. */
 NODISCARD int part_check_target(struct plan *p, const char *volume, const char *stack,
                                 struct errmsg *why);
+/* Whether node `n` can run those of `services` that mount the part. */
+bool part_may_be_on(const struct stack_service_list *services, const struct saved_volume *part,
+                    const struct node *n);
 /* Starts to fetch the volume `part` from the backup, or checks the progress of that fetch. `part`
  * is an entry of st->deploy.data.fetch. `wanted` holds the services that the restore will
  * create. */
 NODISCARD int part_await_fetch(struct plan *p, struct stack *st, const struct stack_content *wanted,
                                struct saved_volume *part, struct errmsg *why);
 
-/* Ends the claims that were needed only to fetch the volumes. */
+/* Ends the claims that were needed only to fetch the volumes, and sends each replica to its own copy. */
 void parts_end_fetch(struct plan *p, const struct stack_fetch *fetch);
 
 /* --- Replacing: backup_requests.c */

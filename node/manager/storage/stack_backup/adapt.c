@@ -69,33 +69,11 @@ static int mount_part(const char *stack, const struct saved_volume *v, struct se
     return rc < 0 ? rc : count;
 }
 
-static int warn_of_part(const struct saved_volume *v, const char *name, struct str_list *warnings)
-{
-    const char *source = str_or(v->folder, v->copy_of), *node = str_or_empty(v->node_name);
-    struct errmsg text;
-
-    if (v->services.count > 0)
-        errmsg_set(&text, 0,
-                   "%s of node %s is restored as the volume %s, which its services mount in its "
-                   "place, also after later deploys",
-                   source, node, name);
-    else if (!str_is_empty(v->folder))
-        errmsg_set(&text, 0,
-                   "%s of node %s is restored as the volume %s, which no service mounts; `shoal "
-                   "volume extract` copies its files out",
-                   source, node, name);
-    else
-        return 0;
-    utf8_repair(text.text);
-    return str_list_append(warnings, text.text);
-}
-
 /* A share may have outlived the cluster, and others may use it, so the stack itself stays on it. */
 int adapt_mounts(struct restore *r, struct errmsg *why)
 {
     struct stack_manifest *m = r->manifest;
-    const struct stack_clone names = { .from = m->stack, .to = r->answer->stack };
-    const bool is_copy = strcmp(names.from, names.to) != 0;
+    const bool is_copy = strcmp(m->stack, r->answer->stack) != 0;
     int rc = 0;
 
     for (size_t i = m->volumes.count; i-- > 0;)
@@ -121,9 +99,6 @@ int adapt_mounts(struct restore *r, struct errmsg *why)
         }
         if (!is_mounted)
             str_list_clear(&v->services);
-        if (rc >= 0)
-            rc = warn_of_part(v, is_copy ? stack_clone_name(&names, v->name).text : v->name,
-                              &r->answer->warnings);
     }
     return MIN(rc, 0);
 }
@@ -245,10 +220,28 @@ static int rename_volumes(const struct stack_clone *names, const struct saved_vo
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
         all->items[i].size = 0; /* size 0: restore the volume without a mirror */
         rc = give_name(names, &all->items[i].name);
+        if (rc == 0 && !str_is_empty(all->items[i].installed_as))
+            rc = give_name(names, &all->items[i].installed_as);
+        for (size_t k = 0; rc == 0 && k < all->items[i].slots.count; k++)
+            rc = give_name(names, &all->items[i].slots.items[k]);
         for (size_t k = 0; rc == 0 && k < all->items[i].services.count; k++)
             rc = give_name(names, &all->items[i].services.items[k]);
     }
     return rc;
+}
+
+/* A clone runs one of the replicas that mount one name. That is wrong if each node gets its own directory back. */
+static void keep_replicas(const struct saved_volume_list *all, const struct service_spec *spec,
+                          struct service_spec *clone)
+{
+    struct errmsg prefix;
+
+    errmsg_set(&prefix, 0, "%s.", spec->name);
+    for (const struct saved_volume *v = all->items; v != NULL && v < all->items + all->count; v++)
+        if (!str_is_empty(v->installed_as) && service_replicas(spec) > 1)
+            for (size_t i = 0; i < v->slots.count; i++)
+                if (strncmp(v->slots.items[i], prefix.text, strlen(prefix.text)) == 0)
+                    *clone->mode.replicated->replicas = service_replicas(spec);
 }
 
 int adapt_to_copy(struct restore *r, struct errmsg *why)
@@ -264,6 +257,11 @@ int adapt_to_copy(struct restore *r, struct errmsg *why)
     if (rc == 0)
         rc = stack_clone_content(&names, &(struct stack_content){ .services = m->services }, &clone,
                                  &r->answer->warnings, why);
+    for (size_t i = 0; rc == 0 && i < m->services.count; i++)
+        for (size_t k = 0; k < clone.services.count; k++)
+            if (strcmp(clone.services.items[k].name,
+                       stack_clone_name(&names, m->services.items[i].name).text) == 0)
+                keep_replicas(&m->volumes, m->services.items[i].spec, clone.services.items[k].spec);
     if (rc == 0)
         rc = fields_copy(&stack_manifest_type,
                          &(struct stack_manifest){ .stack = m->stack,

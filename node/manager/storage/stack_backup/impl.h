@@ -102,6 +102,11 @@ NODISCARD int adapt_mounts(struct restore *r, struct errmsg *why);
 NODISCARD int adapt_to_copy(struct restore *r, struct errmsg *why);
 NODISCARD int adapt_to_nodes(const struct store *s, struct restore *r);
 
+/* --- homes.c */
+
+/* Sets `home` and `installed_as` in the manifest's volumes. */
+NODISCARD int homes_choose(const struct store *s, struct stack_manifest *m);
+
 /* --- proxy.c: the HTTPS proxy of a stack that has host names */
 
 NODISCARD int proxy_capture(const struct store *s, struct stack_manifest *m, struct errmsg *why);

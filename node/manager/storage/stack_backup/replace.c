@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/storage/backup/local_copies.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/claims/slot_claims.h"
@@ -24,14 +25,39 @@ static int warn(struct restore *r, const char *volume, const char *reason)
     return str_list_append(&r->answer->warnings, text.text);
 }
 
-static int warn_of_local(struct restore *r, const struct saved_volume *part)
+/* Returns a node on which the stack has data without a claim in place of the part's, or NULL. */
+static const struct node *node_in_use(struct plan *p, const char *stack,
+                                      const struct saved_volume *part)
 {
+    struct local_copies all = { 0 };
+    const struct node *found = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+        if (strcmp(stack_of(&s->spec), stack) == 0)
+            local_copies_add(p, s, &all);
+    for (size_t i = 0; i < all.count; i++)
+        if (strcmp(all.items[i].name, str_or(part->copy_of, part->name)) == 0)
+            found = all.items[i].node;
+    free(all.items);
+    return found;
+}
+
+static int leave_local(struct admit *a, struct plan *p, struct restore *r,
+                       const struct saved_volume *part)
+{
+    const char *what = str_or(part->folder, str_or(part->path, str_or(part->copy_of, part->name)));
     struct errmsg text;
 
-    errmsg_set(&text, 0,
-               "%s on node %s stays as it is, because --replace reaches only volumes that have a "
-               "claim of their own; --as can restore it",
-               str_or(part->folder, str_or(part->anonymous, str_or(part->copy_of, part->name))),
+    if (part->form == SAVED_NOTHING)
+        return 0;
+    if (!r->request->is_partial && node_in_use(p, r->answer->stack, part) != NULL)
+        return refuse(a, ERR_CONFLICT,
+                      "the backup has %.300s of node %s, and --replace reaches only volumes that "
+                      "have a claim of their own. Add --partial to leave such data as it is, or "
+                      "restore everything as a copy with --as",
+                      what, str_or_empty(part->node_name));
+    errmsg_set(&text, 0, "%s on node %s stays as it is; --as can restore it", what,
                str_or_empty(part->node_name));
     return str_list_append(&r->answer->warnings, text.text);
 }
@@ -49,16 +75,8 @@ static bool is_used_by(struct plan *p, const char *stack, const struct volume *v
     return false;
 }
 
-static bool has_part(const struct saved_volume_list *all, const char *volume)
-{
-    for (size_t i = 0; i < all->count; i++)
-        if (strcmp(all->items[i].name, volume) == 0)
-            return true;
-    return false;
-}
-
-/* A volume without a name is replaced where its slot now keeps that path, if it has a claim there. */
-static int find_in_slot(struct plan *p, struct saved_volume *part)
+/* A volume without a name is replaced where its slot now keeps that path. Without a claim it is empty there. */
+static int find_in_slot(struct plan *p, const char *stack, struct saved_volume *part)
 {
     struct slot_name service;
     const uint64_t slot = slot_of_name(str_or_empty(part->anonymous), &service);
@@ -69,13 +87,19 @@ static int find_in_slot(struct plan *p, struct saved_volume *part)
         return 0;
     name = kept_volume_name(slot_volume_prefix(service.text, s->id.text, slot, NULL).text,
                             slice_of_str(part->path));
-    if (volume_named(p, name.text) == NULL)
-        return 0;
+    if (volume_named(p, name.text) == NULL) {
+        const struct node *n = node_in_use(p, stack, part);
+
+        part->form = part->files == 0 ? SAVED_NOTHING : part->form;
+        if (n == NULL || part->files == 0)
+            return 0;
+        part->home = n->id;
+    }
     return str_set(&part->source, part->name) < 0 ? -ENOMEM : str_set(&part->name, name.text);
 }
 
 /* Reduces the manifest's volumes to those that the stack uses, and names all others. */
-static int choose_volumes(struct plan *p, struct restore *r)
+static int choose_volumes(struct admit *a, struct plan *p, struct restore *r)
 {
     struct saved_volume_list *all = &r->manifest->volumes;
     struct store_iter it;
@@ -83,9 +107,9 @@ static int choose_volumes(struct plan *p, struct restore *r)
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < all->count; i++)
-        rc = find_in_slot(p, &all->items[i]);
+        rc = find_in_slot(p, r->answer->stack, &all->items[i]);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
-        if (rc == 0 && !has_part(all, v->name) && is_used_by(p, r->answer->stack, v))
+        if (rc == 0 && !saved_volumes_have(all, v->name) && is_used_by(p, r->answer->stack, v))
             rc = warn(r, v->name, "is not in that backup");
     for (size_t i = 0; i < all->count; i++) {
         struct saved_volume *part = &all->items[i];
@@ -94,13 +118,14 @@ static int choose_volumes(struct plan *p, struct restore *r)
         /* Only a claim stops a volume's tasks, and says which node's volume is meant. */
         const bool is_local = !id_is_none(&part->stand_in);
 
-        if ((v != NULL || !is_local) &&
-            is_used_by(p, r->answer->stack, v != NULL ? v : &unclaimed)) {
+        if (!str_is_empty(part->source) ||
+            ((v != NULL || !is_local) &&
+             is_used_by(p, r->answer->stack, v != NULL ? v : &unclaimed))) {
             all->items[kept++] = *part;
             continue;
         }
         if (rc == 0)
-            rc = is_local ? warn_of_local(r, part)
+            rc = is_local ? leave_local(a, p, r, part)
                           : warn(r, part->name, "is no longer used by the stack");
         fields_deinit(&saved_volume_type, part);
     }
@@ -176,7 +201,7 @@ int restore_begin_replacing(struct admit *a, struct restore *r)
         rc = str_list_append(&r->answer->warnings, r->manifest->omissions.items[i]);
     admit_plan_begin(a, &p);
     if (rc == 0)
-        rc = choose_volumes(&p, r);
+        rc = choose_volumes(a, &p, r);
     if (rc == 0 && r->manifest->volumes.count == 0)
         rc = refuse(a, ERR_CONFLICT,
                     "that backup has no volume that stack %s uses; restore it as a copy with --as",

@@ -298,15 +298,17 @@ static int match_mount(void *search, const struct mount *m)
     return 0;
 }
 
-/* Whether a task would mount the volume, on whichever node it is restored. False if out of memory. */
-static bool is_mounted_on_each_node(const struct store *s, const struct stack_manifest *m,
-                                    const char *volume)
+/* Whether a task would mount the volume on its home, or without one on any node. False if out of memory. */
+static bool is_mounted_at_home(const struct store *s, const struct stack_manifest *m,
+                               const struct saved_volume *v)
 {
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        struct mount_search q = { { .node_id = &n->id, .node = &n->description }, volume, false };
+        struct mount_search q = { { .node_id = &n->id, .node = &n->description }, v->name, false };
 
+        if (!id_is_none(&v->home) && !id_equal(&v->home, &n->id))
+            continue;
         for (size_t i = 0; !q.is_found && i < m->services.count; i++) {
             const struct service_spec *spec = m->services.items[i].spec;
             const struct task next = { .service_name = spec->name, /* borrows */
@@ -357,7 +359,16 @@ static struct errmsg how_to_adopt(const struct stack_manifest *m, const struct s
     return text;
 }
 
-/* Says what becomes of the volumes of which each node had its own. */
+static size_t count_copies(const struct saved_volume_list *all, const char *name)
+{
+    size_t count = 1;
+
+    for (size_t i = 0; i < all->count; i++)
+        count += strcmp(str_or_empty(all->items[i].installed_as), name) == 0;
+    return count;
+}
+
+/* Says what becomes of folders, and of the volumes of which each node had its own. */
 static int warn_of_copies(const struct store *s, struct restore *r)
 {
     const struct saved_volume_list *all = &r->manifest->volumes;
@@ -366,23 +377,38 @@ static int warn_of_copies(const struct store *s, struct restore *r)
 
     for (size_t i = 0; rc == 0 && i < all->count; i++) {
         const struct saved_volume *v = &all->items[i];
+        const char *source = str_or(v->folder, v->copy_of), *node = str_or_empty(v->node_name);
 
-        if (!str_is_empty(v->folder) && v->services.count == 0)
-            continue; /* adapt_mounts() has named it */
-        if (!str_is_empty(v->copy_of) && v->services.count == 0)
+        if (saved_volumes_have(all, str_or_empty(v->installed_as)))
+            continue;
+        if (!str_is_empty(source) && v->services.count > 0)
             errmsg_set(&text, 0,
-                       "several nodes had a volume %s. One more of them is restored as %s, which "
+                       "%s of %s%s is restored as the volume %s, which its services mount in its "
+                       "place, also after later deploys",
+                       source, count_copies(all, v->name) > 1 ? "each node" : "node ",
+                       count_copies(all, v->name) > 1 ? "" : node, v->name);
+        else if (!str_is_empty(v->folder))
+            errmsg_set(
+                &text, 0,
+                "%s of node %s is restored as the volume %s, which no service mounts; `shoal "
+                "volume extract` copies its files out",
+                source, node, v->name);
+        else if (!str_is_empty(v->copy_of))
+            errmsg_set(&text, 0,
+                       "several nodes had a volume %s. That of node %s is restored as %s, which "
                        "no service mounts. %s",
-                       v->copy_of, v->name, how_to_adopt(r->manifest, v).text);
-        else if (v->is_per_node && !is_mounted_on_each_node(s, r->manifest, v->name))
+                       v->copy_of, node, v->name, how_to_adopt(r->manifest, v).text);
+        else if (v->is_per_node && !is_mounted_at_home(s, r->manifest, v))
             errmsg_set(&text, 0,
                        "volume %s is named after a node or task, so the restored tasks may get "
                        "empty volumes instead. %s",
                        v->name, how_to_adopt(r->manifest, v).text);
-        else if (v->is_per_node && store_count(s, OBJECT_NODE) > 1)
+        else if (v->is_per_node && v->slots.count == 0 &&
+                 store_count(s, OBJECT_NODE) > count_copies(all, v->name))
             errmsg_set(&text, 0,
-                       "volume %s is restored on one node; tasks on other nodes get an empty one",
-                       v->name);
+                       "the backup has volume %s for %zu of this cluster's nodes; tasks on other "
+                       "nodes get an empty one",
+                       v->name, count_copies(all, v->name));
         else
             continue;
         utf8_repair(text.text);
@@ -561,6 +587,8 @@ static int adapt(struct admit *a, struct restore *r)
         rc = str_list_append(&r->answer->warnings, m->omissions.items[i]);
     for (size_t i = 0; rc == 0 && i < m->volumes.count; i++)
         rc = str_set(&m->volumes.items[i].source, m->volumes.items[i].name);
+    if (rc == 0)
+        rc = homes_choose(a->store, m);
     if (rc == 0)
         rc = adapt_mounts(r, a->err);
     if (rc == 0)

@@ -254,8 +254,7 @@ static const struct volume *record_of(const struct plan *p, const struct copy_co
 {
     struct store_iter it;
 
-    if (command->action != COPY_SAVE || command->backup == NULL ||
-        str_is_empty(command->backup->part.source))
+    if (command->backup == NULL || str_is_empty(command->backup->part.source))
         return volume_named(p, command->volume);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         if (v->backup.job != NULL && id_equal(&v->backup.job->id, &command->copy_id))

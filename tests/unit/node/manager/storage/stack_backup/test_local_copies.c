@@ -6,7 +6,10 @@
 #include "base/unconst.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/stacks/stacks.h"
+#include "node/shared/object/slot_data.h"
+#include "runtime/spec/names.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node/manager/support_policy.h"
 #include "tests/unit/node/manager/support_stack_backups.h"
 
 #define CACHE "'VolumeOptions':{'Labels':{'" LABEL_VOLUME_CACHE "':'true'}}"
@@ -152,6 +155,46 @@ TEST(test_a_restore_leaves_a_volume_that_is_there_and_claims_none_of_a_global_se
         assert_int_equal(stack_last(site_stack())->state, OUTCOME_DONE);
         assert_int_equal(site.fetched, 4 - exists);
         assert_null(claim_of(&site.w, "m"));
+    }
+}
+
+/* The name is that which a node gives to the volume at `path`. */
+static void put_anonymous(size_t node, uint64_t slot, const char *sidecar, const char *path)
+{
+    const struct object *s = store_find_name(site.w.store, OBJECT_SERVICE, "r_c");
+
+    put_volume(node, kept_volume_name(slot_volume_prefix("r_c", s->id.text, slot, sidecar).text,
+                                      slice_of_str(path))
+                         .text);
+    site_run(5);
+}
+
+TEST(test_an_anonymous_volume_without_a_task_is_saved_or_fails_the_backup)
+{
+    char long_path[300] = "/";
+    const struct {
+        const char *labels, *mode, *sidecar, *path, *saved;
+        size_t gaps;
+    } rows[] = {
+        { "", "'Replicated':{'Replicas':0}", NULL, "/x", "r_c-x_volume", 0 },
+        { "", "'Replicated':{'Replicas':0}", "cron", "/x", "", 1 },
+        { "", "'Replicated':{'Replicas':0}", NULL, long_path, "", 1 },
+        { "'" LABEL_BACKUP_EXCLUDE "':'r_c:*',", "'Replicated':{'Replicas':0}", "cron", "/x", "",
+          0 },
+        { "", "'Global':{}", NULL, "/x", "r_c-x_volume", 0 },
+        { "", "'Global':{}", "cron", "/x", "", 1 },
+    };
+
+    memset(long_path + 1, 'x', 250);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        print_message("  row %zu\n", i);
+        assert_int_equal(site_set_up(NULL), 0);
+        set_node(&site.w, 1, AVAILABILITY_PAUSE);
+        add_any("r_c", rows[i].labels, rows[i].mode, NULL, "'Type':'tmpfs'");
+        put_anonymous(1, rows[i].mode[1] == 'G' ? 0 : 1, rows[i].sidecar, rows[i].path);
+        assert_string_equal(back_up(rows[i].gaps).text, rows[i].saved);
+        assert_int_equal(strstr(site_backups()->error, "lacks some data") != NULL, rows[i].gaps);
+        assert_int_equal(site_tear_down(NULL), 0);
     }
 }
 
@@ -367,6 +410,7 @@ int main(void)
         CASE(test_a_backup_that_lacks_data_is_restored_only_by_its_time),
         cmocka_unit_test(test_each_restored_service_gets_the_data_that_it_had),
         cmocka_unit_test(test_each_copy_that_a_task_may_mount_is_saved),
+        cmocka_unit_test(test_an_anonymous_volume_without_a_task_is_saved_or_fails_the_backup),
         CASE(test_a_volume_that_a_restore_has_named_is_no_cache),
         CASE(test_a_cache_that_a_user_has_declared_is_named),
         CASE(test_a_copy_that_fails_is_named_and_costs_no_other_volume),

@@ -1,8 +1,10 @@
 /* The only writer of a share is replaced only when it is known to have stopped writing. */
 #include "node/manager/orchestrator/leases.h"
 
+#include "base/err.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_policy.h"
+#include "tests/unit/node/manager/support_volume.h"
 
 #define MOUNT(members, more) \
     "'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Target':'/d'," members "}]}" more "}"
@@ -149,6 +151,22 @@ TEST(test_with_one_manager_the_successor_waits_until_the_node_is_removed)
     world_deinit(&w);
 }
 
+TEST(test_the_node_of_a_writer_is_removed_only_by_force_if_just_its_daemon_has_stopped)
+{
+    const struct id old = run(1, NFS), node = store_task(w.store, &old)->node_id;
+    struct node_description d = store_node(w.store, &node)->description; /* borrows */
+
+    d.stopped = true;
+    describe_node(&w, &node, &d);
+    hear(&node, CONTROL_UNREACHABLE);
+    wait_for(100);
+    assert_int_equal(world_apply(&w, admit_node_remove(world_admit(&w), &node, ADMIT_CAREFUL)),
+                     ERR_IN_USE);
+    assert_non_null(strstr(world_error.text, "may still write to its share"));
+    assert_int_equal(world_apply(&w, admit_node_remove(world_admit(&w), &node, ADMIT_FORCE)), 0);
+    world_deinit(&w);
+}
+
 TEST(test_a_task_whose_node_returns_in_time_goes_on)
 {
     const struct id old = run(1, NFS), node = lose_node_of(&old);
@@ -267,6 +285,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_only_writer_of_a_share_waits),
         cmocka_unit_test(test_with_one_manager_the_successor_waits_until_the_node_is_removed),
+        cmocka_unit_test(
+            test_the_node_of_a_writer_is_removed_only_by_force_if_just_its_daemon_has_stopped),
         cmocka_unit_test(test_a_task_whose_node_returns_in_time_goes_on),
         cmocka_unit_test(test_a_task_that_fits_on_no_other_node_has_no_lease),
         cmocka_unit_test(test_a_node_that_is_lost_at_the_same_time_may_be_a_witness),

@@ -177,6 +177,7 @@ static int capture_service(const struct store *s, const struct service *service,
         rc = str_list_append(&item->after_start, ordered->after_start.items[i]);
     if (rc < 0)
         return rc;
+    item->id = service->id;
     item->revision = present == NULL ? 0 : present->number;
     item->since = present == NULL ? 0 : present->made_at;
     item->spec = calloc(1, sizeof(*item->spec));

@@ -31,9 +31,15 @@ int stack_keep_mounts(const struct store *s, const char *name, struct stack_requ
     int rc = 0;
 
     for (size_t i = 0; rc >= 0 && r->rollback_to != NULL && i < r->services.count; i++) {
-        const struct stack_service *wanted = &r->services.items[i];
+        struct stack_service *wanted = &r->services.items[i];
         const struct service *live = service_named(s, wanted->name);
+        const struct stack *st = stack_named(s, name);
+        const struct stack_service *former =
+            st == NULL ? NULL
+                       : content_find(stack_content_of(s, st, *r->rollback_to), wanted->name);
 
+        if (former != NULL)
+            wanted->id = former->id;
         if (wanted->spec != NULL && live == NULL)
             live = find_renamed(s, name, r, wanted->spec);
         if (wanted->spec != NULL && live != NULL && is_of_stack(&live->spec.labels, name))

@@ -115,23 +115,11 @@ static int take_image(const struct service_spec *from, struct service_spec *to)
     return 0;
 }
 
-/* A service that a rollback brings back finds its volumes without a name, because their names depend only on the
- * beginning of its ID. Returns that beginning, or NULL. */
-static const char *former_id(const struct run *r, const char *service)
-{
-    const struct node_volume *v =
-        restores(r) && service_named(r->a->store, service) == NULL
-            ? slot_claims_find_volume(r->a->store, service, r->st.created_at,
-                                      &(const struct node *){})
-            : NULL;
-
-    return v == NULL ? NULL : slot_service_id(v->name, &(struct slot_name){});
-}
-
 /* Creates the service, or updates the existing service `live`. The spec is validated in the same
  * way as a user's request. */
 static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
 {
+    const struct stack_service *former = content_find(r->wanted, wanted->name);
     struct service_spec spec;
     struct id id;
     bool is_image = live != NULL && follows_tag(r);
@@ -140,7 +128,8 @@ static int put_service(struct run *r, const struct service *live, const struct s
     /* A rollback's old spec may refer to networks, secrets or configs that have since been removed.
      * The store keeps hidden copies of those for this purpose. Let a rollback use them. */
     r->a->sees_removed = restores(r);
-    r->a->id_prefix = former_id(r, wanted->name);
+    if (restores(r) && former != NULL && !id_is_none(&former->id))
+        r->a->id_prefix = former->id.text;
     if (rc == 0)
         rc = deploy_keep_converted(r, &spec);
     if (rc == 0 && is_image)

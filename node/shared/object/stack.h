@@ -40,18 +40,21 @@ FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
     X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
 FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
 
-#define STACK_SERVICE_FIELDS(X, S)                                                                \
-    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                             \
-    /* The desired spec. If absent, the service is left unchanged. */                             \
-    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                            \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                        \
-    /* This service starts after its dependencies, which `after` lists. The dependencies that */  \
-    /* are also listed here only have to be running, not healthy. */                              \
-    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)             \
-    /* `revision` is the service's revision number at which `spec` was applied, and `since` is */ \
-    /* the time at which that happened. Both are 0 if unknown. */                                 \
-    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                  \
-    X(S, 61, TIME, ANY, since, NULL, OPTIONAL)
+#define STACK_SERVICE_FIELDS(X, S)                                                                  \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                               \
+    /* The desired spec. If absent, the service is left unchanged. */                               \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL)                                              \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)                          \
+    /* This service starts after its dependencies, which `after` lists. The dependencies that */    \
+    /* are also listed here only have to be running, not healthy. */                                \
+    X(S, 4, LIST_STR, COUNT(STACK_SERVICES_MAX), after_start, "AfterStart", OPTIONAL)               \
+    /* `revision` is the service's revision number at which `spec` was applied, and `since` is */   \
+    /* the time at which that happened. Both are 0 if unknown. */                                   \
+    X(S, 60, U64, ANY, revision, NULL, OPTIONAL)                                                    \
+    X(S, 61, TIME, ANY, since, NULL, OPTIONAL)                                                      \
+    /* The service's ID, if known. A rollback that brings the service back reuses its beginning, */ \
+    /* on which the names of its volumes depend: slot_data.h. */                                    \
+    X(S, 62, ID, ANY, id, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
 
 #define KEPT_REVISION_FIELDS(X, S)               \

@@ -10,6 +10,7 @@
 #include "node/manager/stacks/stacks.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
+#include "node/shared/object/slot_data.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_volume.h"
 
@@ -623,6 +624,36 @@ static void deploy_plain(struct world *w, const char *image, bool is_step_of_imp
     assert_int_equal(finish(w), OUTCOME_DONE);
 }
 
+/* No node has listed a volume, so only the history knows the ID. */
+TEST(test_a_rollback_brings_a_service_back_with_the_beginning_of_its_id)
+{
+    static struct world w;
+    struct stack_request request = plain_services(1);
+    struct id former;
+
+    world_init(&w, 2);
+    deploy_plain(&w, "web:1", /*is_step_of_import=*/false);
+    former = store_find_name(w.store, OBJECT_SERVICE, "s_1")->id;
+    request.settings.prunes = true;
+    request.sequence = the_stack(&w)->sequence;
+    assert_int_equal(ask(&w, &request), 0);
+    assert_int_equal(finish(&w), OUTCOME_DONE);
+    assert_null(store_find_name(w.store, OBJECT_SERVICE, "s_1"));
+    fields_deinit(&stack_request_type, &request);
+
+    request = plain_services(2);
+    request.sequence = the_stack(&w)->sequence;
+    request.rollback_to = malloc(sizeof(*request.rollback_to));
+    *request.rollback_to = 1;
+    assert_int_equal(stack_keep_mounts(w.store, "s", &request, &world_error), 0);
+    assert_int_equal(ask(&w, &request), 0);
+    assert_int_equal(finish(&w), OUTCOME_DONE);
+    assert_memory_equal(store_find_name(w.store, OBJECT_SERVICE, "s_1")->id.text, former.text,
+                        SLOT_ID_LEN);
+    fields_deinit(&stack_request_type, &request);
+    world_deinit(&w);
+}
+
 TEST(test_no_rollback_returns_to_the_first_step_of_an_import)
 {
     static struct world w;
@@ -878,6 +909,7 @@ int main(void)
         cmocka_unit_test(test_an_update_that_has_ended_adds_no_delay),
         cmocka_unit_test(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted),
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),
+        cmocka_unit_test(test_a_rollback_brings_a_service_back_with_the_beginning_of_its_id),
         cmocka_unit_test(test_no_rollback_returns_to_the_first_step_of_an_import),
         cmocka_unit_test(test_a_large_stack_sends_its_specs_in_few_entries),
         cmocka_unit_test(test_specs_that_are_sent_together_are_admitted_as_if_one_by_one),

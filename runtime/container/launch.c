@@ -134,8 +134,8 @@ static bool mounts_volume(const struct container *c, const char *name)
     return false;
 }
 
-/* Returns the path of a kept volume in which the managers know of no data, or NULL. */
-static const char *find_fresh_path(const struct container *c)
+/* Whether the container has a kept volume in which the managers know of no data. */
+static bool has_fresh_volume(const struct container *c)
 {
     const struct container_spec *spec = &c->record.spec;
     char path[NORMAL_PATH_MAX];
@@ -143,27 +143,34 @@ static const char *find_fresh_path(const struct container *c)
     for (size_t i = 0; i < c->record.volumes.count; i++)
         if (kept_volume_path(spec->volume_prefix, c->record.volumes.items[i].value, path) &&
             !str_list_has(&spec->awaited_volumes, c->record.volumes.items[i].value))
-            return c->record.volumes.items[i].key;
-    return NULL;
+            return true;
+    return false;
 }
 
-/* An image that has moved its VOLUME would start without the data. */
+/* An image that has moved or dropped its VOLUME would start without the data. */
 static int check_awaited(const struct container *c, struct errmsg *f)
 {
-    const struct str_list *awaited = &c->record.spec.awaited_volumes;
+    const struct container_spec *spec = &c->record.spec;
+    const char *expected = str_map_get(&spec->labels, LABEL_EXPECTED_VOLUMES);
+    /* The managers have checked an image with a digest. Any other may change with each task. */
+    const bool expects_all =
+        expected == NULL && strchr(str_or_empty(spec->image), '@') == NULL && has_fresh_volume(c);
     char path[NORMAL_PATH_MAX];
 
-    for (size_t i = 0; i < awaited->count; i++)
-        if (!mounts_volume(c, awaited->items[i]) && find_fresh_path(c) != NULL)
+    for (size_t i = 0; i < spec->awaited_volumes.count; i++) {
+        const char *name = spec->awaited_volumes.items[i];
+
+        if (!kept_volume_path(spec->volume_prefix, name, path))
+            (void)snprintf(path, sizeof(path), "OLD-PATH");
+        if (!mounts_volume(c, name) && (expects_all || paths_are_listed(expected, path)))
             return errmsg_set(
                 f, ERR_INVALID,
-                "the image no longer declares a VOLUME for the data in %.200s; mount that volume "
-                "at %.200s, or "
-                "start without it with the label " LABEL_MOUNTS "=%.200s=cache",
-                awaited->items[i], find_fresh_path(c),
-                kept_volume_path(c->record.spec.volume_prefix, awaited->items[i], path)
-                    ? path
-                    : "OLD-PATH");
+                "the image no longer declares the VOLUME %.100s, whose data is in %.200s; mount "
+                "that "
+                "volume by its name where the image expects the data, or start without it with the "
+                "label " LABEL_MOUNTS "=%.100s=cache",
+                path, name, path);
+    }
     return 0;
 }
 

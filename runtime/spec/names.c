@@ -91,6 +91,14 @@ bool paths_overlap(const char *a, const char *b)
     return paths_below(a, b) != NULL || paths_below(b, a) != NULL;
 }
 
+bool paths_are_listed(const char *list, const char *path)
+{
+    for (struct slice rest = slice_of_str(list); rest.len > 0;)
+        if (slice_equal(slice_cut(&rest, ','), slice_of_str(path)))
+            return true;
+    return false;
+}
+
 struct kept_volume_name kept_volume_name(const char *prefix, struct slice path)
 {
     char given[NORMAL_PATH_MAX], normal[NORMAL_PATH_MAX];

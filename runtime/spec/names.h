@@ -39,6 +39,10 @@ bool paths_overlap(const char *a, const char *b);
 
 /* The label of a service that marks paths as caches or shares. */
 #define LABEL_MOUNTS "shoal.mounts"
+/* The label with the paths that an image must declare, if the managers could not inspect it. */
+#define LABEL_EXPECTED_VOLUMES "shoal.expected-volumes"
+/* Whether `list`, which has commas between its paths and may be NULL, has that path. */
+bool paths_are_listed(const char *list, const char *path);
 
 /* The name of the volume that successive containers with one `volume_prefix` have at a path, if they mount no named
  * volume there. It is the prefix, and the path with "-" for each slash, and with other signs in hexadecimal. */

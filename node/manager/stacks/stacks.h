@@ -34,7 +34,7 @@ struct clone_request;
     X(S, 8, BOOL, ANY, knows_key, "KnowsSurvive", OPTIONAL)                                        \
     /* with RollbackTo: the volumes to rewind after the services are rolled back */                \
     X(S, 60, LIST, OF(rewind_target, REWIND_VOLUMES_MAX), rewind, "Rewind", OPTIONAL)              \
-    /* the volumes that may start without the data that is expected; "*" stands for all */         \
+    /* the volumes and services that may start without expected data; "*": all volumes */          \
     X(S, 9, LIST_STR, COUNT(STACK_PARTS_MAX), start_empty, "StartEmpty", OPTIONAL)                 \
     /* idempotency token: a retry of the request has the same one */                               \
     X(S, 7, STR, LEN(64), token, "Token", OPTIONAL)
@@ -45,8 +45,8 @@ FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
                                  uint64_t *out_revision);
 
-/* If `r` is a rollback, keeps its services on the volumes of a later conversion: kept_mounts.h. Call
- * this before admit_stack_deploy().  ERR_INVALID, -ENOMEM */
+/* If `r` is a rollback, keeps its services on the volumes of a later conversion (kept_mounts.h), and
+ * gives them the IDs that they had in that revision. Call this before admit_stack_deploy().  ERR_INVALID, -ENOMEM */
 NODISCARD int stack_keep_mounts(const struct store *s, const char *name, struct stack_request *r,
                                 struct errmsg *why);
 
@@ -60,8 +60,8 @@ NODISCARD int stack_keep_mounts(const struct store *s, const char *name, struct 
 NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
 
 /* Redeploys the stack with a new container image for some services. `images` maps service names to
- * the new image, which must be the same for all of them. `volumes` lists that image's VOLUME paths.
- * A service with Compose semantics gets named volumes for those paths. Nothing else changes. */
+ * the new image, which must be the same for all of them. `volumes` lists that image's VOLUME paths, or
+ * is NULL if they are unknown; see kept_volumes_name(). Nothing else changes. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images,
                                  const struct str_list *volumes);
 

@@ -104,7 +104,7 @@ static bool is_same_path(const char *a, const char *b)
     }
 }
 
-static struct mount *mount_at(const struct task_container *c, const char *path)
+struct mount *task_mount_at(const struct task_container *c, const char *path)
 {
     for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
         if (is_same_path(str_or_empty(c->mounts.items[i].target), path))
@@ -139,10 +139,13 @@ static struct str_map *labels_of(struct mount *m)
 
 static int name_mount(const struct naming *n, struct mount *m)
 {
-    const struct mount *held = mount_at(n->now, m->target);
+    const struct mount *held = task_mount_at(n->now, m->target);
     struct str_map *labels = labels_of(m);
 
-    if (labels == NULL || str_map_set(labels, STACK_LABEL, stack_of(n->spec)) < 0)
+    if (labels == NULL || str_map_set(labels, STACK_LABEL, stack_of(n->spec)) < 0 ||
+        (label_is_true(labels, LABEL_VOLUME_CACHE) &&
+         !label_is_true(&n->spec->labels, LABEL_SURVIVE) &&
+         str_map_set(labels, LABEL_VOLUME_CACHE_OWN, "true") < 0))
         return -ENOMEM;
     return is_named(held) ? str_set(&m->source, held->source)
                           : choose_name(n, m->target, &m->source);
@@ -152,7 +155,7 @@ static int name_mount(const struct naming *n, struct mount *m)
 static int add_mount(const struct naming *n, const char *path)
 {
     const char *survives = str_or_empty(str_map_get(&n->spec->labels, LABEL_SURVIVE));
-    const struct mount *held = mount_at(n->now, path);
+    const struct mount *held = task_mount_at(n->now, path);
     struct mount *m = LIST_ADD(&n->container->mounts);
     int rc;
 
@@ -160,6 +163,8 @@ static int add_mount(const struct naming *n, const char *path)
         return -ENOMEM;
     if (is_named(held)) {
         rc = fields_copy(&mount_type, held, m);
+        if (rc == 0 && m->volume_options != NULL) /* the mount that had the user's label is gone */
+            str_map_remove(&m->volume_options->labels, LABEL_VOLUME_CACHE_OWN);
         if (rc == 0 && m->volume_options != NULL && strcmp(survives, "true") == 0 &&
             !label_is_true(&n->in->now->labels, LABEL_SURVIVE))
             str_map_remove(&m->volume_options->labels, LABEL_VOLUME_CACHE);
@@ -174,7 +179,7 @@ static int keep_declared(const struct naming *n, const char *path)
 {
     int rc;
 
-    if (mount_at(n->container, path) != NULL || mount_at(n->main, path) != NULL)
+    if (task_mount_at(n->container, path) != NULL || task_mount_at(n->main, path) != NULL)
         return 0;
     rc = has_files_at(n->container, path);
     if (rc == 0)
@@ -239,7 +244,7 @@ static bool has_path(const struct str_list *paths, const char *path)
     return false;
 }
 
-static bool has_source(const struct task_container *c, const char *source)
+bool task_has_source(const struct task_container *c, const char *source)
 {
     for (size_t i = 0; i < c->mounts.count; i++)
         if (strcmp(str_or_empty(c->mounts.items[i].source), source) == 0)
@@ -261,7 +266,7 @@ static bool is_left_behind(const struct naming *n, size_t index, const struct mo
         return false;
     if (formerly != NULL)
         return has_path(formerly, held->target) &&
-               (added != NULL || (is_unnamed && !has_source(n->container, held->source)));
+               (added != NULL || (is_unnamed && !task_has_source(n->container, held->source)));
     return added != NULL &&
            (is_unnamed ||
             (is_named(held) && strncmp(held->target, added->target, strlen(added->target)) == 0 &&
@@ -275,7 +280,7 @@ static void note_move(const struct naming *n, size_t index, size_t first)
     const struct mount *added = NULL;
 
     for (size_t i = first; i < mounts->count; i++)
-        if (!is_named(mount_at(n->now, mounts->items[i].target)))
+        if (!is_named(task_mount_at(n->now, mounts->items[i].target)))
             added = &mounts->items[i];
     for (size_t i = 0; i < n->now->mounts.count; i++) {
         const struct mount *held = &n->now->mounts.items[i];
@@ -284,7 +289,7 @@ static void note_move(const struct naming *n, size_t index, size_t first)
             errmsg_set(n->in->moved, 0,
                        "service %s would start without its data, which is in %.*s: the new image "
                        "declares %s%.100s instead of the VOLUME %.100s. Mount that data where the "
-                       "image expects it, or deploy the stack with `--start-empty %s`",
+                       "image expects it, or " TO_START_EMPTY,
                        n->spec->name, (int)MIN(strcspn(str_or_empty(held->source), "{"), 253u),
                        str_or_empty(held->source), added == NULL ? "nothing" : "",
                        added == NULL ? "" : added->target, held->target, n->spec->name);
@@ -349,7 +354,7 @@ int image_volumes_choose(const struct service_spec *spec, const char *path, stru
 
 int image_volumes_mount(struct service_spec *spec, const char *path, const char *source)
 {
-    struct mount *m = mount_at(spec->task.container, path);
+    struct mount *m = task_mount_at(spec->task.container, path);
     struct str_map *labels;
 
     if (m == NULL &&

@@ -29,6 +29,11 @@
  * volume. */
 #define IMAGE_VOLUME_OF_SLOT "{{if ne .Task.Slot \"1\"}}-{{.Task.Slot}}{{end}}"
 
+/* How a refusal ends. It takes the service's name. */
+#define TO_START_EMPTY                                                                         \
+    "start without the data: add `--start-empty %s` to `stack deploy`, or `--start-empty` to " \
+    "`service update`"
+
 struct image_volumes {
     const struct service_spec *now; /* the service's current spec; may be NULL */
     /* For each container of the task: the normalized VOLUME paths of its image, or NULL. */
@@ -38,7 +43,12 @@ struct image_volumes {
     const struct str_list *taken; /* names that a new volume must not get; may be NULL */
     /* May be NULL. Gets the text of a refusal if an image has moved or dropped a VOLUME that has data. */
     struct errmsg *moved;
+    bool may_start_empty; /* the user's word, for kept_volumes_name() */
 };
+
+/* Returns the mount of `c`, which may be NULL, at that path; or NULL. */
+struct mount *task_mount_at(const struct task_container *c, const char *path);
+bool task_has_source(const struct task_container *c, const char *source);
 
 static inline bool service_is_read_as_compose(const struct service_spec *spec)
 {

@@ -29,14 +29,6 @@ static bool is_same_target(const char *a, const char *b)
     return slice_equal(without_slashes(a), without_slashes(b));
 }
 
-static struct mount *mount_at(const struct task_container *c, const char *target)
-{
-    for (size_t i = 0; i < c->mounts.count; i++)
-        if (is_same_target(c->mounts.items[i].target, target))
-            return &c->mounts.items[i];
-    return NULL;
-}
-
 static const struct project_file *file_at(const struct project_file_list *files, const char *target)
 {
     for (size_t i = 0; i < files->count; i++)
@@ -64,7 +56,7 @@ static bool is_inside_converted(const struct project_file_list *files,
 static bool must_carry(const struct carrying *c, const struct project_file_list *files,
                        const struct mount *m, const struct task_container *earlier)
 {
-    const struct mount *old = mount_at(earlier, m->target);
+    const struct mount *old = task_mount_at(earlier, m->target);
 
     if (!mount_is_named_volume(m))
         return false;
@@ -77,7 +69,7 @@ static bool must_carry(const struct carrying *c, const struct project_file_list 
 
 static int put_mount(const struct mount *m, struct task_container *c)
 {
-    struct mount *place = mount_at(c, m->target);
+    struct mount *place = task_mount_at(c, m->target);
 
     if (place != NULL)
         fields_deinit(&mount_type, place);
@@ -197,7 +189,7 @@ bool kept_mounts_has_folder_of(const struct service_spec *present,
         return false;
     if (project_files_read(present->task.container, &files, &(struct errmsg){ "" }) == 0)
         for (size_t i = 0; i < files.count; i++) {
-            const struct mount *m = mount_at(earlier->task.container, files.items[i].target);
+            const struct mount *m = task_mount_at(earlier->task.container, files.items[i].target);
 
             has = has || (m != NULL && m->type == MOUNT_BIND &&
                           is_path_of(str_or_empty(files.items[i].path), str_or_empty(m->source)));

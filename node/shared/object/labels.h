@@ -82,6 +82,7 @@ struct service_spec;
 #define LABEL_PORTS_CLOSED              "shoal.ports-closed"
 #define LABEL_TAKE_PORTS                "shoal.take-ports"
 #define LABEL_VOLUME_CACHE              "shoal.volume.cache"
+#define LABEL_VOLUME_CACHE_OWN          "shoal.volume.cache.own"
 #define LABEL_VOLUME_MIRROR             "shoal.volume.mirror"
 #define LABEL_VOLUME_MIRROR_WRITES      "shoal.volume.mirror.writes"
 #define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
@@ -299,6 +300,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       LABEL_IS_CHOICE("compose", "compose"), .is_written_by_shoal = true) \
     X(LABEL_PORTS_CLOSED, LABEL_ON_SERVICE, "false", "", "", \
       "keep the ports in ingress mode closed until the first change of the service, as `stack import` does", LABEL_IS_FLAG) \
+    X(LABEL_EXPECTED_VOLUMES, LABEL_ON_SERVICE, "", "", "", \
+      "the `VOLUME` paths that the nodes must find in an image which the managers could not inspect", \
+      LABEL_IS_TEXT("paths with commas, or none"), .is_written_by_shoal = true) \
     X(LABEL_MOUNTS, LABEL_ON_SERVICE, "", "", "", \
       "a host's folder or a volume without a name, given by its path, is a cache, whose data may be " \
       "lost, or a share, which has the same files on every node", \
@@ -429,6 +433,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     \
     X(LABEL_VOLUME_CACHE, LABEL_ON_MOUNT, "false", "", "", \
       "the volume is a cache: its task may move to another node without the data", LABEL_IS_FLAG) \
+    X(LABEL_VOLUME_CACHE_OWN, LABEL_ON_MOUNT, "false", "", "", \
+      "Shoal has named this volume, and its label as a cache is the user's own", \
+      LABEL_IS_FLAG, .is_written_by_shoal = true) \
     X(LABEL_VOLUME_MIRROR, LABEL_ON_MOUNT, "", "", "", \
       "the volume has this size, and a mirror on another node that takes over by itself", \
       LABEL_IS_MIRROR) \

@@ -79,7 +79,7 @@ const char *slot_service_id(const char *name, struct slot_name *out_service)
     return *at == '.' ? at + 1 : nullptr;
 }
 
-static bool is_kept(const struct str_map *labels, const struct mount *m)
+bool slot_keeps_mount(const struct str_map *labels, const struct mount *m)
 {
     struct source source;
 
@@ -94,7 +94,7 @@ int slot_list_unkept(const struct str_map *labels, const struct task_container *
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < c->mounts.count; i++)
-        if (!is_kept(labels, &c->mounts.items[i]))
+        if (!slot_keeps_mount(labels, &c->mounts.items[i]))
             rc = str_list_append(
                 out, kept_volume_name(prefix, slice_of_str(c->mounts.items[i].target)).text);
     while (rc == 0 && marks.len > 0) {

@@ -32,6 +32,9 @@ uint64_t slot_of_name(const char *name, struct slot_name *out_service);
 /* Returns where the name of such a volume has the service's ID, and sets *out_service; or returns NULL. */
 const char *slot_service_id(const char *name, struct slot_name *out_service);
 
+/* Whether it is an anonymous mount whose volume the tasks of a slot pass on. `labels` are the service's. */
+bool slot_keeps_mount(const struct str_map *labels, const struct mount *m);
+
 /* Appends the names that the container does not use: those of the paths at which it mounts something else, or
  * which `labels`, the service's, mark as a cache.  -ENOMEM */
 NODISCARD int slot_list_unkept(const struct str_map *labels, const struct task_container *c,

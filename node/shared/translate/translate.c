@@ -316,6 +316,7 @@ static int keep_volumes(const struct translate_input *in, const struct task_cont
     const struct slot_name prefix =
         slot_volume_prefix(str_or_empty(t->service_name), t->service_id.text, t->slot,
                            sidecar_of(in) == NULL ? NULL : sidecar_of(in)->name);
+    const char *expected = str_map_get(&t->labels, LABEL_EXPECTED_VOLUMES);
     const size_t len = strlen(prefix.text);
     int rc;
 
@@ -325,6 +326,8 @@ static int keep_volumes(const struct translate_input *in, const struct task_cont
     out->keeps_volumes_alone =
         t->sharing == TASK_SHARING_BESIDE && !label_is_true(&t->labels, LABEL_VOLUME_TWO_WRITERS);
     rc = str_set(&out->volume_prefix, prefix.text);
+    if (rc == 0 && expected != NULL)
+        rc = str_map_set(&out->labels, LABEL_EXPECTED_VOLUMES, expected);
     if (rc == 0)
         rc = slot_list_unkept(&t->labels, c, prefix.text, &out->unkept_volumes);
     for (size_t i = 0; rc == 0 && i < t->volumes.count; i++) {

@@ -55,13 +55,14 @@ activate "$home"
 
 say "-- an image that has moved its VOLUME does not start empty"
 task=$(rows 1 db)
-expect_error 'declares /moved instead of the VOLUME /data.*shoal.mounts=/data=cache' shoal 1 service update --image db:2 db
+expect_error 'declares /moved instead of the VOLUME /data.*--start-empty db' shoal 1 service update --image db:2 db
 expect_error 'declares nothing instead of the VOLUME /data' shoal 1 service update --image web:1 db
 expect_prints "$task" rows 1 db
 expect_prints row in_task db.1 'cat /data/rows'
 
-say "-- another mount at that path hides the data, with a warning"
-expect_success 'will not see the files in volume db\.1\.' shoal 1 service update --mount-add type=tmpfs,target=/data db
+say "-- another mount at that path needs an option"
+expect_error 'its data, which is in db\.1\.' shoal 1 service update --mount-add type=tmpfs,target=/data db
+expect_exit 0 shoal 1 service update --start-empty --mount-add type=tmpfs,target=/data db
 
 say "-- a later service of that name starts afresh, and a prune removes the old volume"
 home=$(node_of db)

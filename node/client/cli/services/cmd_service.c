@@ -174,7 +174,8 @@ static int run_update(struct invocation *in)
     if (result == EXIT_OK)
         result = use_login(in, spec, &login);
     if (result == EXIT_OK)
-        result = put_service(in, service, "");
+        result =
+            put_service(in, service, args_flag(&in->args, "start-empty") ? "&startEmpty=1" : "");
     json_decref(service);
     return result;
 }

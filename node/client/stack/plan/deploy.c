@@ -12,6 +12,7 @@
 #include "node/client/cli/spec/moment.h"
 #include "node/client/stack/file/content.h"
 #include "node/client/stack/file/paths.h"
+#include "node/client/stack/plan/kept.h"
 #include "node/client/stack/plan/progress.h"
 #include "node/client/stack/plan/warnings.h"
 #include "node/shared/object/operation.h"
@@ -112,7 +113,7 @@ static json_t *part_json(const char *kind, const char *name)
 }
 
 /* With the digests of its images, unless it is only to be checked: a diff has built none of them. */
-static json_t *resolve(struct stack_api *api, const json_t *wanted,
+static json_t *resolve(struct stack_api *api, const json_t *wanted, bool may_start_empty,
                        const struct stack_submission *s)
 {
     json_auto_t *spec = json_deep_copy(wanted), *answer = NULL;
@@ -125,7 +126,10 @@ static json_t *resolve(struct stack_api *api, const json_t *wanted,
     if (s->is_check)
         return json_incref(spec);
     status = stack_api_post(api, "stacks", NULL,
-                            s->is_rollback ? "/resolve?rollback=1" : "/resolve", spec, &answer);
+                            s->is_rollback    ? "/resolve?rollback=1"
+                            : may_start_empty ? "/resolve?startEmpty=1"
+                                              : "/resolve",
+                            spec, &answer);
     if (!stack_api_check(api, status, text_at(spec, "Name")))
         return NULL;
     return json_incref(spec_at(answer, "Spec"));
@@ -140,7 +144,7 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
     struct json_builder b = { 0 };
 
     if (json_object_get(plan->changed, name) != NULL) {
-        resolved = resolve(api, spec, s);
+        resolved = resolve(api, spec, stack_may_start_empty(plan, spec), s);
         if (resolved == NULL)
             return NULL;
         /* Only for the warning about an image that a single node has. */

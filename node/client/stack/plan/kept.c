@@ -382,15 +382,20 @@ static void keep_stand_ins(const struct stack_plan *plan, json_t *spec)
     stack_put_sidecars(spec, sidecars);
 }
 
-/* Only a deploy is refused. A diff warns, and a rollback returns to the data. */
-static bool check_move(const struct stack_plan *plan, const json_t *spec, const char *moved)
+bool stack_may_start_empty(const struct stack_plan *plan, const json_t *spec)
 {
-    if (moved[0] == '\0' || plan->is_rollback)
-        return true;
     EACH_ITEM (name, at(plan->wanted, "StartEmpty")) {
         if (json_equal(name.value, at(spec, "Name")))
             return true;
     }
+    return false;
+}
+
+/* Only a deploy is refused. A diff warns, and a rollback returns to the data. */
+static bool check_move(const struct stack_plan *plan, const json_t *spec, const char *moved)
+{
+    if (moved[0] == '\0' || plan->is_rollback || stack_may_start_empty(plan, spec))
+        return true;
     (void)stack_report("%s%s", plan->is_deploy ? "" : "warning: ", moved);
     return !plan->is_deploy;
 }
@@ -409,6 +414,10 @@ bool stack_keep_volumes(struct stack_plan *plan, json_t *spec, const json_t *dec
     keep_stand_ins(plan, spec);
     if (!is_read_as_compose(spec)) {
         keep_restored(plan, spec);
+        if (!plan->is_rollback) /* the managers have written it; without it, this does nothing */
+            (void)json_object_set(
+                spec_at(spec, "Labels"), LABEL_EXPECTED_VOLUMES,
+                stack_get(held_spec(plan, spec), "Labels", LABEL_EXPECTED_VOLUMES));
         return true;
     }
     given = stack_containers(spec);

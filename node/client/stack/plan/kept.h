@@ -47,4 +47,7 @@ bool stack_complete(const struct stack_cluster *cluster, struct stack_plan *plan
  * them under "ImageVolumes". Returns false after printing an error. */
 bool stack_plan_complete_new(json_t *wanted);
 
+/* Whether --start-empty names the service. */
+bool stack_may_start_empty(const struct stack_plan *plan, const json_t *spec);
+
 #endif /* NODE_CLIENT_STACK_PLAN_KEPT_H */

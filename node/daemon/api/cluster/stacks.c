@@ -20,6 +20,7 @@
 #include "node/manager/explain/denied.h"
 #include "node/manager/explain/names.h"
 #include "node/manager/orchestrator/followed.h"
+#include "node/manager/orchestrator/kept_volumes.h"
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/successor.h"
@@ -212,9 +213,18 @@ static void reset_warnings(struct request *r)
 }
 
 /* Returns why the deploy must not begin, or "". A rollback returns to what has run before. */
-static const char *refusal_of(const struct request *r, const struct stack_request *request)
+static struct errmsg refusal_of(const struct request *r, const struct stack_request *request)
 {
-    return request->rollback_to != NULL ? "" : r->objection.text;
+    struct errmsg why = r->objection;
+
+    for (size_t i = 0; why.text[0] == '\0' && i < request->services.count; i++) {
+        const struct stack_service *s = &request->services.items[i];
+
+        if (s->spec != NULL && !str_list_has(&request->start_empty, s->name) &&
+            kept_volumes_check_mounts(request_store(r), s->spec, &why) == -ENOMEM)
+            errmsg_set(&why, 0, "%s", err_text(-ENOMEM));
+    }
+    return request->rollback_to != NULL ? (struct errmsg){} : why;
 }
 
 static int check_entries(struct request *r, const struct stack_service_list *services)
@@ -301,6 +311,7 @@ void handle_stack_check(struct request *r)
 {
     json_auto_t *volumes = json_array();
     struct stack_request request;
+    struct errmsg refusal;
     uint64_t revision;
     int rc;
 
@@ -309,8 +320,8 @@ void handle_stack_check(struct request *r)
     rc = admit_request(r, &request, &revision);
     if (rc == 0)
         rc = describe_volumes(r, &request, volumes);
-    if (rc == 0 && refusal_of(r, &request)[0] != '\0' &&
-        !request_warn(r, refusal_of(r, &request))) {
+    refusal = refusal_of(r, &request);
+    if (rc == 0 && refusal.text[0] != '\0' && !request_warn(r, refusal.text)) {
         fields_deinit(&stack_request_type, &request);
         return;
     }
@@ -333,8 +344,8 @@ void handle_stack_deploy(struct request *r)
         return;
     reset_warnings(r);
     rc = admit_request(r, &request, &revision);
-    if (rc == 0 && refusal_of(r, &request)[0] != '\0')
-        rc = errmsg_set(&r->err, ERR_INVALID, "%s", refusal_of(r, &request));
+    if (rc == 0 && (r->err = refusal_of(r, &request)).text[0] != '\0')
+        rc = ERR_INVALID;
     if (rc == 0)
         rc = describe_volumes(r, &request, volumes);
     fields_deinit(&stack_request_type, &request);

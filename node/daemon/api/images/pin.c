@@ -326,29 +326,26 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
 
 /* --- Volumes that images declare */
 
-static const char *image_of(const struct task_spec *task, const struct sidecar_list *sidecars,
-                            unsigned number)
+/* Whether the service's `sidecar`, or its main container for NULL, has that image or its digest. */
+static bool has_image(const struct service *s, const struct sidecar *sidecar, const char *image)
 {
-    return number == MAIN_CONTAINER ? task->container->image
-                                    : sidecars_get(sidecars, number)->container.image;
-}
+    const struct task_container *c = s->spec.task.container;
+    struct sidecar_list all = { 0 };
+    bool is_found;
 
-static bool has_image(const struct service *s, const char *image)
-{
-    struct sidecar_list sidecars;
-    bool is_found = false;
-
-    if (s->spec.task.container == NULL)
-        return false;
-    /* On an error the list is empty, so only the main container's image is compared. */
-    IGNORE(sidecars_read(&s->spec.task, &sidecars, &(struct errmsg){ "" }));
-    for (unsigned i = 0; i <= sidecars.count && !is_found; i++)
-        is_found = strcmp(image_of(&s->spec.task, &sidecars, i), image) == 0;
-    sidecars_clear(&sidecars);
+    if (sidecar != NULL) {
+        IGNORE(
+            sidecars_read(&s->spec.task, &all, &(struct errmsg){ "" })); /* then there are none */
+        sidecar = sidecars_get(&all, sidecars_find(&all, slice_of_str(sidecar->name)));
+        c = sidecar == NULL ? NULL : &sidecar->container;
+    }
+    is_found = c != NULL && strcmp(str_or(strchr(c->image, '@'), c->image),
+                                   str_or(strchr(image, '@'), image)) == 0;
+    sidecars_clear(&all);
     return is_found;
 }
 
-/* Writes to `out` the next image in `task` that the deployed service, `now`, does not use yet.
+/* Writes to `out` the next image in `task` that is new to its container in the service `now`.
  * Returns false if there is none. For a new service (`now` is NULL), images without a digest are
  * skipped. */
 static bool next_new_image(struct pin *p, const struct service *now, const struct task_spec *task,
@@ -360,10 +357,10 @@ static bool next_new_image(struct pin *p, const struct service *now, const struc
     /* The error can be ignored, because advance() has already validated the sidecars. */
     IGNORE(sidecars_read(task, &sidecars, &(struct errmsg){ "" }));
     for (; p->next_described <= sidecars.count; p->next_described++) {
-        const char *image = image_of(task, &sidecars, p->next_described), *at = strchr(image, '@');
+        const struct sidecar *s = sidecars_get(&sidecars, p->next_described);
+        const char *image = s == NULL ? task->container->image : s->container.image;
 
-        note_present(p, now, image);
-        if (at != NULL ? strcmp(at + 1, p->present) != 0 : now != NULL && !has_image(now, image)) {
+        if (now == NULL ? strchr(image, '@') != NULL : !has_image(now, s, image)) {
             (void)snprintf(out, OBJECT_TEXT_LEN_MAX + 1, "%s", image);
             break;
         }
@@ -376,7 +373,9 @@ static int name_volumes(struct request *r, struct pin *p, const struct service *
                         struct service_spec *spec, struct errmsg *why)
 {
     struct str_list paths[TASK_CONTAINERS_MAX] = { { 0 } };
-    struct image_volumes in = { .now = now == NULL ? NULL : &now->spec };
+    struct image_volumes in = { .now = now == NULL ? NULL : &now->spec,
+                                .may_start_empty =
+                                    request_flag(r, "startEmpty") || request_flag(r, "rollback") };
     struct str_list texts = {};
     int rc = 0;
 

@@ -182,11 +182,8 @@ static const struct api_field service_body[] = {
 };
 static const struct api_field service_create_query[] = { SERVED("X-Registry-Auth"), END };
 static const struct api_field service_update_query[] = {
-    SERVED("version"),
-    SERVED("registryAuthFrom"),
-    SERVED("rollback"),
-    SERVED("X-Registry-Auth"),
-    END,
+    SERVED("version"),    SERVED("registryAuthFrom"), SERVED("rollback"),
+    SERVED("startEmpty"), SERVED("X-Registry-Auth"),  END,
 };
 static const struct api_field service_list_query[] = { SERVED("filters"), SERVED("status"), END };
 static const struct api_field service_inspect_query[] = { SERVED("insertDefaults"), END };

@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/outside.h"
 #include "node/manager/images/follow/impl.h"
-#include "node/shared/object/image_volumes.h"
+#include "node/manager/orchestrator/kept_volumes.h"
 
 #define BATCH_LEN_MAX (256 * KIB) /* of the statuses in one log entry */
 #define HOLD_MAX_S    (OUTSIDE_WAIT_MAX_NS / NS_PER_S)
@@ -103,7 +103,7 @@ static int visit(struct follower *f, struct admit *a, const struct service *s, m
         return -ENOMEM;
     t->service = s->id;
     t->spec_version = s->spec_version;
-    t->needs_volumes |= service_is_read_as_compose(&s->spec);
+    t->needs_volumes |= kept_volumes_need_paths(a->store, s, &s->spec);
     if (t->interval == 0 || (mono_ns)rule.interval < t->interval)
         t->interval = (mono_ns)rule.interval;
     if (s->follow != NULL)

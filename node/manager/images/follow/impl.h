@@ -14,9 +14,8 @@ struct followed_tag {
     mono_ns interval;
     struct id service;     /* the service that supplies the registry login */
     uint64_t spec_version; /* the spec version of `service` on the last pass */
-    /* Set if a service that follows this tag was deployed with Docker Compose semantics. Such a
-     * service gets a named volume for each VOLUME path of the image, so the registry check must
-     * read those paths. */
+    /* Set if the VOLUME paths of the image matter to a service that follows this tag, so that the
+     * registry check must read them. */
     bool needs_volumes;
     /* Set if a service update is waiting for the tag to be checked at the registry again. */
     bool is_awaited;

@@ -8,6 +8,7 @@
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "node/manager/images/follow/impl.h"
+#include "node/manager/orchestrator/kept_volumes.h"
 #include "node/manager/orchestrator/outcome.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/stacks/stacks.h"
@@ -114,19 +115,28 @@ static int gather(struct admit *a, const struct service *s, const struct followe
     return rc;
 }
 
-static int update_service(struct admit *a, const struct service *s, char *image)
+static int update_service(struct admit *a, const struct service *s, const char *image,
+                          const struct str_list *volumes)
 {
-    struct task_container container = *s->spec.task.container;
-    struct service_spec spec = s->spec; /* both borrow */
+    const struct image_volumes in = { .now = &s->spec, .declared = { volumes } };
+    struct service_spec spec;
+    int rc = fields_copy(&service_spec_type, &s->spec, &spec);
 
-    container.image = image;
-    spec.task.container = &container;
-    return admit_service_update(a, &s->id, s->version.index, &spec);
+    if (rc == 0)
+        rc = str_set(&spec.task.container->image, image);
+    if (rc == 0)
+        rc = kept_volumes_name(a->store, in, &spec, a->err);
+    if (rc == 0)
+        rc = admit_service_update(a, &s->id, s->version.index, &spec);
+    fields_deinit(&service_spec_type, &spec);
+    return rc;
 }
 
 static int try_update(struct admit *a, const struct service *s, struct followed_tag *tag,
                       mono_ns now)
 {
+    const struct str_list *volumes =
+        strcmp(tag->described.text, tag->digest.text) == 0 ? &tag->volumes : NULL;
     struct str_map images = { 0 };
     int rc = gather(a, s, tag, &images);
 
@@ -136,8 +146,8 @@ static int try_update(struct admit *a, const struct service *s, struct followed_
             rc = STALE;
     if (rc == GO && images.count > 0 && a->out->changes.count == 0) { /* else in the next pass */
         rc = stack_of(&s->spec)[0] == '\0'
-                 ? update_service(a, s, images.items[0].value)
-                 : admit_stack_images(a, stack_of(&s->spec), &images, &tag->volumes);
+                 ? update_service(a, s, images.items[0].value, volumes)
+                 : admit_stack_images(a, stack_of(&s->spec), &images, volumes);
         tag->is_refused |= rc < 0;
         if (rc < 0)
             fields_deinit(&transaction_type, a->out);

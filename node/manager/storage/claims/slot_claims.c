@@ -61,6 +61,20 @@ const struct service *slot_claims_service(const struct store *s, const char *nam
                : nullptr;
 }
 
+int slot_claims_list(const struct store *store, const struct service *s, struct str_list *out)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    for (const struct volume *v =
+             object_volume(store_first_named(store, OBJECT_VOLUME, s->spec.name, &it));
+         rc == 0 && v != nullptr && begins_with(v->name, s->spec.name);
+         v = object_volume(store_next(&it)))
+        if (v->state != VOLUME_UNBOUND && slot_claims_service(store, v->name, &(uint64_t){}) == s)
+            rc = str_list_append(out, v->name);
+    return rc;
+}
+
 /* --- What a spec mounts */
 
 struct mounted {
@@ -403,30 +417,6 @@ void slot_claims_follow(struct plan *p)
             claim_if_filled(p, n, &n->description.volumes.list.items[i]);
 }
 
-static int warn_of_unused(struct plan *p, const struct service *now,
-                          const struct service_spec *spec, struct str_list *out)
-{
-    const struct service next = { .id = now->id, .spec = *spec }; /* borrows */
-    struct store_iter it;
-    struct errmsg text;
-    uint64_t slot;
-
-    for (const struct volume *v =
-             object_volume(store_first_named(p->store, OBJECT_VOLUME, spec->name, &it));
-         v != nullptr && begins_with(v->name, spec->name); v = object_volume(store_next(&it)))
-        if (v->state == VOLUME_BOUND && !volume_is_folder(v) &&
-            slot_claims_service(p->store, v->name, &slot) == now &&
-            is_used(p, now, &now->spec.task, slot, v->name, nullptr) &&
-            !is_used(p, &next, &spec->task, slot, v->name, nullptr)) {
-            errmsg_set(&text, 0,
-                       "new tasks will not see the files in volume %s, which stays on %s; to keep "
-                       "using them, mount that volume by its name",
-                       v->name, v->node_name);
-            return str_list_append(out, text.text);
-        }
-    return 0;
-}
-
 static int warn_of_ties(struct plan *p, const struct service *s, struct str_list *out)
 {
     struct mounted all = mounted_by(p, s, &s->spec.task, 1, nullptr);
@@ -446,7 +436,7 @@ static int warn_of_ties(struct plan *p, const struct service *s, struct str_list
 }
 
 const struct node_volume *slot_claims_find_volume(const struct store *store, const char *service,
-                                                  wall_ns since, const struct node **out_node)
+                                                  const struct node **out_node)
 {
     const struct node_volume *newest = nullptr;
     struct slot_name owner;
@@ -456,7 +446,7 @@ const struct node_volume *slot_claims_find_volume(const struct store *store, con
         for (size_t i = 0; i < n->description.volumes.list.count; i++) {
             const struct node_volume *v = &n->description.volumes.list.items[i];
 
-            if (v->is_removed || v->made_at < since || !begins_with(v->name, service) ||
+            if (v->is_removed || !begins_with(v->name, service) ||
                 slot_service_id(v->name, &owner) == nullptr || strcmp(owner.text, service) != 0 ||
                 kept_name_of(v->name).how != KEPT_NOT ||
                 (newest != nullptr && newest->made_at > v->made_at))
@@ -471,18 +461,14 @@ int slot_claims_warn(const struct store *store, const struct service_spec *spec,
                      struct str_list *out)
 {
     const struct service s = { .spec = *spec }; /* borrows */
-    const struct service *now =
-        object_service(store_find_name(store, OBJECT_SERVICE, str_or_empty(spec->name)));
     struct plan p;
-    int rc = 0;
+    int rc;
 
-    if (!has_slots(&s))
+    if (!has_slots(&s) || store_count(store, OBJECT_NODE) < 2 ||
+        store_find_name(store, OBJECT_SERVICE, str_or_empty(spec->name)) != nullptr)
         return 0;
     plan_init(&p, store, (struct control_time){}, nullptr);
-    if (has_slots(now))
-        rc = warn_of_unused(&p, now, spec, out);
-    else if (now == nullptr && store_count(store, OBJECT_NODE) > 1)
-        rc = warn_of_ties(&p, &s, out);
+    rc = warn_of_ties(&p, &s, out);
     rc = p.err < 0 ? p.err : rc;
     plan_deinit(&p);
     return rc;

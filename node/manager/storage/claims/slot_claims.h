@@ -34,6 +34,10 @@ static inline const char *folder_way_out(const struct volume *v)
 const struct service *slot_claims_service(const struct store *s, const char *name,
                                           uint64_t *out_slot);
 
+/* Appends the names of the claims that the slots of a stored service have on a node.  -ENOMEM */
+NODISCARD int slot_claims_list(const struct store *store, const struct service *s,
+                               struct str_list *out);
+
 /* Appends the task's data to `all`, which has its named volumes. */
 void slot_claims_add(struct plan *p, const struct service *s, const struct task *t,
                      struct wanted_volumes *all);
@@ -50,12 +54,11 @@ void slot_claims_follow_task(struct plan *p, const struct service *s, const stru
 /* Whether a drain has to leave the task alone, because its node has yet to report whether it has files. */
 bool slot_claims_delay_drain(struct plan *p, const struct service *s, const struct task *t);
 
-/* Returns the newest volume without a name that a service of that name, perhaps a removed one, has made since that time, or nullptr. */
+/* Returns the newest volume without a name that a service of that name, perhaps a removed one, has made, or nullptr. */
 const struct node_volume *slot_claims_find_volume(const struct store *store, const char *service,
-                                                  wall_ns since, const struct node **out_node);
+                                                  const struct node **out_node);
 
-/* Appends a notice if `spec` is that of a new service whose folders will tie its tasks, or if it stops using a
- * claimed volume.  -ENOMEM */
+/* Appends a notice if `spec` is that of a new service whose folders will tie its tasks.  -ENOMEM */
 NODISCARD int slot_claims_warn(const struct store *store, const struct service_spec *spec,
                                struct str_list *out);
 

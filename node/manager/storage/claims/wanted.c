@@ -74,13 +74,15 @@ static bool is_local(const struct mount *m)
     return m->type == MOUNT_VOLUME && !str_is_empty(m->source) && !mount_has_options(m);
 }
 
-/* A restore labels the volumes that it has named as caches, although they have the service's data. */
+/* On a volume that Shoal has named, the label may be that of a restore, or of the last release's `survive: false`.
+ * Such a volume has the service's data. */
 bool mount_is_cache(const struct service_spec *spec, const struct mount *m)
 {
     const bool has_label =
         m->volume_options != NULL && label_is_true(&m->volume_options->labels, LABEL_VOLUME_CACHE);
 
-    if (!image_volumes_is_name(str_or_empty(m->source)))
+    if (!image_volumes_is_name(str_or_empty(m->source)) ||
+        (has_label && label_is_true(&m->volume_options->labels, LABEL_VOLUME_CACHE_OWN)))
         return has_label;
     return (has_label && service_is_to_survive(spec)) ||
            mount_mark(&spec->labels, m->target) != DATA_ON_NODE;

@@ -1,4 +1,5 @@
 /* The claims on a slot's volumes without a name, and on its folders. */
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -7,6 +8,7 @@
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/storage/storage.h"
 #include "node/manager/storage/volumes/last_copies.h"
+#include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sources.h"
 #include "runtime/spec/names.h"
 #include "tests/support/unit.h"
@@ -194,6 +196,22 @@ TEST(test_an_images_volume_that_shoal_has_named_ties_its_task_unless_it_is_marke
         assert_int_equal(runs_off(&w, &db, 1, 1), is_marked);
         world_deinit(&w);
     }
+}
+
+TEST(test_a_users_own_cache_label_counts_on_a_volume_that_compose_mode_has_named)
+{
+    struct service_spec spec = {};
+    json_auto_t *json =
+        json_pack("{s:s, s:{s:{s:s, s:[{s:s, s:s, s:{s:{s:s}}}]}}}", "Name", "s_db", "TaskTemplate",
+                  "ContainerSpec", "Image", "db", "Mounts", "Type", "volume", "Target", "/data",
+                  "VolumeOptions", "Labels", LABEL_VOLUME_CACHE, "true");
+
+    assert_int_equal(fields_from_json(&service_spec_type, json, 0, &spec, &world_error), 0);
+    assert_int_equal(str_map_set(&spec.labels, LABEL_STACK_READING, "compose"), 0);
+    assert_int_equal(image_volumes_name(&(struct image_volumes){}, &spec, &world_error), 0);
+    assert_string_equal(spec.task.container->mounts.items[0].source, "s_db-data_volume");
+    assert_true(mount_is_cache(&spec, &spec.task.container->mounts.items[0]));
+    fields_deinit(&service_spec_type, &spec);
 }
 
 TEST(test_a_folder_draws_its_slot_back_even_after_the_service_was_removed)
@@ -462,6 +480,8 @@ int main(void)
         cmocka_unit_test(test_only_a_local_folder_with_files_keeps_its_task_on_a_lost_node),
         cmocka_unit_test(
             test_an_images_volume_that_shoal_has_named_ties_its_task_unless_it_is_marked),
+        cmocka_unit_test(
+            test_a_users_own_cache_label_counts_on_a_volume_that_compose_mode_has_named),
         cmocka_unit_test(test_a_folder_draws_its_slot_back_even_after_the_service_was_removed),
         cmocka_unit_test(test_a_folder_is_claimed_for_a_task_that_has_ended_before_the_report),
         cmocka_unit_test(test_an_update_stays_with_a_folder_that_no_node_has_reported_yet),

@@ -42,11 +42,39 @@ struct checkup {
     struct cluster_health *out;
 };
 
-static bool is_on_lost_node(const struct store *s, const struct task *t)
+/* Whether a global service should have a task on the node, whatever has become of its tasks there. */
+static bool is_due_on(const struct service *service, const struct node *n)
 {
-    const struct node *n = store_node(s, &t->node_id);
+    return n != NULL && node_takes_tasks(n) && service_suits_node(service, n);
+}
 
-    return n != NULL && (n->status.state == NODE_DOWN || node_is_unconfirmed(n));
+/* Whether the task waits for the next run of a periodic service, whose last run has succeeded. */
+static bool rests(const struct store *s, const struct service *service, const struct task *t)
+{
+    const struct task *last = NULL;
+    struct store_iter it;
+
+    if (t->desired_state != TASK_READY || !restart_is_interval(service))
+        return false;
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, other)
+        if (other->slot == t->slot && (t->slot != 0 || id_equal(&other->node_id, &t->node_id)) &&
+            other->running_since > (last == NULL ? 0 : last->running_since))
+            last = other;
+    return last != NULL && last->status.state == TASK_COMPLETE;
+}
+
+/* `kept` counts its tasks on the nodes that are up, but get no new ones. A node that is down has its own
+ * finding, and counts only if the service can run nowhere else. */
+static uint64_t count_nodes(const struct store *s, const struct service *service, uint64_t kept)
+{
+    uint64_t up = kept, down = 0;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        up += is_due_on(service, n);
+        down += node_is_down(n) && service_suits_node(service, n);
+    }
+    return up > 0 ? up : down;
 }
 
 void health_count_tasks(const struct store *s, const struct service *service,
@@ -54,28 +82,30 @@ void health_count_tasks(const struct store *s, const struct service *service,
 {
     const struct service_mode *m = &service->spec.mode;
     const struct restart_policy *restart = service->spec.task.restart;
-    bool may_end = m->global == NULL && restart != NULL && restart->condition != RESTART_ANY;
+    bool may_end = restart != NULL && restart->condition != RESTART_ANY;
     uint64_t ended = 0; /* as they should; they keep their slots */
+    uint64_t kept = 0;
     struct store_iter it;
 
     *out = (struct service_counts){ 0 };
     STORE_EACH_OF_SERVICE (&it, s, &service->id, t) {
+        const struct node *n = store_node(s, &t->node_id);
         bool is_current =
             t->job_iteration == NULL || t->job_iteration->index == service_iteration(service);
         bool is_wanted = t->desired_state <= TASK_COMPLETE;
+        bool is_down = n != NULL && node_is_down(n);
 
-        if (t->status.state == TASK_RUNNING && is_on_lost_node(s, t))
+        kept += m->global != NULL && is_wanted && n != NULL && !is_down && !is_due_on(service, n);
+        if ((is_down && m->global != NULL) ||
+            (t->status.state == TASK_RUNNING && (is_down || node_is_unconfirmed(n))))
             continue;
         out->running += is_wanted && t->status.state == TASK_RUNNING;
         out->ready += is_wanted && task_is_ready(t);
         out->due += is_wanted && !task_state_is_terminal(t->status.state);
-        /* of a global service, what runs; of a global job, what has not completed */
-        out->desired +=
-            t->desired_state == TASK_RUNNING && !task_state_is_terminal(t->status.state);
         out->desired +=
             m->global_job != NULL && is_wanted && is_current && t->status.state != TASK_COMPLETE;
         out->completed += is_current && t->status.state == TASK_COMPLETE;
-        ended += may_end && is_wanted && t->status.state == TASK_COMPLETE;
+        ended += (may_end && is_wanted && t->status.state == TASK_COMPLETE) || rests(s, service, t);
     }
     if (m->replicated_job != NULL) {
         const struct replicated_job *j = m->replicated_job;
@@ -84,7 +114,9 @@ void health_count_tasks(const struct store *s, const struct service *service,
         out->desired = limit != NULL                  ? *limit
                        : j->total_completions != NULL ? *j->total_completions
                                                       : 1;
-    } else if (m->global == NULL && m->global_job == NULL) {
+    } else if (m->global != NULL) {
+        out->desired = count_nodes(s, service, kept);
+    } else if (m->global_job == NULL) {
         out->desired =
             m->replicated != NULL && m->replicated->replicas != NULL ? *m->replicated->replicas : 1;
     }

@@ -112,6 +112,56 @@ TEST(test_tasks_of_a_lost_node_do_not_count_as_running)
     world_deinit(&w);
 }
 
+static const struct task *live_task_on(struct world *w, size_t node)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, w->store, &w->nodes[node], t)
+        if (task_is_live(t))
+            return t;
+    return NULL;
+}
+
+TEST(test_a_global_service_is_counted_against_the_nodes_that_should_run_it)
+{
+    int64_t hour = 3600 * SECOND;
+    struct {
+        struct restart_policy restart;
+        enum task_state end; /* of the task on one of two nodes */
+        uint64_t due;
+    } rows[] = {
+        { { .condition = RESTART_ANY }, TASK_FAILED, 2 },
+        { { .condition = RESTART_ANY }, TASK_COMPLETE, 2 },
+        { { .condition = RESTART_NONE }, TASK_FAILED, 2 },
+        { { .condition = RESTART_NONE }, TASK_COMPLETE, 1 },
+        { { .condition = RESTART_ANY, .delay = &hour }, TASK_FAILED, 2 },
+        { { .condition = RESTART_ANY, .delay = &hour }, TASK_COMPLETE, 1 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct service_counts count;
+        struct world w;
+        struct id id;
+
+        world_init(&w, 2);
+        id = world_create_global(&w, (struct task_spec){ .restart = &rows[i].restart });
+        run_all(&w);
+        world_report(&w, live_task_on(&w, 1), rows[i].end, rows[i].end == TASK_FAILED);
+        (void)world_settle(&w);
+        health_count_tasks(w.store, store_service(w.store, &id), &count);
+        assert_int_equal(count.running, 1);
+        assert_int_equal(count.desired, 2);
+        assert_int_equal(count.due, rows[i].due);
+        for (size_t k = 0; k < 2; k++)
+            control_heard(w.control, &w.nodes[k], CONTROL_UNREACHABLE, w.now);
+        (void)world_settle(&w);
+        health_count_tasks(w.store, store_service(w.store, &id), &count);
+        assert_int_equal(count.running, 0);
+        assert_int_equal(count.due, 2); /* it runs nowhere, which must not look like 0 of 0 */
+        world_deinit(&w);
+    }
+}
+
 TEST(test_a_service_that_cannot_run_is_named_with_the_reason)
 {
     char nowhere[] = "node.labels.zone==nowhere", *constraints[] = { nowhere };
@@ -439,6 +489,7 @@ int main(void)
         cmocka_unit_test(test_a_task_that_has_run_once_with_success_is_no_longer_due),
         cmocka_unit_test(test_a_lost_node_is_a_warning_with_a_remedy),
         cmocka_unit_test(test_tasks_of_a_lost_node_do_not_count_as_running),
+        cmocka_unit_test(test_a_global_service_is_counted_against_the_nodes_that_should_run_it),
         cmocka_unit_test(test_a_service_that_cannot_run_is_named_with_the_reason),
         cmocka_unit_test(test_an_unreachable_manager_is_an_error_when_no_spare_one_is_left),
         cmocka_unit_test(test_a_mount_of_the_full_socket_is_a_note),

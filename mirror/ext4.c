@@ -576,7 +576,7 @@ struct ext4_state ext4_examine(const char *target)
     return state;
 }
 
-int ext4_check(const char *name, enum ext4_check how, struct buf *output, struct errmsg *why)
+static int run_check(const char *name, enum ext4_check how, struct buf *output, struct errmsg *why)
 {
     static const char *const options[] = {
         [EXT4_IF_FLAGGED] = "-p", [EXT4_SAFE_REPAIRS] = "-fp", [EXT4_ALL_REPAIRS] = "-fy"
@@ -598,4 +598,15 @@ int ext4_check(const char *name, enum ext4_check how, struct buf *output, struct
     if (how == EXT4_IF_FLAGGED && run((const char *[]){ "tune2fs", "-C0", name, NULL }, 0, why) < 0)
         return -EIO;
     return WEXITSTATUS(status) == 0 ? EXT4_CLEAN : EXT4_REPAIRED;
+}
+
+/* After a crash, the superblock's counts of free blocks and inodes are always outdated. A full check would
+ * report their correction as a repair, whereas the short one makes it silently. */
+int ext4_check(const char *name, enum ext4_check how, struct buf *output, struct errmsg *why)
+{
+    const int first = run_check(name, EXT4_IF_FLAGGED, output, why);
+    const int full =
+        how == EXT4_IF_FLAGGED || first < 0 ? first : run_check(name, how, output, why);
+
+    return full == EXT4_CLEAN && first != EXT4_CLEAN ? EXT4_REPAIRED : full;
 }

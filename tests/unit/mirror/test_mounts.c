@@ -103,6 +103,23 @@ static void expect_new_lineage_after(enum ext4_check how)
     assert_string_not_equal(mount_again().text, before.text);
 }
 
+TEST(test_what_a_crash_leaves_to_do_is_no_error)
+{
+    struct buf output;
+    int fd;
+
+    (void)mount_again();
+    fd = open(root.text, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    assert_int_equal(linkat(fd, "", AT_FDCWD, path_of("%s/a", root.text).text, AT_EMPTY_PATH), 0);
+    assert_int_equal(write(fd, "a", 1), 1);
+    assert_int_equal(fsync(fd), 0);
+    fd_close(fd);
+    crash();
+    buf_init(&output, MIB);
+    assert_int_equal(ext4_check(name.text, EXT4_SAFE_REPAIRS, &output, &why), EXT4_CLEAN);
+    buf_deinit(&output);
+}
+
 TEST(test_a_check_does_not_hide_a_crash)
 {
     expect_new_lineage_after(EXT4_IF_FLAGGED);
@@ -186,6 +203,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_lineage_lasts_until_a_crash, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_mount_by_an_older_release_does_not_hide_a_crash,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_what_a_crash_leaves_to_do_is_no_error, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_a_check_does_not_hide_a_crash, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_only_its_user_restores_the_flushes_of_a_device_in_use,
                                         set_up, tear_down),

@@ -1,5 +1,5 @@
-/* Keeps spare copies of the services' container images that no registry has. For each such image,
- * the leader chooses some nodes as "keepers". A keeper fetches the image if necessary, and never
+/* Keeps spare copies of the services' container images that no registry has, or only one that
+ * needs a login. For each such image, the leader chooses some nodes as "keepers". A keeper fetches the image if necessary, and never
  * prunes it. The choice depends only on the store, so it stays the same under a new leader.
  *
  * Invariants, in a cluster of more than one node:
@@ -301,7 +301,8 @@ static void keep_image(struct pass *w, struct needed_image *need)
         if (w->in_registry.count < REGISTRY_KEYS_MAX &&
             image_keys_add(&w->in_registry, image_registry_key(need->reference)) < 0)
             w->plan->err = -ENOMEM;
-        return;
+        if (image_can_be_pulled(s, need->reference))
+            return;
     }
     /* A cluster of one node needs no keepers, because a node never removes the last copy of an
      * image automatically. */
@@ -413,6 +414,7 @@ bool image_keepers_may_change(const struct store_change *c)
     before = object_service(c->before);
     after = object_service(c->after);
     return before == NULL || after == NULL || before->spec_version != after->spec_version ||
+           before->spec.image_login.len != after->spec.image_login.len ||
            before->pending_delete != after->pending_delete ||
            before->revisions.count != after->revisions.count;
 }

@@ -102,6 +102,26 @@ bool image_is_in_registry(const struct store *s, const char *image)
     return false;
 }
 
+static bool has_login(const struct store *s, const char *image)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        const struct task_container *c = service->spec.task.container;
+
+        if (service->spec.image_login.len > 0 && c != NULL &&
+            (strcmp(str_or_empty(c->image), image) == 0 ||
+             strstr(str_or_empty(str_map_get(&c->labels, LABEL_SIDECARS)), image) != NULL))
+            return true;
+    }
+    return false;
+}
+
+bool image_can_be_pulled(const struct store *s, const char *image)
+{
+    return image_is_in_registry(s, image) && !has_login(s, image);
+}
+
 bool node_has_image(const struct store *s, const struct node *n, uint64_t key)
 {
     struct store_iter it;
@@ -184,6 +204,12 @@ static enum image_standing judge_missing(const struct store *s, const struct ima
 {
     const uint64_t key = image_key(q->image);
 
+    if (f->fetching == NULL && f->failing == NULL && image_is_in_registry(s, q->image)) {
+        errmsg_set(why, 0,
+                   "is on no other node that can run it, and the login for its registry may have "
+                   "expired; pull the image on a second node");
+        return IMAGE_NOT_KNOWN;
+    }
     if (f->cut_off != NULL) {
         errmsg_set(why, 0,
                    "is on node %.64s, but node %.64s would be unable to reach that node; push the "
@@ -225,7 +251,7 @@ static enum image_standing judge(const struct store *s, const struct image_quest
         errmsg_set(why, 0, "is on node %.64s", node_name(f->source));
         return IMAGE_AVAILABLE;
     }
-    if (image_is_in_registry(s, q->image)) {
+    if (image_can_be_pulled(s, q->image)) {
         errmsg_set(why, 0, "is in its registry");
         return IMAGE_AVAILABLE;
     }

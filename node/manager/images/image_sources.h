@@ -13,6 +13,8 @@
  * the cluster does not count, because it can be lost with a node. That covers a loopback address, a
  * node's name or address, a floating address, and a service of this cluster. */
 bool image_is_in_registry(const struct store *s, const char *image);
+/* The same, and no service pulls it with a login, which may expire at any time. */
+bool image_can_be_pulled(const struct store *s, const char *image);
 
 /* Whether the node has an image whose image_key() is `key`. A node may not have listed its images,
  * because it is still starting or runs an old Shoal. It is then assumed to have the images of its

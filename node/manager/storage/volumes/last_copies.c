@@ -179,7 +179,7 @@ static void examine_image(const struct search *q, const struct needed_image *nee
     struct last_copy copy = { .name = need->reference, .service = need->service, .image = need };
 
     if (node_image_find(&n->description.images, need->key) == NULL ||
-        image_is_in_registry(s, need->reference))
+        image_can_be_pulled(s, need->reference))
         return;
     copy.kind = has_other_copy(q, need->key) ? LAST_COPY_OF_TAG : LAST_COPY_OF_IMAGE;
     if (copy.kind == LAST_COPY_OF_TAG &&

@@ -184,6 +184,8 @@ static inline void sketch_set_value(const struct field *f, void *at, const char 
             *(bool *)at = true;
     } else if (f->kind == FIELD_STR) {
         assert_int_equal(str_set(at, text[0] == '@' ? sketch_id(text + 1).text : text), 0);
+    } else if (f->kind == FIELD_BYTES) {
+        assert_int_equal(bytes_set(at, slice_of_str(text)), 0);
     } else if (f->kind == FIELD_ID) {
         *(struct id *)at = text[0] == '*' ? (struct id){ "*" } : sketch_id(text);
     } else if (f->kind == FIELD_FIXED) {

@@ -17,6 +17,8 @@
 
 /* After a single failure, a service must run this long before its problems count as solved. */
 #define PROOF_NS MINUTES(2)
+/* Within this time after its return, a node has ended the tasks that did not outlast its absence. */
+#define CLEAN_UP_NS SECONDS(10)
 
 bool task_was_out_of_memory(const struct task *t)
 {
@@ -47,6 +49,17 @@ static bool has_quit(const struct service *service, const struct task *t)
            (policy == NULL ||
             (policy->condition == RESTART_ANY &&
              (policy->delay == NULL || *policy->delay <= RESTART_DELAY_DEFAULT_NS)));
+}
+
+/* Such a task may have an exit code of its own: a shutdown kills it, and so does a node whose volume has
+ * failed over. */
+static bool was_lost(const struct store *s, const struct task *t)
+{
+    const struct node *n = store_node(s, &t->node_id);
+
+    return t->status.cause == TASK_CAUSE_MACHINE ||
+           (n != NULL && t->running_since != 0 && t->running_since < n->status.since &&
+            t->status.timestamp - CLEAN_UP_NS < n->status.since && !task_was_out_of_memory(t));
 }
 
 static bool counts_as_crash(const struct service *service, const struct task *t)
@@ -84,7 +97,7 @@ void crashes_note_tasks(const struct step *s, const struct service *service)
             continue;
         if (e.count++ == 0 && last != NULL)
             e.memo.crashes = last->memo.crashes;
-        if (counts_as_crash(service, t))
+        if (counts_as_crash(service, t) && !was_lost(s->seen->store, t))
             crash_times_add(&e.memo.crashes, t->status.timestamp, task_was_out_of_memory(t));
         newest = newest == NULL || t->status.timestamp > newest->status.timestamp ? t : newest;
     }
@@ -100,9 +113,9 @@ void crashes_note_tasks(const struct step *s, const struct service *service)
                        newest->status.container->exit_code);
     errmsg_set(&e.message, 0, "a task of service %.256s on %.256s %s", service->spec.name,
                n == NULL ? "a removed node" : node_name(n),
-               task_was_out_of_memory(newest)               ? "ran out of memory"
-               : newest->status.cause == TASK_CAUSE_MACHINE ? "was lost"
-                                                            : how);
+               task_was_out_of_memory(newest)     ? "ran out of memory"
+               : was_lost(s->seen->store, newest) ? "was lost"
+                                                  : how);
     step_record(s, &e);
     s->o->is_waiting = true; /* the findings of this step do not know of the failure yet */
 }

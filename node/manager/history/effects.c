@@ -40,17 +40,24 @@ static bool ran_at(const struct task *t, wall_ns at)
            (!task_state_is_terminal(t->status.state) || t->status.timestamp > at);
 }
 
-/* Returns whether this task on another node has served through the loss. */
-static bool covers(const struct lost_node *l, const struct task *t)
+/* Returns until when a task on another node has served after the loss; INT64_MAX: through the loss. */
+static wall_ns covered_until(const struct lost_node *l, const struct task *t)
 {
     const struct node *n = store_node(l->store, &t->node_id);
+    const struct notice *state;
+    wall_ns cut_at;
 
-    if (!ran_at(t, l->cut_at) || n == NULL || t->status.cause == TASK_CAUSE_MACHINE)
-        return false;
-    return !node_is_down(n) || n->status.since - SAME_FAULT_NS > l->cut_at;
+    if (!ran_at(t, l->cut_at) || n == NULL)
+        return l->cut_at;
+    if (t->status.cause != TASK_CAUSE_MACHINE &&
+        (!node_is_down(n) || n->status.since - SAME_FAULT_NS > l->cut_at))
+        return INT64_MAX;
+    state = history_newest(l->history, NOTICE_NODE, &n->id);
+    cut_at = MAX(state == NULL ? 0 : state->memo.cut_at, l->cut_at);
+    return cut_at - SAME_FAULT_NS > l->cut_at ? INT64_MAX : cut_at;
 }
 
-enum harm harm_to(const struct lost_node *l, const struct service *service, wall_ns *until)
+enum harm harm_to(const struct lost_node *l, const struct service *service, struct absence *away)
 {
     bool was_here = false, has_started = false, serves = false;
     struct service_counts count;
@@ -58,23 +65,25 @@ enum harm harm_to(const struct lost_node *l, const struct service *service, wall
 
     if (l->cut_at == 0 || service_is_job(&service->spec))
         return HARM_NONE;
-    *until = INT64_MAX;
+    *away = (struct absence){ l->cut_at, INT64_MAX };
     STORE_EACH_OF_SERVICE (&it, l->store, &service->id, t) {
         const bool is_here = id_equal(&t->node_id, &l->node->id);
 
-        if (!is_here && covers(l, t))
-            return HARM_NONE;
+        if (!is_here)
+            away->from = MAX(away->from, covered_until(l, t));
         was_here = was_here || (is_here && ran_at(t, l->cut_at));
         serves = serves || outage_task_serves(l->store, t);
         if (t->running_since > l->cut_at) {
             has_started = true;
-            *until = MIN(*until, t->running_since);
+            away->until = MIN(away->until, t->running_since);
         } else if (is_here && outage_task_serves(l->store, t)) { /* it has outlived the loss */
-            *until = MIN(*until, MAX(l->back_at, l->cut_at));
+            away->until = MIN(away->until, MAX(l->back_at, l->cut_at));
         }
     }
+    if (away->from > l->cut_at && away->from >= away->until)
+        return HARM_NONE;
     health_count_tasks(l->store, service, &count);
-    if (!was_here || (serves && *until == INT64_MAX) || (!serves && count.due == 0))
+    if (!was_here || (serves && away->until == INT64_MAX) || (!serves && count.due == 0))
         return HARM_NONE;
     return serves ? HARM_PASSED : has_started ? HARM_FAILS : HARM_LASTS;
 }
@@ -85,20 +94,20 @@ enum harm harm_to(const struct lost_node *l, const struct service *service, wall
 struct interruption {
     const struct service *worst;
     enum harm harm;
-    wall_ns until;
+    struct absence away;
     size_t count;
 };
 
 static int add_to_group(struct omap *groups, const struct service *service, enum harm harm,
-                        wall_ns until)
+                        struct absence away)
 {
     const char *key = str_or(stack_of(&service->spec), service->id.text);
     struct interruption *g = omap_open_record(groups, slice_of_str(key), sizeof(*g));
 
     if (g == NULL)
         return -ENOMEM;
-    if (harm > g->harm || (harm == g->harm && until > g->until))
-        *g = (struct interruption){ service, harm, until, harm == g->harm ? g->count : 0 };
+    if (harm > g->harm || (harm == g->harm && away.until > g->away.until))
+        *g = (struct interruption){ service, harm, away, harm == g->harm ? g->count : 0 };
     g->count += harm == g->harm;
     return 0;
 }
@@ -131,7 +140,7 @@ static void describe_group(const struct lost_node *l, const struct interruption 
     name_site(l->store, g->worst, out);
     if (g->harm == HARM_PASSED)
         append(out, " %s away for %s %s, and %s again.", is_one ? "was" : "were",
-               l->is_undated ? "at least" : "about", span_text(g->until - l->cut_at).text,
+               l->is_undated ? "at least" : "about", span_text(g->away.until - g->away.from).text,
                is_one ? "works" : "work");
     else
         append(out, " %s away%s.", is_one ? "is" : "are",
@@ -153,7 +162,7 @@ static void describe_groups(const struct lost_node *l, const struct omap *groups
             if (out->waiting == NULL && harm != HARM_PASSED)
                 out->waiting = g->worst;
             if (harm == HARM_PASSED)
-                out->recovered_at = MAX(out->recovered_at, g->until);
+                out->recovered_at = MAX(out->recovered_at, g->away.until);
             if (named++ < NAMED_MAX)
                 describe_group(l, g, &out->text);
         }
@@ -209,13 +218,13 @@ struct effects effects_describe(const struct lost_node *l)
     STORE_EACH_OF_NODE (&it, l->store, &l->node->id, t) {
         const struct service *service = store_service(l->store, &t->service_id);
         enum harm harm;
-        wall_ns until = 0;
+        struct absence away = { 0 };
 
         if (service == NULL || omap_get(&judged, id_slice(&service->id)) != NULL)
             continue;
-        harm = harm_to(l, service, &until);
+        harm = harm_to(l, service, &away);
         if (omap_add_record(&judged, id_slice(&service->id), 1) == NULL ||
-            (harm != HARM_NONE && add_to_group(&groups, service, harm, until) < 0))
+            (harm != HARM_NONE && add_to_group(&groups, service, harm, away) < 0))
             out.is_incomplete = true;
     }
     describe_groups(l, &groups, &out);

@@ -3,9 +3,11 @@
 #define NODE_MANAGER_HISTORY_EFFECTS_H
 
 #include "node/manager/explain/health.h"
+#include "node/manager/history/history.h"
 
 struct lost_node {
     const struct store *store;
+    const struct history *history;
     const struct node *node;
     wall_ns cut_at;  /* when its tasks stopped serving; 0: they have not */
     wall_ns back_at; /* 0: it is still away */
@@ -19,8 +21,13 @@ enum harm {
     HARM_LASTS,  /* no task has started since */
 };
 
-/* *until is set for HARM_PASSED, and is the time at which the service served again. */
-enum harm harm_to(const struct lost_node *l, const struct service *service, wall_ns *until);
+/* From the loss of the service's last task, which may be on another node, until it served again. */
+struct absence {
+    wall_ns from, until;
+};
+
+/* *away is set for HARM_PASSED. */
+enum harm harm_to(const struct lost_node *l, const struct service *service, struct absence *away);
 
 struct effects {
     struct errmsg text;            /* whole sentences, each after a space; "": there is no effect */

@@ -139,7 +139,8 @@ struct incident {
 static struct incident incident_of(const struct step *s, const struct node *n)
 {
     const struct notice *state = history_newest(s->o->history, NOTICE_NODE, &n->id), *told;
-    struct incident i = { .lost = { .store = s->seen->store, .node = n } };
+    struct incident i = { .lost = {
+                              .store = s->seen->store, .history = s->o->history, .node = n } };
 
     if (state == NULL || state->memo.since <= 0 || state->at < state->memo.since)
         return i;
@@ -328,7 +329,7 @@ enum loss incidents_loss_behind(const struct step *s, const struct service *serv
     STORE_EACH_OF_SERVICE (&it, s->seen->store, &service->id, t) {
         const struct node *n = store_node(s->seen->store, &t->node_id);
         struct incident i;
-        wall_ns until;
+        struct absence away;
 
         if (n == NULL || t->running_since == 0)
             continue;
@@ -336,7 +337,7 @@ enum loss incidents_loss_behind(const struct step *s, const struct service *serv
         /* In STAGE_COVERED and STAGE_BACK, the incident has reported that all services work, so
          * it explains no outage. */
         if (i.since != 0 && !i.is_excused && i.told != STAGE_COVERED && i.told != STAGE_BACK &&
-            loss_of(s, &i) != LOSS_NONE && harm_to(&i.lost, service, &until) == HARM_LASTS)
+            loss_of(s, &i) != LOSS_NONE && harm_to(&i.lost, service, &away) == HARM_LASTS)
             return loss_of(s, &i);
     }
     return LOSS_NONE;

@@ -292,6 +292,13 @@ TEST(test_a_lost_node_is_one_incident_that_begins_with_its_effect)
           { { 14, GOES_DOWN(h2, "+14s") }, { 18, RETURNS(h2, "+18s") } },
           .phone = "28 warning: h2 is back after 8 s. Service db of blog.example.com was away for "
                    "about 8 s, and works again.\n" },
+        { "the web server runs for 9 s more on another node, which is lost too",
+          { { 1, "t3.node_id=h1 t1.node_id=h3 h3.status.since=-1h" },
+            { 14, GOES_DOWN(h2, "+14s") "t2.desired_state=shutdown" },
+            { 23, GOES_DOWN(h3, "+23s") "t1.desired_state=shutdown" },
+            { 26, STARTS(t4, s1, h1, "+26s") STARTS(t5, s1, h1, "+26s") ".slot=2" } },
+          .phone = "*h2 is down. Service web of blog.example.com was away for about 7 s, *\n"
+                   "*h3 is down. Service web of blog.example.com was away for about 7 s, *\n" },
         { "the node flaps",
           { { 1, "t3.node_id=h1 -t2 s1.replicas=1" },
             { 14, GOES_DOWN(h2, "+14s") },
@@ -537,6 +544,26 @@ TEST(test_one_kill_for_lack_of_memory_is_told_but_not_two_other_failures)
     end();
 }
 
+TEST(test_tasks_that_were_killed_while_their_node_was_away_do_not_keep_failing)
+{
+    begin();
+    for (int i = 0; i < 3; i++) {
+        char words[128];
+
+        run_until(10 + 100 * i);
+        (void)snprintf(words, sizeof(words), GOES_DOWN(h2, "+%ds"), w.second);
+        change(words);
+        run_until(w.second + 30);
+        (void)snprintf(words, sizeof(words), RETURNS(h2, "+%ds"), w.second);
+        change(words);
+        run_until(w.second + 1);
+        crash("non-zero exit (137)", 1);
+    }
+    run_until(1000);
+    assert_int_equal(count_lines("keeps failing"), 0);
+    end();
+}
+
 TEST(test_the_failures_of_a_change_that_was_undone_do_not_count)
 {
     begin();
@@ -615,6 +642,7 @@ int main(void)
             test_each_outage_of_a_service_is_told_and_ends_two_minutes_after_its_crash),
         cmocka_unit_test(test_a_server_that_keeps_exiting_with_0_is_told_unless_it_is_meant_to),
         cmocka_unit_test(test_one_kill_for_lack_of_memory_is_told_but_not_two_other_failures),
+        cmocka_unit_test(test_tasks_that_were_killed_while_their_node_was_away_do_not_keep_failing),
         cmocka_unit_test(test_the_failures_of_a_change_that_was_undone_do_not_count),
         cmocka_unit_test(
             test_a_task_from_before_a_rollback_counts_and_a_dead_service_is_not_called_over),

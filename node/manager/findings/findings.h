@@ -232,7 +232,7 @@
       "A service that was serving has had no ready task for 5 s, even if a change is in progress.", \
       "`shoal service why` has the cause") \
     F(FINDING_KEEPS_FAILING, "keeps_failing", SEVERITY_WARNING, \
-      "A service or a standalone container has failed three times within an hour. This ends after 15 to 60 quiet minutes.", \
+      "A service or a standalone container has failed three times within an hour. Tasks that were lost with their node do not count. This ends after 15 to 60 quiet minutes.", \
       "`shoal {service logs NAME}` shows its output") \
     F(FINDING_OUT_OF_MEMORY, "keeps_failing", SEVERITY_WARNING, \
       "A task or a standalone container was killed for lack of memory. This ends after 15 to 60 quiet minutes.", \
@@ -321,8 +321,11 @@
       "its former node keeps the files; copy what you need when that node is back") \
     F(FINDING_SINGLE_COPY, "survival", SEVERITY_NOTE, \
       "A volume has only one copy, although other parts of its stack are protected.", TO_MIRROR) \
-    F(FINDING_WOULD_NOT_SURVIVE, "survival", SEVERITY_WARNING, \
+    F(FINDING_WOULD_NOT_SURVIVE, "survival", SEVERITY_ERROR, \
       "A stack is set to survive the loss of any machine, but would not survive it.", \
+      "{REMEDY}; `shoal survival` shows the cost for each machine") \
+    F(FINDING_CANNOT_SURVIVE, "survival", SEVERITY_WARNING, \
+      "A stack is set to survive the loss of any machine, but the cluster has fewer than three managers.", \
       "{REMEDY}; `shoal survival` shows the cost for each machine") \
     F(FINDING_SURVIVAL_UNKNOWN, "survival", SEVERITY_NOTE, \
       "A stack has `survive: true`, but Shoal cannot tell whether it would keep serving.", \
@@ -460,7 +463,7 @@
     F(FINDING_STACK_NO_BACKUP, "stack_backup", SEVERITY_NOTE, \
       "A stack with `survive: true` has no stack backup.", \
       "add `backup` to `x-shoal` at the top of the stack's Compose file") \
-    F(FINDING_STACK_BACKUP_FAILS, "stack_backup", SEVERITY_WARNING, \
+    F(FINDING_STACK_BACKUP_FAILS, "stack_backup", SEVERITY_ERROR, \
       "The backups of a stack fail or are overdue.", \
       "`shoal stack backup {STACK}` tries again, and shows the whole error") \
     F(FINDING_STACK_BACKUP_REMARK, "stack_backup", SEVERITY_NOTE, \
@@ -472,7 +475,7 @@
     F(FINDING_STACK_BACKUP_MISSED, "stack_backup", SEVERITY_NOTE, \
       "Only an earlier backup of a stack has the data of a volume without a claim.", \
       TO_GET_EARLIER_DATA) \
-    F(FINDING_STACK_BACKUP_HELD, "stack_backup", SEVERITY_WARNING, \
+    F(FINDING_STACK_BACKUP_HELD, "stack_backup", SEVERITY_ERROR, \
       "A restored stack shares a volume that was restored from another stack's older backup.", \
       "choose the newer or the present data, with one of the two commands") \
     F(FINDING_STACK_BACKUP_RIVAL, "stack_backup", SEVERITY_WARNING, \
@@ -487,35 +490,38 @@
     F(FINDING_STACK_BACKUPS_REMOVED, "stack_backup", SEVERITY_NOTE, \
       "A stack that was backed up has been removed, and its volumes remain.", \
       "deploy the stack again, or remove its volumes") \
-    F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_WARNING, \
+    F(FINDING_STACK_KEYS, "stack_backup_keys", SEVERITY_ERROR, \
       "A stack's new backup settings (repository, password or credentials) do not work.", \
       "correct the backup settings and deploy the stack again; the deploy shows the whole error") \
-    F(FINDING_STACK_TRIAL_FAILED, "stack_trial", SEVERITY_WARNING, \
+    F(FINDING_STACK_TRIAL_FAILED, "stack_trial", SEVERITY_ERROR, \
       "The backup of a stack has failed its trial restore.", \
       "`shoal stack restore --as NAME {STACK}` restores the backup as a second stack, whose logs you can " \
       "read") \
+    F(FINDING_STACK_TRIAL_PARTIAL, "stack_trial", SEVERITY_NOTE, \
+      "A stack has a volume that was not in the backup of its last trial restore.", \
+      "run `shoal stack backup {STACK}`, and then `shoal stack trial {STACK}`") \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \
       TO_BACK_UP) \
-    F(FINDING_BACKUP_FAILS, "volume_backup", SEVERITY_WARNING, "Backups fail or are overdue.", \
+    F(FINDING_BACKUP_FAILS, "volume_backup", SEVERITY_ERROR, "Backups fail or are overdue.", \
       TO_BACK_UP) \
-    F(FINDING_BACKUP_ERROR, "volume_backup", SEVERITY_WARNING, \
+    F(FINDING_BACKUP_ERROR, "volume_backup", SEVERITY_ERROR, \
       "Backups fail with an error that only an admin may see.", \
       "`shoal volume status {VOLUME}` shows an admin the whole error; `shoal volume backup " \
       "{VOLUME}` tries again") \
     F(FINDING_RESTORABLE, "volume_backup", SEVERITY_NOTE, "A lost volume has a backup.", \
       TO_RESTORE) \
-    F(FINDING_RESTORABLE_LATE, "volume_backup", SEVERITY_WARNING, \
+    F(FINDING_RESTORABLE_LATE, "volume_backup", SEVERITY_ERROR, \
       "A lost volume has a backup, and later ones fail.", TO_RESTORE) \
     F(FINDING_NO_BACKUP, "volume_backup", SEVERITY_NOTE, "A lost volume has no backup.", \
       TO_AWAIT_DATA) \
-    F(FINDING_NO_BACKUP_LATE, "volume_backup", SEVERITY_WARNING, \
+    F(FINDING_NO_BACKUP_LATE, "volume_backup", SEVERITY_ERROR, \
       "A lost volume has no backup, and the attempts fail.", TO_AWAIT_DATA)                    \
     F(FINDING_TRIAL_PASSED, "volume_trial", SEVERITY_NOTE,                                       \
       "Gives the age of the last trial restore.", \
       "`shoal volume backups {VOLUME}` shows the backup that passed")    \
     F(FINDING_TRIAL_LATE, "volume_trial", SEVERITY_WARNING, "A trial restore is a day overdue.", \
       "`shoal operation ls` shows the trial or backup that it waits for")                        \
-    F(FINDING_TRIAL_FAILED, "volume_trial", SEVERITY_WARNING,                                    \
+    F(FINDING_TRIAL_FAILED, "volume_trial", SEVERITY_ERROR,                                    \
       "A backup has failed its trial restore.",                                                  \
       "`shoal volume backups {VOLUME}` shows the whole error, and the last backup that passed; " \
       "fix the cause, and `shoal volume backup {VOLUME}` makes and tests a new backup")

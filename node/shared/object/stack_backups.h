@@ -124,7 +124,9 @@ FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
     X(S, 8, STR, LEN(64), proven, "PassedBackup", OPTIONAL)                                        \
     /* When the next scheduled trial is due; 0 means as soon as a backup exists. Ignored if the */ \
     /* settings have no schedule for trials. */                                                    \
-    X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL)
+    X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL)                                                \
+    /* As stack_backups.volumes, for the backup of the last trial. */                              \
+    X(S, 10, LIST_STR, COUNT(SAVED_VOLUMES_MAX + 1), volumes, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
 
 #define STACK_BACKUPS_FIELDS(X, S)                                                                 \
@@ -156,7 +158,10 @@ FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
     X(S, 16, STR, LEN(BACKUP_ERROR_MAX), missing, "Missing", OPTIONAL)                             \
     X(S, 17, TIME, ANY, missed_at, NULL, OPTIONAL)                                                 \
     /* As in the fetch of its restore, until the stack has made a backup. */                       \
-    X(S, 18, LIST_STR, COUNT(SAVED_VOLUMES_MAX), outdated, "Outdated", OPTIONAL)
+    X(S, 18, LIST_STR, COUNT(SAVED_VOLUMES_MAX), outdated, "Outdated", OPTIONAL)                   \
+    /* The stack's name, and then the volumes of the last successful backup. So the list is */     \
+    /* empty only if an earlier release has made that backup. */                                   \
+    X(S, 19, LIST_STR, COUNT(SAVED_VOLUMES_MAX + 1), volumes, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_backups, STACK_BACKUPS_FIELDS);
 
 /* The volumes that a restore downloads from a backup before it starts any service. */

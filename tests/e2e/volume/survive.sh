@@ -69,5 +69,5 @@ expect_within 60 running_off "$at" blog_web 3 "$lost"
 expect_prints "$heir" holder_of blog_uploads "$at"
 expect_within 30 all_read data
 expect_error 'blog depends on a single machine' shoal "$at" survival
-expect_match_within 30 '^warning: stack blog would not survive the loss of' shoal "$at" doctor
+expect_match_within 30 '^error: stack blog would not survive the loss of' shoal "$at" doctor
 say "the stack survives"

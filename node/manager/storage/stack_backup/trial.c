@@ -145,6 +145,14 @@ int stack_trial_end(struct backup_pass *b, const char *error)
     t->next_at = backup_next_time(b->st.backups.settings->trial, b->a->wall);
     if (error[0] == '\0' && str_set(&t->proven, t->snapshot) < 0)
         return -ENOMEM;
+    /* If a backup has ended during the trial, only the volumes of the previous trial count as tried. */
+    if (strcmp(str_or_empty(t->snapshot), str_or_empty(b->st.backups.snapshot)) == 0 ||
+        t->volumes.count == 0) {
+        str_list_clear(&t->volumes);
+        for (size_t i = 0; i < b->st.backups.volumes.count; i++)
+            if (str_list_append(&t->volumes, b->st.backups.volumes.items[i]) < 0)
+                return -ENOMEM;
+    }
     return copy_error_set(&t->error, error);
 }
 

@@ -175,6 +175,27 @@ const struct service *survival_user_of(struct plan *p, const struct volume *v, s
     return NULL;
 }
 
+/* Whether the backup of the stack's last trial had the volume. If the trial's list does not say, only the
+ * volume's age can. */
+static bool was_tried(const struct stack_trial *t, const struct volume *v)
+{
+    if (volume_is_of_slot(v))
+        return v->created_at < t->ended_at;
+    if (t->volumes.count == 0)
+        return v->created_at < t->ended_at && v->backup.good_at != 0;
+    return str_list_has(&(struct str_list){ t->volumes.items + 1, t->volumes.count - 1 }, v->name);
+}
+
+static void note_unproved(struct plan *p, struct stack_survival *stack, const struct volume *v)
+{
+    struct total_loss *total = &stack->total_loss;
+
+    if (total->tried_at != 0 && (v->protection.is_saved_with_stack || volume_is_of_slot(v)) &&
+        !was_tried(&stack_named(p->store, stack->name)->backups.trial, v) &&
+        !str_list_has(&total->unproved, v->name) && str_list_append(&total->unproved, v->name) < 0)
+        p->err = -ENOMEM;
+}
+
 static void add_backup(struct plan *p, struct stack_survival *stack, const struct volume *v)
 {
     const size_t count = stack->backups.count;
@@ -193,8 +214,9 @@ static void add_backup(struct plan *p, struct stack_survival *stack, const struc
         /* The volume may have a later part, of a backup that has failed. */
         if (stack->total_loss.has_repository)
             b->backed_up_at = MIN(b->backed_up_at, stack->total_loss.backed_up_at);
-        b->tried_at = stack->total_loss.tried_at;
-        b->has_trial_failed = stack->total_loss.has_trial_failed;
+        b->tried_at =
+            str_list_has(&stack->total_loss.unproved, v->name) ? 0 : stack->total_loss.tried_at;
+        b->has_trial_failed = b->tried_at != 0 && stack->total_loss.has_trial_failed;
     }
     if (volume_is_mirrored(v) && points_are_kept(&v->mirror->points)) {
         b->oldest_point = v->mirror->points.oldest;
@@ -339,10 +361,13 @@ static void describe_stacks(struct plan *p, struct survival *all)
         describe_total_loss(p, s, &stack->total_loss);
     }
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
-        for (size_t i = 0; i < v->services.count && p->err == 0 && !volume_is_of_slot(v); i++) {
+        for (size_t i = 0; i < v->services.count && p->err == 0; i++) {
             const struct service *s = survival_user_of(p, v, i);
 
             if ((stack = survival_row_of(all, s)) == NULL)
+                continue;
+            note_unproved(p, stack, v);
+            if (volume_is_of_slot(v))
                 continue;
             add_backup(p, stack, v);
             check_room(p, s, v, stack);

@@ -53,7 +53,9 @@ FIELDS_STRUCT(stack_entrance, STACK_ENTRANCE_FIELDS);
     X(S, 3, BOOL, ANY, has_backup_failed, "BackupFailed", OPTIONAL) /* the last attempt */ \
     X(S, 4, TIME, ANY, tried_at, "TriedAt", OPTIONAL)                                      \
     X(S, 5, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL)                          \
-    X(S, 6, LIST_STR, COUNT(0), omissions, "Omissions", OPTIONAL)
+    X(S, 6, LIST_STR, COUNT(0), omissions, "Omissions", OPTIONAL)                          \
+    /* the volumes that were not in the backup of the last trial */                        \
+    X(S, 7, LIST_STR, COUNT(0), unproved, "Unproved", OPTIONAL)
 FIELDS_STRUCT(total_loss, TOTAL_LOSS_FIELDS);
 
 #define SURVIVAL_VERDICT_LIST(E)         \

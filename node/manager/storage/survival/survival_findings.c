@@ -1,6 +1,7 @@
 /* Reports stacks that are to survive and would not, and volumes that were left out of their stack's protection. */
 #include <string.h>
 
+#include "node/manager/plan/nodes.h"
 #include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/survival/survival.h"
@@ -54,10 +55,11 @@ static void check_stack(const struct store *s, const struct stack_survival *stac
             "stack %s has no backup from which it could be restored after the loss of all machines",
             stack->name);
     if (worst != NULL && worst->cost >= COST_OUTAGE)
-        finding_add_with(out, FINDING_WOULD_NOT_SURVIVE, subject,
-                         PARTICULARS(str_or_empty(worst->remedy)),
-                         "%s %s would not survive the loss of %s: %s", kind, stack->name,
-                         worst->node, worst->reason);
+        finding_add_with(
+            out, nodes_count_managers(s) < 3 ? FINDING_CANNOT_SURVIVE : FINDING_WOULD_NOT_SURVIVE,
+            subject, PARTICULARS(str_or_empty(worst->remedy)),
+            "%s %s would not survive the loss of %s: %s", kind, stack->name, worst->node,
+            worst->reason);
     else if (has_unknown_entrance(stack))
         finding_add(out, FINDING_SURVIVAL_UNKNOWN, subject,
                     "%s %s may be unreachable after the loss of a machine: %s", kind, stack->name,
@@ -97,6 +99,18 @@ static void check_single_copies(const struct store *s, const struct stack_surviv
     }
 }
 
+static void check_trial(const struct store *s, const struct stack_survival *stack,
+                        struct cluster_health *out)
+{
+    const struct str_list *unproved = &stack->total_loss.unproved;
+
+    if (unproved->count > 0)
+        finding_add_with(out, FINDING_STACK_TRIAL_PARTIAL, &stack_named(s, stack->name)->id,
+                         PARTICULARS(stack->name, stack->name),
+                         "the last trial restore of stack %s was without volume %s%s", stack->name,
+                         unproved->items[0], unproved->count > 1 ? " and others" : "");
+}
+
 void health_check_survival(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct survival asked = { 0 }, all = { 0 };
@@ -109,9 +123,11 @@ void health_check_survival(const struct store *s, wall_ns now, struct cluster_he
     for (size_t i = 0; i < asked.stacks.count; i++)
         if (asked.stacks.items[i].is_asked)
             check_stack(s, &asked.stacks.items[i], out);
-    for (size_t i = 0; i < all.stacks.count; i++)
+    for (size_t i = 0; i < all.stacks.count; i++) {
+        check_trial(s, &all.stacks.items[i], out);
         if (!all.stacks.items[i].is_asked)
             check_single_copies(s, &all.stacks.items[i], out);
+    }
     fields_deinit(&survival_type, &asked);
     fields_deinit(&survival_type, &all);
 }

@@ -251,7 +251,7 @@ TEST(test_a_storm_of_problems_is_counted_and_hides_no_other_code)
     observe(11);
     find(FINDING_BACKUP_FAILS, VOLUME);
     observe(11);
-    assert_history(VOLUME, "began:warning!");
+    assert_history(VOLUME, "began:error!");
     assert_int_equal(count_notices(NOTICE_BEGAN, FINDING_MANY_PROBLEMS), ARRAY_LEN(storms));
     assert_in_range(history.notices.count, NOTICES_MAX / 2, NOTICES_MAX / 2 + 20);
     clear_findings();

@@ -124,7 +124,7 @@ static void test_a_backup_that_waits_long_for_a_move_has_failed(UNUSED void **st
     wait_minutes(&w, 2);
     assert_true(volume_backups_work(claim_of(&w, "data")));
     wait_minutes(&w, 6);
-    assert_finding(&w, SEVERITY_WARNING, "the volume is being moved");
+    assert_finding(&w, SEVERITY_ERROR, "the volume is being moved");
     world_deinit(&w);
 }
 
@@ -189,16 +189,16 @@ static void test_backups_follow_the_schedule_and_a_failure_is_retried_sooner(UNU
     assert_finding(&w, SEVERITY_NOTE, "59m0s old");
     wait_minutes(&w, 1);
     answer(&w, COPY_SAVE, "no space left; make room for repository /b/data");
-    assert_finding(&w, SEVERITY_WARNING, "1h0m0s old; its backups fail: node h2: no space left");
+    assert_finding(&w, SEVERITY_ERROR, "1h0m0s old; its backups fail: node h2: no space left");
     wait_minutes(&w, 5);
     answer(&w, COPY_SAVE, "");
     assert_finding(&w, SEVERITY_NOTE, " 0s old");
     wait_minutes(&w, 60);
     wait_minutes(&w, 71);
-    assert_finding(&w, SEVERITY_WARNING, "overdue");
+    assert_finding(&w, SEVERITY_ERROR, "overdue");
     lose_h2(&w);
     assert_null(backup(&w)->job);
-    assert_finding(&w, SEVERITY_WARNING, "h2 is down");
+    assert_finding(&w, SEVERITY_ERROR, "h2 is down");
     world_deinit(&w);
 }
 
@@ -212,7 +212,7 @@ static void test_the_schedule_does_not_back_up_what_replaced_abandoned_data(UNUS
     pass(&w, 15);
     wait_minutes(&w, 60);
     assert_null(backup(&w)->job);
-    assert_finding(&w, SEVERITY_WARNING, "abandoned");
+    assert_finding(&w, SEVERITY_ERROR, "abandoned");
     assert_int_equal(save(&w, NULL), 0);
     answer(&w, COPY_SAVE, "");
     assert_finding(&w, SEVERITY_NOTE, " 0s old");
@@ -312,7 +312,7 @@ static void test_the_schedule_does_not_back_up_what_replaced_missing_data(UNUSED
     list_volume(&w, &w.nodes[1], &(struct node_volume){ .name = unconst("data"), .made_at = 6 });
     wait_minutes(&w, 61);
     assert_null(backup(&w)->job);
-    assert_finding(&w, SEVERITY_WARNING, "was missing");
+    assert_finding(&w, SEVERITY_ERROR, "was missing");
     assert_int_equal(save(&w, NULL), 0);
     answer(&w, COPY_SAVE, "");
     wait_minutes(&w, 61);
@@ -384,7 +384,7 @@ static void test_a_failed_retention_brings_no_early_backup(UNUSED void **state)
                 w.now.wall);
     wait_minutes(&w, 6);
     assert_null(backup(&w)->job);
-    assert_finding(&w, SEVERITY_WARNING, "old ones were not removed");
+    assert_finding(&w, SEVERITY_ERROR, "old ones were not removed");
     world_deinit(&w);
 }
 

@@ -197,6 +197,8 @@ TEST(test_only_a_user_who_has_asked_for_protection_is_told_of_its_gaps)
         { ASKS "t1.image=web h3.state=down" USES(0, v1) "v1.node_id=h2", "loss of h2",
           FINDING_WOULD_NOT_SURVIVE, "s1" },
         { ASKS IN_STACK RECORD "t1 h3.state=down", "no quorum", FINDING_WOULD_NOT_SURVIVE, "a1" },
+        { ASKS USES(0, v1) "s0 h3.spec.role=worker", "would not survive the loss of h1",
+          FINDING_CANNOT_SURVIVE, "s1" },
         SILENT(ASKS IN_STACK RECORD ".state=in_progress t1 h3.state=down"),
         { ASKS IN_STACK RECORD MIRRORED USES(0, v1) "s1.replicas=0", "no backup",
           FINDING_STACK_NO_BACKUP, "a1" },

@@ -553,9 +553,11 @@ TEST(test_a_stack_shows_its_backup_and_each_volume_its_past)
 #define SAVED                                                                                      \
     SERVED USES(0, v1) MIRRORED "a1.name=a a1.revisions.0.number=1 a1.backups.good_at=1 .error=e " \
                                 "a1.backups.trial.ended_at=2 .error=e v1.oldest=3 .reach=4"
-    struct survival on = rehearse(SAVED, "a1.backups.settings.repository=/r .password=p "
-                                         "v1.is_saved_with_stack v1.points.keep=1h"),
-                    off = rehearse(SAVED, "");
+    struct survival
+        on = rehearse(
+            SAVED, "a1.backups.settings.repository=/r .password=p "
+                   "v1.is_saved_with_stack v1.backup.good_at=1 v1.created_at=1 v1.points.keep=1h"),
+        off = rehearse(SAVED, "");
     const struct total_loss *total = &on.stacks.items[0].total_loss;
     const struct stack_backup *volume = on.stacks.items[0].backups.items;
 
@@ -569,6 +571,33 @@ TEST(test_a_stack_shows_its_backup_and_each_volume_its_past)
     assert_int_equal(off.stacks.items[0].backups.items[0].oldest_point, 0);
     fields_deinit(&survival_type, &on);
     fields_deinit(&survival_type, &off);
+}
+
+TEST(test_a_trial_proves_only_the_volumes_that_its_backup_had)
+{
+    static const struct {
+        const char *change;
+        bool is_proved;
+    } rows[] = {
+        { "a1.backups.trial.volumes.0=a .1=v1", true },
+        { "a1.backups.trial.volumes.0=a .1=v2", false },
+        { "a1.backups.trial.volumes.0=a", false },
+        /* Earlier releases have stored no list. */
+        { "", true },
+        { "v1.created_at=3", false },
+        { "v1.backup.good_at=", false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct survival all =
+            rehearse(SAVED " a1.backups.settings.repository=/r .password=p v1.is_saved_with_stack "
+                           "v1.backup.good_at=1 v1.created_at=1",
+                     rows[i].change);
+
+        assert_int_equal(all.stacks.items[0].backups.items[0].tried_at != 0, rows[i].is_proved);
+        assert_int_equal(all.stacks.items[0].total_loss.unproved.count, !rows[i].is_proved);
+        fields_deinit(&survival_type, &all);
+    }
 }
 
 TEST(test_the_nodes_are_listed_by_name_even_without_a_stack)
@@ -593,6 +622,7 @@ int main(void)
         cmocka_unit_test(test_the_loss_of_an_address_counts_for_the_services_that_use_it),
         cmocka_unit_test(test_a_replacement_is_judged_on_each_node_that_it_may_try),
         cmocka_unit_test(test_a_stack_shows_its_backup_and_each_volume_its_past),
+        cmocka_unit_test(test_a_trial_proves_only_the_volumes_that_its_backup_had),
         cmocka_unit_test(test_the_nodes_are_listed_by_name_even_without_a_stack),
     };
 

@@ -21,7 +21,13 @@ grep -qF -- "--ssh-key $(ssh-keygen -lf "$WORK/ssh/unknown.pub" | cut -d ' ' -f 
 KEY=unknown expect_success h1 by_shoal node ls
 KEY=unknown expect_error 'this client has the role read' by_shoal network create back
 grep -q 'audit: POST /networks/create user=grant:carol ' "$WORK/1/log" || fail "the audit log does not name the grant"
+KEY=unknown host client sh -c "echo \$\$ >'$WORK/ui.pid'; exec '$SHOAL' --host $URL ui --listen 127.0.0.1:0" >"$WORK/url" &
+expect_within 30 test -s "$WORK/url"
+page_gets() { host client curl -sS -m 60 --noproxy '*' --fail-with-body "$(cat "$WORK/url")$1"; }
+for path in overview survival history timeline/1; do expect_exit 0 page_gets $path; done
 expect_exit 0 shoal 1 access revoke carol
+expect_error 'has no grant' page_gets overview
+kill "$(cat "$WORK/ui.pid")"
 KEY=unknown expect_error 'this ssh-key has no grant' by_shoal node ls
 
 command -v docker >/dev/null || skip "docker is not installed; the commands of shoal passed"

@@ -112,6 +112,16 @@ expect_all() {
     within 90 shows "$@" || fail "the page does not show /$lacking/: $drawn"
     [ "$SCREENSHOTS" = "$WORK" ] || browser Page.captureScreenshot '{}' | jq -r .result.data | base64 -d >"$picture"
 }
+# run CODE: prints what the body of an async function returns in the page
+run() {
+    browser Runtime.evaluate "$(jq -nc --arg code "(async () => { $1 })()" '{expression: $code, awaitPromise: true}')" |
+        jq -r '.result.result | .value // .description'
+}
+is_true() { [ "$(run "return String($1)")" = true ]; }
+expect_true() { within 30 is_true "$1" || fail "not true in the page: $1"; }
+# intercept PREFIX ANSWER: the page's requests that begin with PREFIX get ANSWER, an expression. No PREFIX ends that.
+intercept() { run "window.real ??= fetch; window.fetch = (path, options) => path.startsWith('${1:--}') ? ${2:-null} : real(path, options)" >/dev/null; }
+HANGS='new Promise(() => {})' FAILS='Promise.resolve(new Response("it broke", { status: 500 }))'
 background() { browser Runtime.evaluate '{"expression":"getComputedStyle(document.body).backgroundColor"}'; }
 
 say "-- nodes, services, updates, reasons and logs"
@@ -157,10 +167,65 @@ expect_all '>blog<.*>data<.*volume blog_data has no mirror, so only its last bac
 page operations /operations light
 expect_all '>failed<.*>mailer<.*>in progress<.*>web<.*1 of 4 tasks updated.*>done<.*>blog<[^·]*>deploy · '
 page network "/networks/$(id_of blog_default)" dark
-expect_all ' encrypted' '>blog_db<' 'title="blog_db.1 · h[1-4]">10\.'
+expect_all ' encrypted' '>blog_db<' '>blog_db.1<.*>h[1-4]<.*>10\.'
+page network "/networks/$(id_of blog_default)?q=blog_db.1" dark
+expect_all 'Nothing matches.*>blog_db.1<'
 page search '/stacks/blog/logs?q=%3CIMG+src%3Dx%3E+(1%2B' light
 expect_all 'first <mark[^>]*>&lt;img src=x&gt; \(1\+</mark>1' 'lines match'
 ! grep -q '<img\|>200<' <<<"$drawn" || fail "the search shows markup, or lines that do not match"
+
+say "-- filters, titles, going back, and small screens"
+for path in history operations problems; do
+    page filter "/$path?q=nonsense" light
+    expect_all '>Nothing matches the filter'
+    expect_true "document.title === '${path^} · Shoal'"
+done
+page filter '/nodes?q=manager' light
+expect_all 'leader · 10.99.0'
+page filter '/stacks?q=depends' light
+expect_all '>blog<'
+WIDTH=390 page phone / light
+expect_all '>Notes<'
+expect_true "document.querySelector('header').offsetHeight < 130 && document.documentElement.scrollWidth <= 390"
+expect_true "!document.querySelector('main').textContent.includes('\`')"
+expect_exit 0 run "scrollTo(0, 700); await new Promise(done => addEventListener('scroll', done)); document.querySelector('td a.name').click()"
+expect_true "location.hash.startsWith('#/services/') && scrollY === 0 && document.activeElement.tagName === 'MAIN'"
+expect_exit 0 run 'history.back()'
+expect_true "location.hash === '#/' && scrollY === 700"
+page reasons "/services/$(id_of search)" light
+expect_all '>search.1, search.2<'
+expect_prints '300 B, 500 rows, 100 more: use the filter.' run 'const { size } = await import("./elements.js"), { table } = await import("./parts.js");
+    const big = table(["N"], Array(600).fill(1), n => [n], "");
+    return `${size(300)}, ${big.querySelectorAll("td").length} rows, ${big.lastChild.textContent}`'
+for scheme in light dark; do
+    page contrast / $scheme
+    expect_prints none run 'const pen = new OffscreenCanvas(1, 1).getContext("2d"), { badge } = await import("./parts.js");
+        const light = (...layers) => {
+            for (pen.fillStyle of layers) pen.fillRect(0, 0, 1, 1);
+            const [r, g, b] = [...pen.getImageData(0, 0, 1, 1).data].map(c => ((c / 255 + .055) / 1.055) ** 2.4);
+            return .2126 * r + .7152 * g + .0722 * b + .05;
+        };
+        return ["good", "busy", "warn", "bad", "idle"].filter(tone => {
+            const one = document.body.appendChild(badge([tone, "x"])), style = getComputedStyle(one);
+            const ratio = light(style.color) / light(getComputedStyle(document.body).backgroundColor, style.backgroundColor);
+            one.remove();
+            return Math.max(ratio, 1 / ratio) < 4.5;
+        }).join() || "none"'
+done
+
+say "-- a request that hangs"
+intercept logs/ "$HANGS"
+page hanging "/services/$(id_of search)" light
+expect_all '>waiting<' '> of 2<'
+expect_exit 0 shoal 1 service scale --detach search=3
+expect_all '>waiting<' '> of 3<'
+page hanging /history light
+expect_all '>live<' '>History<span'
+intercept overview 'new Promise(go => window.release = go).then(() => real(path))'
+expect_all '>waiting<' 'This is the state at'
+intercept
+expect_exit 0 run 'release()'
+expect_all '>live<'
 
 say "-- a mirror"
 expect_exit 0 shoal 1 volume mirror --size 64M blog_data
@@ -176,7 +241,19 @@ expect_within 60 shoal 1 exec blog_db.1 sh -c 'echo x >/data/file; busybox sync 
 for path in /stacks/blog/past /volumes/blog_data; do
     page past $path light
     expect_all "shoal [a-z]+ points $(cut -d/ -f3 <<<$path) " '>before deploying revision [0-9] of blog<' 'iB changed in blog_data<' '<line class="c0"'
+    # The page's zone is not that of the command.
+    browser Emulation.setTimezoneOverride '{"timezoneId":"America/St_Johns"}' >/dev/null
+    for row in first last; do
+        command=$(run "dispatchEvent(new Event('redraw')); document.querySelector('tr:$row-child button.moment').click(); return document.querySelector('#command').textContent")
+        [[ $command == shoal\ *\ rewind\ * ]] || fail "the page has no command: $command"
+        expect_success 'blog_data gets the data of' eval "shoal 1 ${command#shoal } --dry-run"
+    done
+    choose() { run "const field = document.querySelector('#moment'); field.value = '$1'; field.dispatchEvent(new Event('input', { bubbles: true }))"; }
+    expect_exit 0 choose 2001-01-01T00:00
+    expect_all '>The oldest point is from [-0-9]+ [:0-9]+ -0[23]:30\. '
 done
+lists_every_point() { is_true "document.querySelectorAll('button.moment').length >= $(shoal 1 volume points blog_data | tail -n +2 | cut -c 1-19 | sort -u | wc -l)"; }
+expect_within 60 lists_every_point
 
 say "-- each stack's protection, with the verdict of the command"
 expect_verdict() { # STACK VERDICT
@@ -207,6 +284,47 @@ expect_all 'badge good">goes back [^<]+<' 'badge good">backup proved [^<]+<' '>l
 for path in / /stacks /survival; do
     page "verdicts${path#/}" $path light
     expect_all '>blog<.*>no stack backup<' '>wiki<.*>survives the loss of any one machine<.*>backup proved '
+done
+
+expect_all '>Oldest point<.*>wiki_data<.*>[-0-9]+ [:0-9]+ -0[23]:30<'
+page proved /volumes light
+expect_all '>wiki_data<.*>restored and started, '
+
+say "-- a request that fails"
+intercept survival "$FAILS"
+page failing /stacks/wiki light
+expect_all '>incomplete<' 'it broke' '>survival not known<' '>backup not known<'
+intercept
+expect_all '>live<' 'badge good">backup proved'
+
+say "-- a trial proves only the volumes of its backup"
+sed -i 's|"data:/data"|&, "files:/files"|; s/^volumes: {/&files: {}, /' "$WORK/wiki.yaml"
+expect_exit 0 shoal 1 stack deploy -c "$WORK/wiki.yaml"
+page partial /stacks/wiki light
+expect_all 'badge warn">partial backup proved' 'not in the tried backup: wiki_files'
+expect_match_within 30 '^note: the last trial restore of stack wiki was without volume wiki_files' shoal 1 doctor
+expect_prints 'bad first backup failed, bad backups fail, bad trial failed, warn partial backup proved' run 'const { backupOf } = await import("./promises.js");
+    const BackedUpAt = new Date().toISOString(), tried = { BackedUpAt, TriedAt: BackedUpAt };
+    return [{ BackupFailed: true }, { ...tried, BackupFailed: true }, { ...tried, TrialFailed: true }, { ...tried, Omissions: ["a"] }]
+        .map(all => backupOf({ AllMachines: { HasRepository: true, ...all } }).slice(0, 2).join(" ").replace(" just now", "")).join(", ")'
+
+say "-- a lost node"
+cat >"$WORK/notes.yaml" <<'FILE'
+name: notes
+services:
+  db: {image: "shop:1", command: [sleep, "600"], volumes: ["data:/data"], deploy: {placement: {constraints: [node.hostname==h4]}, update_config: {monitor: 100ms}}}
+volumes: {data: {}}
+FILE
+expect_exit 0 shoal 1 stack deploy -c "$WORK/notes.yaml"
+expect_match_within 30 '^notes_data .* held' shoal 1 volume ls --cluster
+host_kill 4
+page lost-volume '/volumes?q=notes' light
+expect_all '>notes_data</div></td><td class=""><span class="badge bad">node is down<'
+page lost-node "/nodes/$(id_of h4)" light
+expect_all '>Needs attention<.*service notes_db is unreachable'
+for path in /stacks/notes "/services/$(id_of agent)"; do # with frames, and from a terminal
+    page lost-logs "$path/logs?q=nonsense" light
+    expect_all '>incomplete<' '>Logs of (notes_db|agent) are missing: cannot read the logs on node h4'
 done
 
 say "-- a manager that falls silent costs no request"

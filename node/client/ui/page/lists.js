@@ -1,9 +1,9 @@
 // The sections that list one kind of object. Each takes the objects, and applies the filter.
-import { h, joined, matches, plural, set, shortImage, size, withCode } from './elements.js';
+import { h, joined, matches, moment, parseUp, plural, set, shortImage, size, withCode } from './elements.js';
 import { lastLine } from './logs.js';
-import { OUTCOMES, ago, cluster, current, isWrong, sum } from './model.js';
-import { anchor, badge, bar, between, empty, links, linkTo, list, pressure, section, table } from './parts.js';
-import { backupOf, promiseBadges, verdictOf } from './promises.js';
+import { OUTCOMES, ago, cluster, current, isWrong, span, sum } from './model.js';
+import { alike, anchor, badge, bar, between, empty, links, linkTo, list, pressure, section, some, table } from './parts.js';
+import { backupOf, promiseBadges, promisesOf, survival as survivalFacts, verdictOf } from './promises.js';
 import { usageCells } from './usage.js';
 
 const TILES_MAX = 12, CHIPS_MAX = 10;
@@ -31,8 +31,9 @@ function chips(rows, owner) {
 
 // A link replaces the advice to run a command that only shows what the service's page has.
 function serviceAdvice(service, all) {
-  const remedies = all.map(f => f.Remedy.replace(/(^|; )`shoal service (why|ps|logs|history)[^;]*/, ''));
-  return [all.slice(1).map(f => h('p.soft', f.Message.replace(`service ${service.Name}: `, ''))), lastLine(service),
+  const remedies = [...new Set(all.map(f => f.Remedy.replace(/(^|; )`shoal service (why|ps|logs|history)[^;]*/, '')))];
+  const cause = f => f.Message.slice(f.Message.lastIndexOf(': ') + 1), causes = alike(all, cause).slice(1).map(([f]) => f);
+  return [causes.map(f => h('p.soft', withCode(f.Message.replace(`service ${service.Name}: `, '')))), lastLine(service),
     h('p.soft', between(' · ', [linkTo(service, 'Reasons, logs and tasks', 'a.more'), ...remedies.filter(Boolean).map(text => h('span', withCode(text)))]))];
 }
 
@@ -40,7 +41,7 @@ function findingList(title, all, max, leftOut) {
   const found = all.filter(f => matches(f.all.map(own => own.Message)));
   const advice = f => f.subject?.Why ? serviceAdvice(f.subject, f.all) : h('p.soft', withCode(f.Remedy));
   return list(title, [counted(found.length, max, '#/problems'), leftOut > 0 && ` · ${leftOut} more are not reported`],
-    found.slice(0, max).map(f => [badge(f.state), h('p', f.subject?.href ? linkTo(f.subject, f.Message, 'a') : f.Message), advice(f)]));
+    found.slice(0, max).map(f => [badge(f.state), h('p', f.subject?.href ? linkTo(f.subject, withCode(f.Message), 'a') : withCode(f.Message)), advice(f)]));
 }
 
 export const findings = (all, max = Infinity, leftOut = 0) => findingList('Needs attention', all.filter(isWrong), max, leftOut);
@@ -82,7 +83,7 @@ function stackCard(stack) {
 }
 
 export function stacks(all, max = Infinity) {
-  const found = all.filter(stack => matches(stack.Name, stack.state[1], stack.services.map(s => s.Name)));
+  const found = all.filter(stack => matches(stack.Name, stack.state[1], stack.services.map(s => s.Name), promisesOf(stack).map(([, [, words]]) => words)));
   return section('Stacks', counted(found.length, max, '#/stacks'),
     found.length ? h('.grid', found.slice(0, max).map(stackCard)) : empty('No stacks yet. Deploy one with `shoal stack deploy`.'));
 }
@@ -101,7 +102,7 @@ export function history(stack) {
   return list('History', '', found.map(r => [badge(OUTCOMES[r.Protection ?? r.State] ?? ['idle', r.State]),
     h('p', h('b', `Revision ${r.Revision} `),
       set(h('span.soft', joined(cause(r), r.Author, ago(r.Created))), { title: new Date(r.Created).toLocaleString() })),
-    r.Reason && h('p', r.Reason), r.Changes && h('p.soft', joined(...changes(r)) || 'no service changed')]));
+    r.Reason && h('p', withCode(r.Reason)), r.Changes && h('p.soft', joined(...changes(r)) || 'no service changed')]));
 }
 
 // --- Services and tasks
@@ -148,7 +149,7 @@ function nodeCard(n) {
 }
 
 export function nodes(all, max = Infinity) {
-  const found = all.filter(n => matches(n.Name, n.Role, n.Address, n.state[1], current(n).map(t => t.service.Name)));
+  const found = all.filter(n => matches(n.Name, n.Role, n.Role === 'leader' ? 'manager' : '', n.Address, n.state[1], current(n).map(t => t.service.Name)));
   return section('Nodes', counted(found.length, max, '#/nodes'),
     found.length ? h('.grid', found.slice(0, max).map(nodeCard)) : empty('No nodes.'));
 }
@@ -178,12 +179,14 @@ export function networks(all) {
 export function addresses(network) {
   const bare = address => address?.replace(/\/.*/, '');
   const vip = s => bare(s.Endpoint.VirtualIPs?.find(({ NetworkID }) => NetworkID === network.ID)?.Addr);
-  const own = s => current(s).map(t => [t, bare(t.Addresses?.[network.ID])]).filter(([, address]) => address);
-  const found = network.services.filter(s => matches(s.Name, vip(s), own(s).map(([, address]) => address)));
-  return section('Services', found.length, table(['Name', 'State', 'Virtual IP', 'Addresses of its tasks'], found, s => [
-    linkTo(s), badge(s.state), h('.mono', vip(s)),
-    between(' ', own(s).map(([t, address]) => set(h('span.mono', address), { title: joined(t.Name, t.node?.Name) }))),
-  ], 'No service is on this network.'));
+  const address = t => bare(t.Addresses?.[network.ID]);
+  const found = network.services.filter(s => matches(s.Name, vip(s)));
+  const tasks = network.services.flatMap(current).filter(t => address(t) && matches(t.Name, t.node?.Name, address(t)));
+  return [
+    section('Services', found.length, table(['Name', 'State', 'Virtual IP'], found,
+      s => [linkTo(s), badge(s.state), h('.mono', vip(s))], 'No service is on this network.')),
+    section('Tasks', tasks.length, table(['Name', 'State', 'Node', 'Address'], tasks,
+      t => [linkTo(t.service, t.Name), badge(t.state), t.node && linkTo(t.node, t.node.Name, 'a'), h('.mono', address(t))], 'No task is on this network.'))];
 }
 
 export function floating(all) {
@@ -204,14 +207,17 @@ export function hosts(all) {
 
 const mirror = m => h('.row', badge(m.state), m.node && linkTo(m.node, m.node.Name, 'a'));
 
-const backup = ({ BackedUpAt, Trial }) => h('', h('.soft', BackedUpAt && `taken ${ago(Date.parse(BackedUpAt))}`),
-  Trial && badge([Trial.Passed ? 'good' : 'bad', `${Trial.Passed ? 'restored and started' : 'trial failed'}, ${ago(Date.parse(Trial.EndedAt))}`]));
+// A row of the survival report's `Backups`. Only that report knows the trials of stacks.
+const backup = ({ BackedUpAt, TriedAt, TrialFailed }) => h('', h('.soft', BackedUpAt ? `taken ${ago(Date.parse(BackedUpAt))}` : 'none'),
+  TriedAt && badge([TrialFailed ? 'bad' : 'good', `${TrialFailed ? 'trial failed' : 'restored and started'}, ${ago(Date.parse(TriedAt))}`]));
 
 export function volumes(all) {
-  const found = all.filter(v => matches(v.Name, v.Node, v.State, v.Mirror?.state[1], v.services.map(s => s.Name)));
+  const found = all.filter(v => matches(v.Name, v.Node, v.state[1], v.Mirror?.state[1], v.services.map(s => s.Name)));
+  const facts = new Map(survivalFacts()?.Stacks.flatMap(stack => stack.Backups).map(b => [b.Volume, b]));
+  const backupOfRow = v => (v.Services && facts.get(v.Name)) ?? { ...v, TriedAt: v.Trial?.EndedAt, TrialFailed: !v.Trial?.Passed };
   return section('Volumes', found.length, table(['Name', 'State', 'Node', 'Mirror', 'Size', 'Services', 'Backup'], found, v => [
     v.Mirror ? linkTo(v, v.Name, 'a.mono.cut') : h('.mono.cut', v.Name), badge(v.state), v.node ? linkTo(v.node, v.Node, 'a') : v.Node,
-    v.Mirror ? mirror(v.Mirror) : h('.soft', 'none'), h('.soft', v.Size > 0 && size(v.Size)), links(v.services), backup(v),
+    v.Mirror ? mirror(v.Mirror) : h('.soft', 'none'), h('.soft', v.Size > 0 && size(v.Size)), links(v.services), backup(backupOfRow(v)),
   ], 'No named volumes.'));
 }
 
@@ -221,12 +227,13 @@ const COST_TONES = { nothing: 'good', seconds: 'good', outage: 'warn', data: 'ba
 
 function lossesOf(stack, nodes) {
   const spared = nodes.filter(name => !stack.Losses.some(loss => loss.Node === name));
-  const rest = { Node: spared.length > 5 ? `${spared.length} other nodes` : spared.join(', '), Cost: 'nothing' };
-  return [...stack.Losses, ...spared.length ? [rest] : []].map(loss => ({ stack, ...loss }));
+  const rows = alike(stack.Losses, loss => [loss.Cost, loss.Uncertain, loss.Reason, loss.Remedy]).map(same => ({ ...same[0], nodes: same.map(loss => loss.Node) }));
+  const Uncertain = stack.Verdict === 'not known' && !rows.some(row => row.Uncertain); // as of a service that does not run
+  return [...rows, ...spared.length ? [{ nodes: spared, Cost: 'nothing', Uncertain }] : []].map(loss => ({ stack, ...loss }));
 }
 
 export function survival({ Stacks, Nodes }) {
-  const losses = Stacks.flatMap(stack => lossesOf(stack, Nodes)).filter(l => matches(l.stack.Name, l.Node, l.Cost));
+  const losses = Stacks.flatMap(stack => lossesOf(stack, Nodes)).filter(l => matches(l.stack.Name, l.nodes, l.Cost));
   const backups = Stacks.flatMap(stack => stack.Backups).filter(b => matches(b.Volume));
   const entrances = Stacks.flatMap(stack => stack.Entrances ?? []).filter(e => matches(e.Service, e.Name));
   const verdicts = Stacks.filter(stack => matches(stack.Name, verdictOf(stack)[1]));
@@ -237,13 +244,15 @@ export function survival({ Stacks, Nodes }) {
     ], 'No services.')),
     section('What the loss of a machine would cost', losses.length,
       table(['Stack', 'Loss of', 'Costs', 'Why', 'Way out'], losses, l => [
-        l.stack.Name, l.Node, badge(l.Uncertain ? ['idle', 'not known'] : [COST_TONES[l.Cost] ?? 'idle', l.Cost]), l.Reason ?? '', h('.soft', l.Remedy ?? ''),
+        l.stack.Name, some(l.nodes), badge(l.Uncertain ? ['idle', 'not known'] : [COST_TONES[l.Cost] ?? 'idle', l.Cost]),
+        h('p', withCode(l.Reason ?? '')), h('p.soft', withCode(l.Remedy ?? '')),
       ], 'No services.')),
-    unknown.flatMap(stack => stack.Unknown.map(why => h('p.soft', `${stack.Name}: the cost is not known: ${why}`))),
+    unknown.flatMap(stack => stack.Unknown.filter(why => !stack.Losses.some(loss => loss.Reason === why))
+      .map(why => h('p.soft', withCode(`${stack.Name}: the cost is not known: ${why}`)))),
     section('The way in', entrances.length, table(['Service', 'Reached at', 'After a loss, through'], entrances,
       e => [e.Service, h('.mono', e.Name), e.Way], 'No published ports or host names.')),
-    section('Backups', backups.length, table(['Volume', 'Backup'], backups, b => [
-      h('.mono.cut', b.Volume),
-      b.BackedUpAt ? backup({ ...b, Trial: b.TriedAt && { EndedAt: b.TriedAt, Passed: !b.TrialFailed } }) : h('.soft', 'none'),
+    section('Backups', backups.length, table(['Volume', 'Backup', 'Oldest point'], backups, b => [
+      h('.mono.cut', b.Volume), backup(b),
+      b.OldestPoint ? [moment(parseUp(b.OldestPoint)), b.Reach > 0 && h('.soft', `room for about ${span(b.Reach / 1e6)}`)] : h('.soft', 'none'),
     ], 'No named volumes.'))];
 }

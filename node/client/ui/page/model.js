@@ -1,6 +1,6 @@
 // The last answer of /overview, with links between its objects and a state for each.
 // A state is [tone, word]. Lists are sorted by it, so that what fails comes first.
-import { get, plural } from './elements.js';
+import { plural, request } from './elements.js';
 
 const OVERLOAD_PERCENT = 300;         // of a node's CPUs: for each task that runs, two wait
 const FAILURE_RECENT_MS = 5 * 60_000; // older failures say nothing about the task that runs now
@@ -12,6 +12,7 @@ export let cluster = null;
 
 export const current = owner => owner.tasks.filter(task => task.Current);
 export const isWrong = item => item.state[0] === 'bad' || item.state[0] === 'warn';
+export const isDown = node => node?.State === 'down' || node?.State === 'disconnected';
 export const sum = (items, member) => items.reduce((total, item) => total + item[member], 0);
 
 const collator = new Intl.Collator('en', { numeric: true });
@@ -19,12 +20,15 @@ export const byName = (a, b) => collator.compare(a.Name, b.Name);
 const byTone = (a, b) => TONES.indexOf(a.state[0]) - TONES.indexOf(b.state[0]);
 const worstFirst = (a, b) => byTone(a, b) || byName(a, b);
 
+export function span(ms) {
+  const [length, name] = [[86400e3, 'day'], [3600e3, 'hour'], [60e3, 'minute']].find(([length]) => ms >= length) ?? [];
+  return length ? plural(Math.floor(ms / length), name) : 'less than a minute';
+}
+
 // `time` is in milliseconds since 1970, or absent.
 export function ago(time) {
   if (time && typeof time !== 'number') throw new TypeError(`the time ${time} must be a number`);
-  const seconds = (cluster.Now - time) / 1000;
-  const unit = [[86400, 'day'], [3600, 'hour'], [60, 'minute']].find(([length]) => seconds >= length);
-  return !time ? '' : unit ? `${plural(Math.floor(seconds / unit[0]), unit[1])} ago` : 'just now';
+  return !time ? '' : cluster.Now - time < 60e3 ? 'just now' : `${span(cluster.Now - time)} ago`;
 }
 
 // --- States
@@ -52,18 +56,19 @@ function isRestarting(t, now) {
 function taskState(t, now) {
   const tones = { running: 'good', pending: 'warn', failed: 'bad', rejected: 'bad', complete: 'idle' };
   const backsOff = t.service.Why.Places.some(slot => slot.TaskID === t.ID && slot.Code === 'backs_off');
-  if (t.State === 'running' && t.node?.State === 'down') return ['bad', 'lost'];
+  if (t.State === 'running' && isDown(t.node)) return ['bad', 'lost'];
   if (t.State === 'running' && !t.Current) return ['idle', 'stopping'];
   if (t.Current && !hasFailed(t) && t.State !== 'complete' && (backsOff || isRestarting(t, now))) return ['bad', 'restarting'];
   return [tones[t.State] ?? (t.Current ? 'busy' : 'idle'), t.State];
 }
 
-function serviceState(s) {
+function serviceState(s, isUnreachable) {
   const has = (...codes) => s.Why.Places.some(slot => codes.includes(slot.Code));
   const fails = has('backs_off', 'given_up', 'image_missing') || s.tasks.some(t => t.state[1] === 'restarting');
-  if (updateOf(s) && !(fails && updateOf(s) === UPDATES.updating)) return updateOf(s);
+  if (updateOf(s) && !((fails || isUnreachable) && updateOf(s) === UPDATES.updating)) return updateOf(s);
   if (fails) return ['bad', 'failing'];
-  if (has('no_suitable_node', 'waits_for_volume', 'no_free_port', 'no_free_address')) return ['warn', 'blocked'];
+  if (has('no_suitable_node', 'waits_for_volume', 'no_free_port', 'no_free_address')) return [s.Running ? 'warn' : 'bad', 'blocked'];
+  if (isUnreachable) return ['bad', 'unreachable'];
   if (!s.Why.AsDesired) return ['busy', 'converging'];
   return s.Running ? ['good', 'running'] : ['idle', s.Mode === 'job' ? 'complete' : 'stopped'];
 }
@@ -83,7 +88,7 @@ function stackState(stack) {
   return states.sort((a, b) => byTone({ state: a }, { state: b }))[0] ?? ['idle', 'empty'];
 }
 
-const VOLUME_TONES = { held: 'good', new: 'busy', missing: 'bad', orphaned: 'bad', copy: 'warn' };
+const VOLUME_TONES = { held: 'good', new: 'busy', missing: 'bad', orphaned: 'bad', failed: 'bad', copy: 'warn' };
 const MIRRORS = {
   in_sync: ['good', 'in sync'], catching_up: ['busy', 'catching up'], behind: ['warn', 'behind'],
   impaired: ['warn', 'impaired'], missing: ['warn', 'no node'],
@@ -144,10 +149,14 @@ function linkVolumes(data) {
   for (const s of data.Services)
     for (const name of new Set([...s.Volumes ?? [], ...s.tasks.flatMap(task => task.Volumes ?? [])]))
       users.set(name, [...users.get(name) ?? [], s]);
+  const placed = ({ NodeID }, state) => {
+    const node = data.byId.get(NodeID);
+    return { node, state: isDown(node) ? ['bad', 'node is down'] : state };
+  };
   for (const v of data.Volumes)
-    Object.assign(v, { href: `#/volumes/${v.Name}`, state: [VOLUME_TONES[v.State] ?? 'idle', v.State], node: data.byId.get(v.NodeID), services: users.get(v.Name) ?? [] });
+    Object.assign(v, { href: `#/volumes/${v.Name}`, services: users.get(v.Name) ?? [] }, placed(v, [VOLUME_TONES[v.State] ?? 'idle', v.State]));
   for (const { Mirror: m } of data.Volumes)
-    if (m) Object.assign(m, { state: MIRRORS[m.State] ?? ['idle', m.State], node: data.byId.get(m.NodeID) });
+    if (m) Object.assign(m, placed(m, MIRRORS[m.State] ?? ['idle', m.State]));
   data.Volumes.sort(worstFirst);
 }
 
@@ -202,7 +211,7 @@ function collectFindings(data) {
 }
 
 function link(answer) {
-  const data = { ...answer, byId: new Map() };
+  const data = { ...answer, byId: new Map(), hasLeader: !answer.Health.Findings.some(f => f.Code === 'no_leader') };
   for (const [path, list] of [['nodes', data.Nodes], ['services', data.Services], ['networks', data.Networks]])
     for (const item of list)
       data.byId.set(item.ID, Object.assign(item, { href: `#/${path}/${item.ID}`, tasks: [] }));
@@ -211,7 +220,8 @@ function link(answer) {
   for (const { NodeID, Result, Report } of data.Health.NodeReports)
     Object.assign(data.byId.get(NodeID) ?? {}, { result: Result, report: Result === 'answered' && Report });
   linkTasks(data);
-  for (const service of data.Services) service.state = serviceState(service);
+  const unreachable = new Set(data.Health.Findings.filter(f => f.Code === 'service_not_ready').map(f => f.SubjectID));
+  for (const service of data.Services) service.state = serviceState(service, unreachable.has(service.ID));
   for (const node of data.Nodes) node.state = nodeState(node);
   data.Services.sort(worstFirst);
   data.Nodes.sort(worstFirst);
@@ -226,5 +236,5 @@ function link(answer) {
 }
 
 export async function loadCluster() {
-  cluster = link(await (await get('overview')).json());
+  cluster = link(await request('overview', 'json'));
 }

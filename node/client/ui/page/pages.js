@@ -1,9 +1,9 @@
 // The pages. A page is { draw, load }: load fetches what it needs besides the overview.
-import { get, h, joined, plural, shortImage } from './elements.js';
+import { get, h, joined, plural, shortImage, withCode } from './elements.js';
 import * as lists from './lists.js';
 import { loadLastWords, loadSearch, loadTail, searchLink, searchPage, tail } from './logs.js';
-import { ago, cluster, current, isWrong, sum } from './model.js';
-import { anchor, bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio } from './parts.js';
+import { ago, cluster, current, isDown, isWrong, sum } from './model.js';
+import { alike, anchor, bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio, some } from './parts.js';
 import { pointsPage } from './points.js';
 import { loadSurvival, promiseCards, reloadSurvival, survival } from './promises.js';
 import { loadTimeline, timelineOf, timelinePage } from './timeline.js';
@@ -37,15 +37,15 @@ function overviewPage() {
     lists.services(cluster.Services, FIRST_SERVICES), lists.notes(cluster.findings, FIRST_FINDINGS)];
 }
 
-let notices = [];
+let notices;
 const historyPage = {
-  load: async () => { notices = (await (await get('history')).json()).reverse(); },
-  draw: () => notices.length ? lists.notices(notices) : empty('Nothing has happened yet.'),
+  load: async () => { notices = (await get('history')).reverse(); },
+  draw: () => !notices ? h('.card.empty', 'The history is not known yet.') : notices.length ? lists.notices(notices) : empty('Nothing has happened yet.'),
 };
 
 const survivalPage = {
   load: reloadSurvival,
-  draw: () => survival ? lists.survival(survival) : nothing(),
+  draw: () => survival() ? lists.survival(survival()) : h('.card.empty', 'It is not known yet what would survive.'),
 };
 
 const problemsPage = () => [
@@ -72,20 +72,25 @@ function servicePage(s) {
       figure('Nodes in use', new Set(current(s).map(t => t.node).filter(Boolean)).size, `of ${cluster.Nodes.length}`),
       figure('Recent failures', s.tasks.filter(t => t.state[0] === 'bad' && t.state[1] !== 'restarting').length, '')),
     lists.operations(operationsOf(s, s.stack)),
-    list('Reasons', s.Why.Message, reasons.map(why => [h('p.soft', place(why)), h('p', why.Message),
-      (why.Filters ?? []).filter(f => !why.Message.includes(f.Message)).map(f => h('p.soft', f.Message))])),
+    list('Reasons', s.Why.Message, alike(reasons, why => why.Message).map(([why, ...others]) => [
+      h('p.soft', some([why, ...others].map(place))), h('p', withCode(why.Message)),
+      (why.Filters ?? []).filter(f => !why.Message.includes(f.Message)).map(f => h('p.soft', withCode(f.Message)))])),
     usageCharts(s), timelineOf(s), tail(s), lists.tasks(s.tasks), unlessEmpty(hostsOf([s]), lists.hosts),
     unlessEmpty(s.networks, lists.networks), unlessEmpty(volumesOf([s]), lists.volumes)];
 }
 
 function nodePage(n) {
   const end = n.report?.CertificateEnd;
+  // A service that waits for a lost node may have no task there any more.
+  const waiting = !isDown(n) ? [] : [...new Set([...n.tasks.map(t => t.service), ...cluster.Volumes.filter(v => v.node === n).flatMap(v => v.services)])]
+    .filter(s => s.Running < s.Desired);
   return [
     heading(n.Name, n.state,
       joined(n.Role, n.Address, `version ${n.Version}`, end && `certificate valid until ${end.slice(0, 10)}`, n.ID)),
     n.report && h('.grid.figures',
       lists.meters(n).map(([label, share, value, unit]) => figure(label, value, unit, bar(share, pressure(share))))),
-    lists.findings(findingsOf(n)), lists.operations(operationsOf(n)), usageCharts(n), timelineOf(n), lists.tasks(n.tasks),
+    lists.findings(findingsOf(n, ...waiting)), unlessEmpty(waiting, lists.services), lists.operations(operationsOf(n)),
+    usageCharts(n), timelineOf(n), lists.tasks(n.tasks),
     unlessEmpty(cluster.Volumes.filter(v => v.node === n || v.Mirror?.node === n), lists.volumes),
     unlessEmpty(cluster.Addresses.filter(a => a.node === n), lists.floating), lists.paths(n), lists.notes(findingsOf(n))];
 }
@@ -111,13 +116,13 @@ export const PAGES = new Map([
   ['stacks/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
   ['stacks/*/past', pointsPage],
   ['services', { draw: () => [lists.operations(unfinished(cluster.Operations.filter(op => op.Kind === 'update'))), lists.services(cluster.Services)] }],
-  ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTimeline(24, s), loadTail(s)]) }],
+  ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTimeline(24, s), loadTail(s), loadSurvival()]) }],
   ['services/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
   ['nodes', { draw: () => lists.nodes(cluster.Nodes) }],
-  ['nodes/*', { draw: nodePage, load: n => Promise.all([loadUsage(n), loadTimeline(24, n)]) }],
+  ['nodes/*', { draw: nodePage, load: n => Promise.all([loadUsage(n), loadTimeline(24, n), loadSurvival()]) }],
   ['networks', { draw: () => lists.networks(cluster.Networks) }],
   ['networks/*', { draw: networkPage }],
   ['addresses', { draw: () => [lists.floating(cluster.Addresses), lists.hosts(cluster.hosts)] }],
-  ['volumes', { draw: () => lists.volumes(cluster.Volumes) }],
+  ['volumes', { draw: () => lists.volumes(cluster.Volumes), load: loadSurvival }],
   ['volumes/*', pointsPage],
 ]);

@@ -10,8 +10,13 @@ export const section = (title, note, body) => h('section', h('h2', title, h('spa
 export const nothing = () => h('section'); // keeps the place of the following sections, and so their scroll positions
 export const heading = (title, state, ...note) => h('', h('.row', h('h1', title), state && badge(state)), h('p.soft', note));
 export const empty = text => h('.card.empty', withCode(filter() ? 'Nothing matches the filter.' : text));
+export const warning = text => h('.card.warning', withCode(text));
 export const pressure = share => share > .9 ? 'bad' : share > .75 ? 'warn' : 'brand';
 export const between = (separator, parts) => parts.filter(Boolean).flatMap((part, i) => i ? [separator, part] : [part]);
+
+// Returns the items in lists of those that have the same key, so that one cause takes one row.
+export const alike = (items, keyOf) => [...Map.groupBy(items, item => JSON.stringify(keyOf(item))).values()];
+export const some = (names, max = 5) => names.slice(0, max).join(', ') + (names.length > max ? ` and ${names.length - max} more` : '');
 
 export const list = (title, note, rows) =>
   rows.length ? section(title, note, h('.card.list', rows.map(([left, ...right]) => h('', left, h('', right))))) : nothing();

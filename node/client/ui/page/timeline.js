@@ -21,7 +21,7 @@ export async function loadTimeline(hours, owner) {
   const path = pathOf(hours, owner), at = Date.now();
   if (loaded.path === path && at - loaded.at < RELOAD_MS) return;
   try {
-    const [report, events] = await Promise.all([path, 'history'].map(async each => (await get(each)).json()));
+    const [report, events] = await Promise.all([path, 'history'].map(each => get(each)));
     // The newest steps lack the nodes that have not been asked yet, and would show a drop.
     for (const s of report.Series) {
       const steps = s.Steps?.filter(step => Date.parse(step.Time) <= Date.parse(report.Until) - COMPLETE_MS);
@@ -29,7 +29,7 @@ export async function loadTimeline(hours, owner) {
     }
     loaded = { path, at, report, events };
   } catch (error) {
-    loaded = { path, at, error: error.message };
+    loaded = { path, at: 0, error: error.message };
   }
 }
 

@@ -13,7 +13,7 @@ let usage = {}; // id of the owner; then byTask and intervalMs, or error
 
 export async function loadUsage({ ID: id }) {
   try {
-    const answer = await (await get(`usage/${id}`)).json();
+    const answer = await get(`usage/${id}`);
     usage = { id, byTask: new Map(answer.Tasks.map(t => [t.TaskID, t])), intervalMs: 1000 * answer.IntervalSeconds };
   } catch (error) {
     usage = { id, error: error.message };

@@ -40,6 +40,7 @@ void handle_address_create(struct request *r);
 void handle_address_remove(struct request *r);
 void handle_grant_list(struct request *r);
 void handle_grant_create(struct request *r);
+void handle_grant_resume(struct request *r);
 void handle_grant_revoke(struct request *r);
 void handle_access_assume(struct request *r);
 /* backups.c */

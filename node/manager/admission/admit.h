@@ -78,6 +78,7 @@ NODISCARD int admit_network_remove(struct admit *a, const struct id *id);
 
 /* --- Grants. Of `grant` the name, role, scope, credential and expiry count. */
 NODISCARD int admit_grant_create(struct admit *a, const struct grant *grant, struct id *out_id);
+NODISCARD int admit_grant_resume(struct admit *a, const char *name); /* after a restore */
 NODISCARD int admit_grant_revoke(struct admit *a, const char *name);
 
 /* --- Secrets and configs: `kind` is OBJECT_SECRET or OBJECT_CONFIG, and `spec` is a

@@ -64,6 +64,27 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
     return rc;
 }
 
+static int refuse_unknown(struct admit *a, const char *name)
+{
+    return refuse(a, ERR_NOT_FOUND, "grant %.64s not found; `shoal access ls` lists the grants",
+                  name);
+}
+
+int admit_grant_resume(struct admit *a, const char *name)
+{
+    const struct grant *g = object_grant(store_find_name(a->store, OBJECT_GRANT, name));
+    struct grant changed;
+
+    if (g == NULL)
+        return refuse_unknown(a, name);
+    changed = *g; /* borrows */
+    if (g->is_suspended)
+        changed.expires_at = g->own_expiry;
+    changed.is_suspended = false;
+    changed.own_expiry = 0;
+    return transaction_update(a->out, OBJECT_GRANT, grant_object(&changed));
+}
+
 int admit_grant_revoke(struct admit *a, const char *name)
 {
     const struct object *g = store_find_name(a->store, OBJECT_GRANT, name);
@@ -71,8 +92,7 @@ int admit_grant_revoke(struct admit *a, const char *name)
     int rc;
 
     if (g == NULL)
-        return refuse(a, ERR_NOT_FOUND, "grant %.64s not found; `shoal access ls` lists the grants",
-                      name);
+        return refuse_unknown(a, name);
     rc = transaction_remove(a->out, OBJECT_GRANT, g);
     if (rc < 0 || object_grant(g)->role != ACCESS_DEPLOY ||
         store_the_cluster(a->store)->had_pipeline)

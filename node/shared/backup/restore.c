@@ -33,13 +33,15 @@ static int make_worker(struct transaction *t, const struct node *n)
 }
 
 /* An upgrade or reboot that was in progress at the backup ends when it sees the epoch. The original
- * cluster may still have the floating addresses. */
-static int renew_cluster(struct transaction *t, const struct cluster *c)
+ * cluster may still have the floating addresses, and may have replaced its join tokens. */
+static int renew_cluster(struct transaction *t, const struct cluster *c,
+                         const struct join_secrets *join)
 {
     struct cluster changed = *c; /* borrows */
     struct floating_address floating[FLOATING_MAX];
 
     changed.epoch++;
+    changed.join = *join;
     changed.floating.items = floating;
     for (size_t i = 0; i < c->floating.count; i++) {
         floating[i] = c->floating.items[i];
@@ -71,6 +73,17 @@ static int withdraw_deletions(struct transaction *t, const struct volume *v)
     return rc;
 }
 
+/* The backup cannot know whether the grant was revoked later. */
+static int suspend(struct transaction *t, const struct grant *g)
+{
+    struct grant changed = *g; /* borrows */
+
+    changed.is_suspended = true;
+    changed.own_expiry = g->expires_at;
+    changed.expires_at = 1; /* this is past for any clock */
+    return transaction_update(t, OBJECT_GRANT, grant_object(&changed));
+}
+
 /* No log grows by an entry per microsecond, so this also exceeds the indices after an earlier restore.
  * It stays below 2^53, where numbers in JSON are exact, until the year 2255. */
 static uint64_t next_index(const struct store *s, wall_ns now)
@@ -78,7 +91,8 @@ static uint64_t next_index(const struct store *s, wall_ns now)
     return MAX(store_applied(s) + 1, (uint64_t)MAX(now, 0) / NS_PER_US);
 }
 
-int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wall_ns now)
+int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id,
+                    const struct join_secrets *join, wall_ns now)
 {
     struct transaction t = { .at = now };
     struct store_changes changes;
@@ -97,9 +111,11 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
         if (rc == 0 &&
             (v->move != NULL || v->mirror != NULL || v->leftovers.count + v->ancestors.count > 0))
             rc = withdraw_deletions(&t, v);
-    if (rc == 0 && store_the_cluster(s) != NULL &&
-        store_count(s, OBJECT_MAINTENANCE) + store_the_cluster(s)->floating.count > 0)
-        rc = renew_cluster(&t, store_the_cluster(s));
+    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
+        if (rc == 0 && !g->is_suspended)
+            rc = suspend(&t, g);
+    if (rc == 0 && store_the_cluster(s) != NULL)
+        rc = renew_cluster(&t, store_the_cluster(s), join);
     if (rc == 0)
         rc = store_apply(s, next_index(s, now), &t, &changes, NULL);
     fields_deinit(&transaction_type, &t);

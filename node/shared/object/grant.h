@@ -1,5 +1,5 @@
 /* node/shared/object/grant.h - A grant gives a role to whoever shows a certificate, an SSH key or a token:
- * docs/formats/store.md. A grant never changes; revoking removes it. */
+ * docs/formats/store.md. Only a restore and its confirmation change a grant; revoking removes it. */
 #ifndef NODE_SHARED_OBJECT_GRANT_H
 #define NODE_SHARED_OBJECT_GRANT_H
 
@@ -48,15 +48,18 @@ FIELDS_STRUCT(scope, SCOPE_FIELDS);
     X(S, 3, U64, ANY, disk, "DiskBytes", OPTIONAL)
 FIELDS_STRUCT(grant_limits, GRANT_LIMITS_FIELDS);
 
-#define GRANT_FIELDS(X, S)                                               \
-    OBJECT_HEAD_FIELDS(X, S)                                             \
-    X(S, 5, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)    \
-    X(S, 6, ENUM, access_role, role, "Role", REQUIRED)                   \
-    X(S, 7, STRUCT, credential, credential, "Credential", REQUIRED)      \
-    X(S, 8, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL) /* 0: never */ \
-    X(S, 9, STR, LEN(GRANT_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)  \
-    X(S, 10, STRUCT, scope, scope, "Scope", OPTIONAL)                    \
-    X(S, 11, STRUCT, grant_limits, limits, "Limits", OPTIONAL)
+#define GRANT_FIELDS(X, S)                                                                                \
+    OBJECT_HEAD_FIELDS(X, S)                                                                              \
+    X(S, 5, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                                     \
+    X(S, 6, ENUM, access_role, role, "Role", REQUIRED)                                                    \
+    X(S, 7, STRUCT, credential, credential, "Credential", REQUIRED)                                       \
+    X(S, 8, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL) /* 0: never */                                  \
+    X(S, 9, STR, LEN(GRANT_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                                   \
+    X(S, 10, STRUCT, scope, scope, "Scope", OPTIONAL)                                                     \
+    X(S, 11, STRUCT, grant_limits, limits, "Limits", OPTIONAL)                                            \
+    /* A suspended grant has expired, so that every release refuses it, and keeps its own expiry here. */ \
+    X(S, 12, BOOL, ANY, is_suspended, "Suspended", OPTIONAL)                                              \
+    X(S, 13, TIME, ANY, own_expiry, NULL, OPTIONAL)
 FIELDS_STRUCT(grant, GRANT_FIELDS);
 
 static inline bool grant_has_limits(const struct grant *g)

@@ -343,13 +343,15 @@ static int run_cert(struct invocation *in)
     return EXIT_OK;
 }
 
-/* --- access ls, access revoke */
+/* --- access ls, access resume, access revoke */
 
-static void add_expiry(struct listing *t, const char *text)
+static void add_expiry(struct listing *t, const char *text, bool is_suspended)
 {
     wall_ns at = 0;
 
-    if (time_parse(slice_of_str(text), &at) < 0 || at == 0)
+    if (is_suspended)
+        listing_add(t, "suspended");
+    else if (time_parse(slice_of_str(text), &at) < 0 || at == 0)
         listing_add(t, "never");
     else if (at <= clock_wall())
         listing_add(t, "expired");
@@ -399,13 +401,18 @@ static int run_ls(struct invocation *in)
         listing_add(&t, text_at(g.value, "Name"));
         listing_add(&t, text_at(g.value, "Role"));
         listing_add(&t, text_at(g.value, "Credential.Kind"));
-        add_expiry(&t, text_at(g.value, "ExpiresAt"));
+        add_expiry(&t, text_at(g.value, "ExpiresAt"), json_is_true(at(g.value, "Suspended")));
         listing_add(&t, ago(text_at(g.value, "CreatedAt"), when, sizeof(when)));
         listing_add(&t, text_at(g.value, "Author"));
         if (*scope_title != NULL)
             add_scope(&t, g.value);
     }
     return print_listing(in, &t);
+}
+
+static int run_resume(struct invocation *in)
+{
+    return call_each(in, "POST", GRANTS_PATH, "/resume");
 }
 
 static int run_revoke(struct invocation *in)
@@ -429,6 +436,12 @@ const struct command access_commands[] = {
       .max_args = 1,
       .run = run_cert },
     { .name = "access ls", .help = "list the grants", .options = list_options, .run = run_ls },
+    { .name = "access resume",
+      .usage = "NAME..",
+      .help = "confirm grants that the restore of the cluster has suspended",
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_resume },
     { .name = "access revoke",
       .usage = "NAME..",
       .help = "remove grants, and end their connections on all nodes",

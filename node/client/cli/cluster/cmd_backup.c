@@ -222,6 +222,11 @@ static int restore(struct invocation *in, int fd, const uint8_t key[BACKUP_KEY_L
     (void)printf(
         "Restored. Add nodes with `shoal %s`, and remove lost ones with `shoal node rm`.\n",
         machine == NULL ? "token" : "node add");
+    if (store_count(b->store, OBJECT_GRANT) > 0)
+        (void)puts(
+            "The grants are suspended, because some may have been revoked after the backup. List "
+            "them with\n`shoal access ls`, and confirm those that still hold with `shoal access "
+            "resume NAME..`.");
     if (store_the_cluster(b->store)->spec.encryption.auto_lock)
         (void)puts(
             "Autolock is on: the next start needs the key that `shoal unlock-key` prints now.");

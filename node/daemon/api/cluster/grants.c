@@ -49,6 +49,14 @@ void handle_grant_create(struct request *r)
     request_commit(r, rc, MHD_HTTP_CREATED, json_pack("{s:s}", "ID", id.text));
 }
 
+void handle_grant_resume(struct request *r)
+{
+    struct admit a = { 0 };
+
+    request_admit(r, &a);
+    request_commit(r, admit_grant_resume(&a, r->args[0]), MHD_HTTP_NO_CONTENT, NULL);
+}
+
 void handle_grant_revoke(struct request *r)
 {
     struct admit a = { 0 };

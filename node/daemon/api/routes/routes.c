@@ -73,6 +73,7 @@ static const struct route routes[] = {
     { "DELETE", "addresses/*", ROUTE_MANAGER, handle_address_remove, ACCESS_ADMIN },
     { "GET", "access/grants", ROUTE_MANAGER, handle_grant_list, ACCESS_ADMIN },
     { "POST", "access/grants", ROUTE_MANAGER, handle_grant_create, ACCESS_ADMIN },
+    { "POST", "access/grants/*/resume", ROUTE_MANAGER, handle_grant_resume, ACCESS_ADMIN },
     { "DELETE", "access/grants/*", ROUTE_MANAGER, handle_grant_revoke, ACCESS_ADMIN },
     { "POST", "access/assume", ROUTE_UNAUDITED, handle_access_assume, ACCESS_ADMIN },
 

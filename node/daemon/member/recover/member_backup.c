@@ -17,6 +17,7 @@
 #include "node/shared/backup/backup.h"
 #include "node/shared/backup/restore.h"
 #include "node/shared/identity/ca.h"
+#include "node/shared/identity/token.h"
 
 #define CALL_WORKERS_NS (INT64_C(7) * 24 * 3600 * 1000000000) /* after a restore */
 
@@ -49,10 +50,14 @@ static int take_identity(struct member *m, const struct backup *b)
 static int write_store(struct member *m, struct backup *b)
 {
     const char *dir = m->cfg.options->state_dir;
+    uint8_t fresh[2][TOKEN_SECRET_LEN];
+    const struct join_secrets join = { { fresh[0], TOKEN_SECRET_LEN },
+                                       { fresh[1], TOKEN_SECRET_LEN } };
     int rc = member_read_data_key(m);
 
+    randombytes_buf(fresh, sizeof(fresh));
     if (rc == 0)
-        rc = restore_prepare(b->store, &b->node, m->file.raft_id, m->file.restored_at);
+        rc = restore_prepare(b->store, &b->node, m->file.raft_id, &join, m->file.restored_at);
     if (rc == 0)
         rc = manager_write_store(dir, m->data_key, b->store);
     if (rc < 0)

@@ -30,7 +30,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     as_key(slice_of(data, len));
     CHECK(backup_decode(slice_of(data, len), unused_key, &b, &why) < 0);
     if (backup_decode_record(slice_of(data, len), &b) == 0 &&
-        restore_prepare(b.store, &b.node, 1, b.created_at) == 0)
+        restore_prepare(b.store, &b.node, 1, &(struct join_secrets){ 0 }, b.created_at) == 0)
         CHECK(store_node(b.store, &b.node)->spec.role == ROLE_MANAGER);
     backup_deinit(&b);
     return 0;

@@ -86,6 +86,7 @@ static const struct own_route {
     { "DELETE /addresses/{id}", "Remove a floating address", .status = "204" },
     { "GET /access/grants", "List the grants", .out = { &grant_type, .is_list = true } },
     { "POST /access/grants", "Grant a role to a credential", "201", .in.type = &grant_request_type, .out.more = "ID" },
+    { "POST /access/grants/{id}/resume", "Confirm a grant that a restore has suspended", .status = "204" },
     { "DELETE /access/grants/{id}", "Revoke a grant", .status = "204" },
     { "POST /access/assume", "Limit this connection to the grant of an SSH key", "204", .in.type = &credential_type },
     { "GET /maintenance", "The last upgrade or reboot of nodes; 404 if there was none", .out.type = &maintenance_type },

@@ -18,6 +18,8 @@
 static const struct id self = { "aaaaaaaaaaaaaaaaaaaaaaaaa" },
                        other = { "bbbbbbbbbbbbbbbbbbbbbbbbb" };
 
+static const struct join_secrets join = { 0 };
+
 /* A cluster of two managers. */
 static struct store *store;
 static struct backup_draft draft;
@@ -125,13 +127,14 @@ TEST(test_a_restore_leaves_one_manager_and_never_repeats_a_version)
     assert_int_equal(transaction_update(&t, OBJECT_NODE, node_object(&ready)), 0);
     assert_int_equal(store_apply(store, 8, &t, &changes, NULL), 0);
     fields_deinit(&transaction_type, &t);
-    assert_int_equal(restore_prepare(store, &self, 9, NOW), 0);
+    assert_int_equal(restore_prepare(store, &self, 9, &join, NOW), 0);
     assert_int_equal(store_node(store, &self)->manager->raft_id, 9);
     assert_int_equal(store_node(store, &other)->spec.role, ROLE_WORKER);
     assert_null(store_node(store, &other)->manager);
     assert_non_null(strstr(store_node(store, &other)->status.message, "has not reported"));
     assert_int_equal(store_applied(store), NOW / 1000);
-    assert_int_equal(restore_prepare(store, &self, 11, NOW - HOUR), 0); /* a clock that is behind */
+    assert_int_equal(restore_prepare(store, &self, 11, &join, NOW - HOUR),
+                     0); /* a clock that is behind */
     assert_int_equal(store_applied(store), NOW / 1000 + 1);
 }
 
@@ -147,7 +150,7 @@ TEST(test_a_restore_ends_an_upgrade_or_reboot)
     assert_int_equal(transaction_create(&t, OBJECT_MAINTENANCE, maintenance_object(&run)), 0);
     assert_int_equal(store_apply(store, store_applied(store) + 1, &t, &changes, NULL), 0);
     fields_deinit(&transaction_type, &t);
-    assert_int_equal(restore_prepare(store, &self, 9, NOW), 0);
+    assert_int_equal(restore_prepare(store, &self, 9, &join, NOW), 0);
     assert_int_not_equal(store_the_cluster(store)->epoch, run.epoch);
 }
 
@@ -206,7 +209,7 @@ TEST(test_a_restore_withdraws_moves_and_deletions)
     assert_int_equal(transaction_create(&t, OBJECT_VOLUME, volume_object(&v)), 0);
     assert_int_equal(store_apply(store, store_applied(store) + 1, &t, &changes, NULL), 0);
     fields_deinit(&transaction_type, &t);
-    assert_int_equal(restore_prepare(store, &self, 9, NOW), 0);
+    assert_int_equal(restore_prepare(store, &self, 9, &join, NOW), 0);
     assert_null(store_volume(store, &self)->move);
     assert_false(store_volume(store, &self)->leftovers.items[0].discards);
     assert_true(store_node(store, &other)->description.volumes.is_stale);

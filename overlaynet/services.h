@@ -5,7 +5,7 @@
  * order and as often as it likes; these follow from them and are kept up to date:
  *   - in every attached sandbox a resolver at 127.0.0.11: service names and aliases -> virtual IP
  *     (or the ready backends), tasks.<service>, <slot>.<service>, task names; other names are
- *     forwarded to the host's resolvers;
+ *     forwarded to the host's resolvers, if the sandbox has external connectivity;
  *   - connections of attached sandboxes to a virtual IP go to a ready backend, without
  *     NAT in the path;
  *   - the published ports of services on an ingress network are open on this host and lead to a
@@ -149,7 +149,8 @@ struct overlay_allow {
     const struct overlay_open_port *ports; /* are open whatever the rules say */
     size_t port_count;
     struct id isolated; /* in any mode, on this network all are refused; none = no such ... */
-    char only[OVERLAY_NAME_MAX]; /* ... except the backends of this service */
+    char only[OVERLAY_NAME_MAX];  /* ... except the backends of `service`, of this one ... */
+    char check[OVERLAY_NAME_MAX]; /* ... and of this one, which may be "" */
 };
 
 /* Gives a sandbox of overlay_sandbox_create() its resolver, virtual IPs and rules; repeat it after

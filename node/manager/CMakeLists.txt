@@ -26,8 +26,8 @@ shoal_library(manager_admission DIR admission PURE USES base overlaynet_address 
 shoal_library(manager_takeover DIR storage/takeover PURE USES base node_object manager_plan manager_storage
   manager_admission)
 shoal_library(manager_stacks DIR stacks PURE FOLDERS ../storage/deploys ../storage/stack_backup USES base runtime_spec node_object
-  node_store node_oidc node_https manager_plan manager_storage manager_scheduler manager_orchestrator manager_policy
-  manager_images manager_volumes manager_admission)
+  node_store node_oidc node_https manager_plan manager_storage manager_allocator manager_scheduler manager_orchestrator
+  manager_policy manager_images manager_volumes manager_admission)
 shoal_library(manager_follow DIR images/follow PURE USES base node_object manager_orchestrator manager_admission
   manager_stacks)
 shoal_library(manager_maintenance DIR maintenance PURE USES base node_object node_release manager_plan manager_storage
@@ -45,7 +45,7 @@ shoal_library(manager_operations DIR operations PURE USES base node_object node_
   manager_orchestrator manager_policy manager_keys manager_admission manager_stacks manager_maintenance manager_explain
   manager_storage_operations)
 shoal_library(manager_dispatcher DIR dispatcher PURE USES base node_object node_store manager_storage manager_allocator)
-shoal_library(manager_reconcile DIR reconcile PURE USES base node_object node_store manager_plan manager_storage
+shoal_library(manager_reconcile DIR reconcile PURE USES base node_object node_store node_https manager_plan manager_storage
   manager_liveness manager_allocator manager_scheduler manager_orchestrator manager_policy manager_images
   manager_volumes manager_keys manager_stacks manager_versions)
 shoal_library(manager DIR . PURE USES node_object node_store manager_plan manager_findings manager_storage

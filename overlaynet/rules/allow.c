@@ -89,7 +89,9 @@ static void add_group(struct allow_plan *p, const struct overlay_allow *a,
     for (size_t i = 0; i < a->rule_count; i++)
         if (strcmp(a->rules[i].source, g->service_name) == 0)
             add_tasks(p, g, element_of(&a->rules[i]));
-    if (id_equal(&g->net->id, &a->isolated) && strcmp(a->only, g->service_name) == 0)
+    if (id_equal(&g->net->id, &a->isolated) &&
+        (strcmp(a->only, g->service_name) == 0 || strcmp(a->check, g->service_name) == 0 ||
+         strcmp(a->service, g->service_name) == 0))
         add_tasks(p, g, (struct allow_element){ .set = ALLOW_SET_ONLY });
 }
 

@@ -226,9 +226,11 @@ static int write_guard(const struct overlay_published *port, enum ingress_side s
     if (is_outside && is_ip4 && port->addr.bytes[0] == 127)
         return buf_printf(out, "    %s return comment \"only %s\"\n", match,
                           ip_format(&port->addr, text));
-    return buf_printf(out, "    meta nfproto %s %s return\n    %s daddr != %s %s return\n",
-                      is_ip4 ? "ipv6" : "ipv4", match, is_ip4 ? "ip" : "ip6",
-                      ip_format(&port->addr, text), match);
+    buf_putf(out, "    meta nfproto %s %s return\n", is_ip4 ? "ipv6" : "ipv4", match);
+    if (!ip_is_unspecified(&port->addr))
+        buf_putf(out, "    %s daddr != %s %s return\n", is_ip4 ? "ip" : "ip6",
+                 ip_format(&port->addr, text), match);
+    return buf_error(out);
 }
 
 static int write_loopback_guard(const struct overlay_published *port, struct buf *out)

@@ -48,7 +48,7 @@ struct resolver_seat {
     struct list connections;
     size_t connection_count, pending;
     unsigned refs;
-    bool is_closing;
+    bool is_closing, has_egress;
     size_t network_count;
     struct id networks[OVERLAY_ATTACHMENTS_MAX];
     struct id endpoint_id;
@@ -252,7 +252,12 @@ static void answer(struct resolver_seat *seat, struct connection *c, const struc
         send_reply(seat, c, from, len);
         return;
     case RESOLVER_FORWARD:
-        forward(seat, c, from, query, &q);
+        /* Name servers of its own are asked from inside, where only its networks lead anywhere. */
+        if (seat->has_egress || seat->upstream != NULL)
+            forward(seat, c, from, query, &q);
+        else
+            send_reply(seat, c, from,
+                       resolver_refuse(query, &q, DNS_NXDOMAIN, r->out + DNS_TCP_PREFIX, max));
         return;
     }
 }
@@ -463,8 +468,9 @@ int resolver_seat_set_servers(struct resolver_seat *seat, const struct ip_addr *
 }
 
 void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *endpoint_id,
-                                const struct id *networks, size_t count)
+                                const struct id *networks, size_t count, bool has_egress)
 {
+    seat->has_egress = has_egress;
     memcpy(seat->networks, networks, count * sizeof(*networks));
     seat->network_count = count;
     seat->endpoint_id = *endpoint_id;

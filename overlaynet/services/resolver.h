@@ -50,9 +50,10 @@ NODISCARD int resolver_seat_new(struct resolver *r, struct resolver_sockets *soc
  * the call fails.  -ENOMEM */
 NODISCARD int resolver_seat_set_servers(struct resolver_seat *seat, const struct ip_addr *servers,
                                         size_t count, int netns);
+/* Takes at most OVERLAY_ATTACHMENTS_MAX networks. Without `has_egress`, the host's name servers are never
+ * asked, because a query can carry data out. */
 void resolver_seat_set_networks(struct resolver_seat *seat, const struct id *endpoint_id,
-                                const struct id *networks,
-                                size_t count); /* at most OVERLAY_ATTACHMENTS_MAX */
+                                const struct id *networks, size_t count, bool has_egress);
 /* Borrows `links` until the next call, or until the seat is closed. */
 void resolver_seat_set_links(struct resolver_seat *seat, const struct overlay_link *links,
                              size_t count);

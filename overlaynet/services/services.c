@@ -153,8 +153,10 @@ static void set_names(struct rule_target *target)
 {
     struct id named[OVERLAY_ATTACHMENTS_MAX];
 
+    if (target->seat == NULL)
+        return;
     resolver_seat_set_networks(target->seat, &target->id, named,
-                               services_named_networks(target, named));
+                               services_named_networks(target, named), target->has_egress);
     resolver_seat_set_links(target->seat, target->links, target->link_count);
 }
 
@@ -690,8 +692,8 @@ static void set_networks(struct rule_target *target, const struct overlay_sandbo
         target->has_ip6[i] = !ip_is_none(&sandbox->attachments[i].ip6);
         memcpy(target->ifnames[i], sandbox->attachments[i].ifname, OVERLAY_IFNAME_MAX);
     }
-    if (target->seat != NULL)
-        set_names(target);
+    target->has_egress = sandbox->egress;
+    set_names(target);
 }
 
 bool overlay_services_ip6(void)
@@ -742,13 +744,16 @@ int overlay_services_allow(struct overlay_services *s, const struct id *sandbox_
                            const struct overlay_allow *allow)
 {
     struct rule_target *target = map_get(&s->targets, id_slice(sandbox_id));
+    int rc;
 
     if (target == NULL)
         return 0;
     s->urgent = ++s->changes;
     set_dirty(target);
     flush_soon(s);
-    return services_keep_allow(target, allow);
+    rc = services_keep_allow(target, allow);
+    set_names(target);
+    return rc;
 }
 
 void overlay_services_detach(struct overlay_services *s, const struct id *sandbox_id)

@@ -31,6 +31,7 @@ struct rule_target {
     char ifnames[OVERLAY_ATTACHMENTS_MAX][OVERLAY_IFNAME_MAX];
     struct ip_addr servers[OVERLAY_SERVERS_MAX]; /* name servers of its own */
     size_t server_count;
+    bool has_egress;
     struct overlay_link *links; /* owned */
     size_t link_count;
     struct entrance

@@ -56,11 +56,17 @@ static int collect_gateways(const struct rule_target *target, struct rules_op *o
 /* Ingress networks carry published ports only: no names, no virtual IPs. */
 size_t services_named_networks(const struct rule_target *target, struct id *out)
 {
+    const struct id *isolated = NULL;
     size_t count = 0;
 
     for (size_t i = 0; i < target->network_count; i++)
-        if (!services_is_ingress(target->services, &target->networks[i]))
+        if (target->allow != NULL && id_equal(&target->allow->isolated, &target->networks[i]))
+            isolated = &target->networks[i];
+        else if (!services_is_ingress(target->services, &target->networks[i]))
             out[count++] = target->networks[i];
+    /* It comes last, so that a name leads to an address that accepts the connection. */
+    if (isolated != NULL)
+        out[count++] = *isolated;
     return count;
 }
 

@@ -19,7 +19,11 @@ awk -F ' *[|] *' '
         }
         rows = rows "\n"
     }
-    END { printf "\n| target |%s\n|---|%s\n%s\n| way | reaches |\n|---|---|\n%s\n", head, line, rows, ways }
+    $1 == "closed" { closed = closed "| " $3 " | " $4 " | " $5 " |\n" }
+    END {
+        printf "\n| target |%s\n|---|%s\n%s\n| way | reaches |\n|---|---|\n%s\n", head, line, rows, ways
+        printf "| target | source | reaches |\n|---|---|---|\n%s\n", closed
+    }
 ' bad="$work/bad" "$table" >"$work/section"
 verdict "$work/bad" "a wrong row"
 

@@ -10,15 +10,15 @@
 int check_rules(struct admit *a, const struct service_spec *spec)
 {
     bool has_rules = allow_mode_of(&spec->labels) != ALLOW_OFF;
-    bool isolates = allow_isolates(&spec->labels);
+    bool isolates =
+        str_map_get(&spec->labels, LABEL_HTTPS_ISOLATE) != NULL && allow_isolates(&spec->labels);
     int rc = allow_check(&spec->labels, a->err);
 
     if (rc < 0 || (!has_rules && !isolates))
         return rc;
     if (isolates && !https_is_proxy(spec))
         return refuse(a, ERR_INVALID,
-                      "label " LABEL_HTTPS_ISOLATE
-                      ": is only for the proxy; run `shoal https enable --isolate`");
+                      "label " LABEL_HTTPS_ISOLATE ": is only for the proxy; remove it");
     for (size_t i = 0; i < spec->networks.count && spec->task.networks.count == 0; i++)
         if (strcmp(str_or_empty(spec->networks.items[i].target), "host") == 0)
             rc = ERR_INVALID;

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/previous/previous.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/plan/nodes.h"
 #include "node/shared/object/host_access.h"
 #include "overlaynet/names/services_table.h"
 #include "runtime/spec/seccomp_profile.h"
@@ -55,14 +57,15 @@ static const struct port *port_of_label(const struct endpoint_spec *e, const cha
 }
 
 /* NULL: there is none. */
-static const char *address_problem(const struct port *p, const char *text)
+static const char *address_problem(const struct admit *a, const struct port *p, const char *text)
 {
     static const struct ip_addr loopback6 = { .len = IP6_LEN, .bytes[IP6_LEN - 1] = 1 };
     struct ip_addr addr;
 
     if (ip_parse(slice_of_str(text), &addr) == 0) {
-        if (ip_is_unspecified(&addr))
-            return "must be one address; to use all addresses, leave it out";
+        if (ip_is_unspecified(&addr) && previous_may_run(cluster_version(a->store)))
+            return "a port cannot be limited to IPv4 or IPv6 until all nodes are upgraded; finish "
+                   "the upgrade, or leave the address out to open the port in both";
         return ip_equal(&addr, &loopback6) ? "ports do not answer at ::1; use 127.0.0.1" : NULL;
     }
     if (!services_is_interface(text) || strcmp(text, "localhost") == 0)
@@ -95,9 +98,9 @@ int check_port_addresses(struct admit *a, const struct service_spec *spec)
                           "label %.100s: must name a published port of the service, as "
                           "in " LABEL_PUBLISH_PREFIX "8080.tcp; change or remove it",
                           key);
-        if (address_problem(p, text) != NULL)
+        if (address_problem(a, p, text) != NULL)
             return refuse(a, ERR_INVALID, "address '%.100s' of port %u: %s", text,
-                          p->published_port, address_problem(p, text));
+                          p->published_port, address_problem(a, p, text));
     }
     return 0;
 }

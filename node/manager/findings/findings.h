@@ -204,7 +204,7 @@
     F(FINDING_REFUSED_BY_RULES, "refused_by_rules", SEVERITY_NOTE, \
       "Network rules refuse a service.", \
       "if it needs the port: `shoal service update --allow-add /{SOURCE}:{PORT}/{PROTOCOL} " \
-      "{SERVICE}`; the network of a proxy with --isolate stays closed") \
+      "{SERVICE}`; the network of the HTTPS proxy stays closed, so give the two a network of their own") \
     F(FINDING_REFUSED_ADDRESS, "refused_by_rules", SEVERITY_NOTE, \
       "Network rules refuse another client.", \
       "rules can name only services: if that client needs the port, run it as a service on the " \

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/previous/previous.h"
 #include "node/manager/allocator/allocate.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/plan/nodes.h"
@@ -44,7 +45,7 @@ struct wanted {
     enum allow_mode mode;
     struct buf rules; /* ends with NUL, unless the mode is off */
     const struct id *isolated;
-    char only[sizeof(struct id) + sizeof(":" HTTPS_PROXY)];
+    char only[sizeof(struct id) + sizeof(":" HTTPS_PROXY ",") + OBJECT_NAME_LEN_MAX];
 };
 
 static void put_rule(const struct allow_rule *r, struct buf *out)
@@ -67,10 +68,9 @@ static void put_own_rules(const struct str_map *labels, struct buf *out)
             put_rule(&r, out);
 }
 
-static void put_implied_rules(const struct plan *p, const struct service *s, struct buf *out)
+/* `check` is the service that checks the canaries, or NULL. */
+static void put_implied_rules(const struct service *s, const struct service *check, struct buf *out)
 {
-    const struct service *check =
-        s->canary == NULL ? NULL : plan_get_service(p, &s->canary->check_id);
     const char *at = str_map_get(&s->spec.labels, LABEL_HTTPS_HOSTS);
     struct allow_rule r = { .source = HTTPS_PROXY, .is_full_name = true };
     struct https_host host;
@@ -93,15 +93,21 @@ static void put_implied_rules(const struct plan *p, const struct service *s, str
  * runs out. The caller frees out->rules in either case. */
 static bool find_wanted(struct plan *p, const struct service *s, struct wanted *out)
 {
+    const struct service *check =
+        s->canary == NULL ? NULL : plan_get_service(p, &s->canary->check_id);
+    /* The last release reads only one name, and would refuse the proxy too. */
+    const bool names_check = check != NULL && !previous_may_run(cluster_version(p->store));
+
     *out = (struct wanted){ .mode = allow_mode_of(&s->spec.labels),
                             .isolated = allow_isolated_network(p->store) };
     buf_init(&out->rules, RULES_TEXT_MAX);
     if (out->isolated != NULL)
-        (void)snprintf(out->only, sizeof(out->only), "%s:" HTTPS_PROXY, out->isolated->text);
+        (void)snprintf(out->only, sizeof(out->only), "%s:" HTTPS_PROXY "%s%s", out->isolated->text,
+                       names_check ? "," : "", names_check ? check->spec.name : "");
     if (out->mode == ALLOW_OFF)
         return true;
     put_own_rules(&s->spec.labels, &out->rules);
-    put_implied_rules(p, s, &out->rules);
+    put_implied_rules(s, check, &out->rules);
     buf_put_byte(&out->rules, '\0');
     if (buf_error(&out->rules) < 0)
         p->err = -ENOMEM;

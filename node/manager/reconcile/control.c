@@ -37,6 +37,7 @@
 #include "node/manager/storage/storage.h"
 #include "node/manager/versions/cluster_version.h"
 #include "node/manager/versions/migrate.h"
+#include "node/shared/https/proxy.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/work.h"
 #include "node/shared/store/survey.h"
@@ -254,7 +255,8 @@ static bool has_left_mirror_node(const struct volume *before, const struct volum
 /* That is among the rules of other services' tasks. */
 static bool isolates(const struct object *service)
 {
-    return service != NULL && allow_isolates(&object_service(service)->spec.labels);
+    return service != NULL && https_is_proxy(&object_service(service)->spec) &&
+           allow_isolates(&object_service(service)->spec.labels);
 }
 
 static void forget_node(struct control *c, const struct id *node)

@@ -93,6 +93,8 @@ static int end_done(struct run *r)
 
     parts_clear(&r->st.created);
     if (rc == 0)
+        rc = internal_end(r->a, &r->st, r->wanted);
+    if (rc == 0)
         rc = content_capture(r->a->store, &r->st, &r->wanted->services, &live);
     last->content = (struct id){ "" };
     if (rc == 0)

@@ -192,6 +192,12 @@ NODISCARD int clean_created(struct admit *a, const struct stack *st);
 NODISCARD int clean_obsolete(struct admit *a, const struct stack *st,
                              const struct stack_content *wanted);
 
+/* --- internal.c. The first is for the request of a deploy, and the second for its success. */
+
+NODISCARD int internal_begin(struct admit *a, const char *stack, const struct stack_request *r);
+NODISCARD int internal_end(struct admit *a, const struct stack *st,
+                           const struct stack_content *wanted);
+
 /* --- rehearse.c: as admit_stack_specs() */
 NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_request *request);
 

@@ -200,6 +200,8 @@ int request_begin(struct admit *a, const char *name, const struct stack_request 
     }
     rc = check_request(a, name, stored, r);
     if (rc == 0)
+        rc = internal_begin(a, name, r);
+    if (rc == 0)
         rc = stored == NULL ? str_set(&next.name, name) : fields_copy(&stack_type, stored, &next);
     if (rc == 0 && source == NULL)
         backups_inherit_end(a->store, &r->services, &next);

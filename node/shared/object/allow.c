@@ -114,6 +114,25 @@ bool allow_isolates(const struct str_map *labels)
     return label_is_true(labels, LABEL_HTTPS_ISOLATE);
 }
 
+bool allow_lists_network(const char *list, const char *name)
+{
+    for (const char *at = str_or_empty(list); *at != '\0'; at += strspn(at, SEPARATORS)) {
+        const size_t len = strcspn(at, SEPARATORS);
+
+        if (slice_equal(slice_of(at, len), slice_of_str(name)))
+            return true;
+        at += len;
+    }
+    return false;
+}
+
+bool allow_confines(const struct task_spec *spec, const char *network)
+{
+    return spec->container != NULL &&
+           allow_lists_network(str_map_get(&spec->container->labels, LABEL_STACK_INTERNAL),
+                               network);
+}
+
 bool allow_is_used(const struct str_map *labels)
 {
     return allow_mode_of(labels) != ALLOW_OFF || str_map_get(labels, LABEL_ALLOW_ONLY) != NULL;

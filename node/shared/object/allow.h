@@ -8,6 +8,7 @@
 
 #include "node/shared/object/common.h"
 #include "node/shared/object/labels.h"
+#include "node/shared/object/task_spec.h"
 
 #define ALLOW_RULES_MAX     256 /* of a service */
 #define ALLOW_RULE_TEXT_MAX (OBJECT_NAME_LEN_MAX + sizeof("/:65535/tcp"))
@@ -33,7 +34,13 @@ enum allow_mode { ALLOW_OFF, ALLOW_ENFORCE, ALLOW_AUDIT };
 /* Of a service or a task. A mode that is unknown enforces. */
 enum allow_mode allow_mode_of(const struct str_map *labels);
 const char *allow_mode_text(enum allow_mode mode);
+/* Takes the labels of the HTTPS proxy. It isolates unless its label says otherwise. */
 bool allow_isolates(const struct str_map *labels);
+
+/* Whether a value of LABEL_STACK_INTERNAL, which may be NULL, has the name. */
+bool allow_lists_network(const char *list, const char *name);
+/* Whether the network gives the task no way out, even if the network is not internal yet. */
+bool allow_confines(const struct task_spec *spec, const char *network);
 
 /* Whether nodes must know rules for the service or task. */
 bool allow_is_used(const struct str_map *labels);

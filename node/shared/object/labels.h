@@ -75,6 +75,7 @@ struct service_spec;
 #define LABEL_SIDECAR                   "shoal.sidecar"
 #define LABEL_SIDECARS                  "shoal.sidecars"
 #define LABEL_SOCKET_CONTROL            "shoal.socket.control"
+#define LABEL_STACK_INTERNAL            "shoal.stack.internal"
 #define LABEL_STACK_READING             "shoal.stack.reading"
 #define LABEL_STACK_RECORD              "shoal.stack.record"
 #define LABEL_STACK_VERSION_OF          "shoal.stack.version-of"
@@ -295,6 +296,10 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_SURVIVE, LABEL_ON_SERVICE, "false", "", "", \
       "the service is to survive the loss of any machine: Shoal mirrors its volumes, and chooses their sizes", \
       LABEL_IS_FLAG) \
+    /* It is a label of the container so that the tasks are replaced, and a failed deploy can return. */ \
+    X(LABEL_STACK_INTERNAL, LABEL_ON_CONTAINER, "", "", "", \
+      "a deploy has made these networks internal after they were created", \
+      LABEL_IS_LIST("NETWORK"), .is_written_by_shoal = true) \
     X(LABEL_STACK_READING, LABEL_ON_SERVICE, "", "", "", \
       "`stack deploy` interprets this stack's files by Docker Compose's rules, not Swarm's", \
       LABEL_IS_CHOICE("compose", "compose"), .is_written_by_shoal = true) \
@@ -449,13 +454,13 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_HTTPS_ACME, LABEL_ON_PROXY, "Let's Encrypt", "acme", "URL", \
       "directory of the ACME server, whose terms you accept, or off", \
       LABEL_IS_TEXT("an https:// URL, or off")) \
-    X(LABEL_HTTPS_ISOLATE, LABEL_ON_PROXY, "", "isolate", "", \
+    X(LABEL_HTTPS_ISOLATE, LABEL_ON_PROXY, "true", "isolate", "", \
       "on the proxy's network, allow connections only from the proxy; --isolate=false turns " \
       "this off", LABEL_IS_FLAG) \
     \
     X(LABEL_ALLOW_ONLY, LABEL_ON_TASK, "", "", "", \
-      "on the named network, only the named service may connect to the task", \
-      LABEL_IS_TEXT("NETWORK-ID:SERVICE"), \
+      "on the named network, only the task's own service and the named ones may connect to it", \
+      LABEL_IS_TEXT("NETWORK-ID:SERVICE[,SERVICE]"), \
       .is_written_by_shoal = true) \
     X(LABEL_SIDECAR, LABEL_ON_LOCAL, "", "", "", \
       "name of the sidecar that the container runs", LABEL_IS_TEXT("a name"), \

@@ -42,9 +42,12 @@ static void read_isolation(const struct str_map *labels, struct overlay_allow *o
 {
     const char *text = str_or_empty(str_map_get(labels, LABEL_ALLOW_ONLY));
     const char *colon = strchr(text, ':');
+    const char *comma = strchrnul(text, ',');
 
-    if (colon != NULL && id_parse(slice_of(text, (size_t)(colon - text)), &out->isolated) == 0)
-        (void)snprintf(out->only, sizeof(out->only), "%s", colon + 1);
+    if (colon == NULL || id_parse(slice_of(text, (size_t)(colon - text)), &out->isolated) < 0)
+        return;
+    (void)snprintf(out->only, sizeof(out->only), "%.*s", (int)(comma - colon - 1), colon + 1);
+    (void)snprintf(out->check, sizeof(out->check), "%s", comma + (*comma == ','));
 }
 
 size_t open_ports_of_task(const struct task *task, struct overlay_open_port out[OBJECT_LIST_MAX])

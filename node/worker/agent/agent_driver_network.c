@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
+#include "node/shared/object/allow.h"
 #include "node/shared/object/work.h"
 #include "node/shared/translate/translate.h"
 #include "node/worker/agent/agent_driver_impl.h"
@@ -444,7 +445,8 @@ static bool has_egress(const struct agent_driver *d, const struct task *task)
     for (size_t i = 0; i < task->attachments.count; i++) {
         const struct assigned *row = network_of(d, &task->attachments.items[i]);
 
-        if (row == NULL || row->network->spec.internal)
+        if (row == NULL || row->network->spec.internal ||
+            allow_confines(&task->spec, row->network->spec.name))
             is_confined = true;
         else if (!row->network->spec.ingress)
             return true;

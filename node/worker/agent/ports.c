@@ -249,11 +249,10 @@ static enum port_use use_beside(const struct port_entry *e, const struct overlay
     if (l->port != e->port ||
         l->protocol != (e->protocol == PORT_UDP ? PROTOCOL_UDP : PROTOCOL_TCP))
         return PORT_SERVED;
-    if (!ip_is_none(&e->addr))
-        return ip_is_none(&l->addr) || ip_equal(&l->addr, &e->addr) ||
-                       (is_on_all && l->addr.len == e->addr.len)
-                   ? PORT_LEFT
-                   : PORT_SERVED;
+    if (!ip_is_none(&e->addr) && !ip_is_none(&l->addr) && l->addr.len != e->addr.len)
+        return PORT_SERVED;
+    if (!ip_is_unspecified(&e->addr))
+        return is_on_all || ip_equal(&l->addr, &e->addr) ? PORT_LEFT : PORT_SERVED;
     if (is_on_all)
         return PORT_LEFT;
     if (ip_is_loopback(&l->addr) && !e->is_host_mode)

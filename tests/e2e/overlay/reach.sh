@@ -69,6 +69,8 @@ loopback app 81 8081 127.0.0.1
 interface app 82 8082 eth1
 address app 83 8083 10.88.1.1
 address app 84 8084 fd88:1::1
+ipv4 app 87 8087 0.0.0.0
+ipv6 app 88 8088 ::
 host-mode app 85 8085
 unpublished app 86
 refused guarded 86
@@ -194,6 +196,7 @@ probe_published() { # ROW SOURCE TARGET TARGET_PORT PORT ONLY NODE_ADDRESSES
         10.73.0.1 | fd73::1) if [[ $2 = inside* ]]; then way=gateway; else way=node; fi ;;
         *) way=node ;;
         esac
+        [[ ($1 != ipv4 || $at != *:*) && ($1 != ipv6 || $at = *:*) ]] || way=none
         [[ $2 = *1 || ($3 = app && $1 != host-mode) ]] || way=none # Node 2 does not have this port.
         probe "$1" "$2" "$at" "$5" "$3" "$4" "$way"
     done

@@ -91,7 +91,9 @@ expect_exit 0 shoal 1 https enable --constraint node.platform.os==linux
 expect_running 1 shoal-https 3
 serves app.corp.local app || fail "the new proxy is ready, but cannot serve"
 has_issued 2 || fail "$(issued) certificates: a new proxy must order none"
-expect_exit 0 shoal 1 exec app.1 curl -sf http://shoal-https:8080/health
+expect_exit 7 shoal 1 exec app.1 curl -sf http://shoal-https:8080/health
+expect_exit 0 shoal 1 https enable --isolate=false
+expect_within 30 shoal 1 exec app.1 curl -sf http://shoal-https:8080/health
 expect_exit 52 shoal 1 exec app.1 curl -s http://shoal-https:8080/certificates
 
 say "-- an expired certificate is accepted with a warning"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `https enable --isolate`: only the proxy connects on its network, also to a service with rules of its own.
+# Unless `https enable --isolate=false` was given, only the proxy connects on its network, also to a service with rules of its own.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_rules.sh
@@ -9,7 +9,7 @@ rules_up caddy
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=own -addext 'subjectAltName=DNS:*.own.test' \
     -keyout "$WORK/own.key" -out "$WORK/own.crt" 2>/dev/null
 cat "$WORK/own.crt" "$WORK/own.key" | shoal 1 secret create own - >/dev/null
-expect_exit 0 shoal 1 https enable --image web:1 --acme off --certificate own
+expect_exit 0 shoal 1 https enable --image web:1 --acme off --certificate own --isolate=false
 start shop 1 --publish-host shop.own.test --network back
 start blog 2 --publish-host blog.own.test:81 --network back
 start vault 2 --publish-host vault.own.test:81 --allow shop:80

@@ -207,6 +207,7 @@ void sandboxes_attach(const struct overlay_attachment *iface, const struct id *i
         overlay_sandbox_create(sandboxes.overlay, &sandbox, sandboxes_on_done, &made);
         sandboxes_wait(&made);
     }
+    sandbox.egress = true; /* for its resolver, which then asks the host's name servers */
     overlay_services_attach(sandboxes.services, &sandbox, NULL, sandboxes_on_done, &attached);
     sandboxes_wait(&attached);
 }

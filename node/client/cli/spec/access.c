@@ -97,12 +97,16 @@ static const char *label_of(const json_t *port, char out[PUBLISH_LABEL_MAX])
 
 void spec_access_fold_ports(json_t *spec)
 {
-    const json_t *ports = spec_at(spec, PORTS);
+    json_t *ports = spec_at(spec, PORTS);
     char key[PUBLISH_LABEL_MAX];
 
     for (size_t i = 0; i < json_array_size(ports); i++) {
         json_t *port = json_array_get(ports, i), *address = json_object_get(port, "HostIP");
 
+        for (size_t k = json_array_size(ports); --k > i;)
+            if (spec_ports_are_twins(port, json_array_get(ports, k)) &&
+                json_array_remove(ports, k) == 0)
+                address = NULL;
         if (address != NULL)
             set_label(spec_object(spec, CONTAINER), label_of(port, key), json_incref(address));
         spec_put(port, "HostIP", NULL);

@@ -49,6 +49,8 @@ extern const struct spec_entry spec_secret_entry, spec_config_entry;
 
 /* Brings protocol and address to one form. Returns the error message, or NULL: the address is valid. */
 const char *spec_port_settle(json_t *port);
+/* Whether one is on 0.0.0.0 and the other is the same port on ::. Together they mean all addresses. */
+bool spec_ports_are_twins(const json_t *a, const json_t *b);
 
 /* The error message, or NULL: the mount is valid. */
 const char *spec_mount_problem(const json_t *mount);

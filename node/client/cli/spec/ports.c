@@ -51,8 +51,7 @@ const char *spec_port_settle(json_t *port)
     size_t len = strlen(address);
 
     lower_protocol(port);
-    if (len == 0 || strcmp(address, "0.0.0.0") == 0 || strcmp(address, "::") == 0 ||
-        strcmp(address, "[::]") == 0) {
+    if (len == 0) {
         spec_put(port, "HostIP", NULL);
         return NULL;
     }
@@ -159,9 +158,21 @@ static bool has_same(const json_t *a, const json_t *b, const char *key)
     return json_equal(json_object_get(a, key), json_object_get(b, key)) != 0;
 }
 
+static bool is_at(const json_t *port, const char *address)
+{
+    return strcmp(str_or_empty(json_string_value(json_object_get(port, "HostIP"))), address) == 0;
+}
+
+bool spec_ports_are_twins(const json_t *a, const json_t *b)
+{
+    return ((is_at(a, "0.0.0.0") && is_at(b, "::")) || (is_at(a, "::") && is_at(b, "0.0.0.0"))) &&
+           has_same(a, b, "Protocol") && has_same(a, b, "PublishedPort") &&
+           has_same(a, b, "TargetPort") && has_same(a, b, "PublishMode");
+}
+
 static bool is_same(const json_t *entry, const json_t *added)
 {
-    return has_same(entry, added, "Protocol") &&
+    return !spec_ports_are_twins(entry, added) && has_same(entry, added, "Protocol") &&
            number_of(entry, "PublishedPort") == number_of(added, "PublishedPort") &&
            (number_of(added, "PublishedPort") != 0 || has_same(entry, added, "TargetPort"));
 }

@@ -221,7 +221,7 @@ static const char *address_of(const struct import_ports *p, const json_t *publis
                               const json_t *port)
 {
     const char *given = text_at(published, "HostIP");
-    const char *address = *given == '\0' || strcmp(given, "::") == 0 ? p->address : given;
+    const char *address = *given == '\0' || strcmp(given, "0.0.0.0") == 0 ? p->address : given;
 
     return number_at(published, "PublishedPort") == 0 ||
                    (text_is(published, "PublishMode", "host") && !p->are_tasks_here) ||

@@ -9,6 +9,7 @@
 #include "node/client/stack/plan/renames.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
+#include "node/shared/object/allow.h"
 
 #define PLATFORMS "TaskTemplate.Placement.Platforms"
 #define FORCE     "TaskTemplate.ForceUpdate"
@@ -167,6 +168,32 @@ static bool is_subset(const json_t *part, const json_t *whole)
     return json_is_object(part) || json_is_array(part) || json_equal(part, whole);
 }
 
+static const char *confinements_of(const json_t *spec)
+{
+    return stack_label(at(spec, STACK_CONTAINER), LABEL_STACK_INTERNAL);
+}
+
+/* Applies `internal` to a network that exists: node/manager/stacks/internal.c. Returns false if the
+ * network is internal since its creation, which it then stays. */
+static bool plan_internal(const struct stack_plan *plan, const char *network, bool is_wanted)
+{
+    bool may_change = !json_is_true(at(stack_get(plan->current, "networks", network), "Internal"));
+
+    EACH_FIELD (s, at(plan->current, "services"))
+        may_change = may_change || allow_lists_network(confinements_of(s.value), network);
+    EACH_FIELD (s, may_change && is_wanted ? at(plan->wanted, "services") : NULL) {
+        EACH_ITEM (n, at(s.value, "TaskTemplate.Networks")) {
+            const char *before = confinements_of(s.value);
+
+            if (text_is(n.value, "Target", network))
+                (void)json_object_set_new(
+                    spec_object(s.value, STACK_CONTAINER ".Labels"), LABEL_STACK_INTERNAL,
+                    json_sprintf("%s%s%s", before, *before == '\0' ? "" : ",", network));
+        }
+    }
+    return may_change;
+}
+
 static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const char *collection)
 {
     EACH_FIELD (m, at(plan->wanted, collection)) {
@@ -180,6 +207,9 @@ static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const c
             continue;
         }
         EACH_FIELD (setting, m.value) {
+            if (strcmp(setting.key, "Internal") == 0 &&
+                plan_internal(plan, m.key, json_is_true(setting.value)))
+                continue;
             if (strcmp(setting.key, "Data") != 0 &&
                 !is_subset(setting.value, at(held, setting.key)))
                 (void)stack_report("warning: %.*s %s exists and keeps its setting %s; to change "

@@ -26,6 +26,7 @@
 #include "node/manager/storage/stack_backup/life.h"
 #include "node/manager/storage/stack_backup/stack_backup.h"
 #include "node/manager/storage/survival/exposure.h"
+#include "node/shared/object/host_access.h"
 #include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
 
@@ -277,19 +278,75 @@ void handle_service_inspect(struct request *r)
     reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, json));
 }
 
-/* Prevents `docker stack deploy` from dropping service labels such as `survive`. Those labels come
- * from the Compose file's `x-shoal` section, which Docker ignores.
+/* Returns the address of the port of `old` that `p` continues: the one with its number, or else one with
+ * its target that `spec` no longer has. */
+static const char *former_address(const struct service_spec *old, const struct service_spec *spec,
+                                  const struct port *p)
+{
+    const char *address = "";
+
+    for (size_t i = 0; old->endpoint != NULL && i < old->endpoint->ports.count; i++) {
+        const struct port *was = &old->endpoint->ports.items[i];
+        bool is_replaced = was->target_port == p->target_port;
+
+        if (was->protocol != p->protocol)
+            continue;
+        if (was->published_port == p->published_port)
+            return host_access_port_address(&old->task, was);
+        for (size_t k = 0; k < spec->endpoint->ports.count; k++)
+            is_replaced &= spec->endpoint->ports.items[k].published_port != was->published_port ||
+                           spec->endpoint->ports.items[k].protocol != was->protocol;
+        if (is_replaced)
+            address = str_or(address, host_access_port_address(&old->task, was));
+    }
+    return address;
+}
+
+static int keep_addresses(struct request *r, const struct service_spec *old,
+                          struct service_spec *spec)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && spec->endpoint != NULL && i < spec->endpoint->ports.count; i++) {
+        const struct port *p = &spec->endpoint->ports.items[i];
+        const char *address = former_address(old, spec, p);
+        char key[PUBLISH_LABEL_MAX];
+
+        if (*address == '\0' || *host_access_port_address(&spec->task, p) != '\0')
+            continue;
+        if (p->published_port == 0)
+            return errmsg_set(&r->err, ERR_INVALID,
+                              "the port with the target %u is open only at %s, which needs a "
+                              "published number; give it one, or use `shoal stack deploy`",
+                              p->target_port, address);
+        host_access_port_label(p->published_port, enum_text(&port_protocol_names, (int)p->protocol),
+                               key);
+        rc = str_map_set(&spec->task.container->labels, key, address);
+        if (rc == 0)
+            rc = warnings_add(r,
+                              json_sprintf("port %u stays open only at %s, because Docker's client "
+                                           "sends no addresses; to change that, use `shoal stack "
+                                           "deploy` or `shoal service update --publish-add`",
+                                           p->published_port, address));
+    }
+    return rc;
+}
+
+/* Prevents `docker stack deploy` from dropping what it ignores in a Compose file: the addresses of
+ * ports, and the `x-shoal` section with service labels such as `survive`.
  *
  * Requests from `docker service update` are left alone. Of the two commands, only that one sends
  * the query parameter registryAuthFrom. */
-static int keep_key_from_docker(struct request *r, const struct service *s,
-                                struct service_spec *spec)
+static int keep_from_docker(struct request *r, const struct service *s, struct service_spec *spec)
 {
     struct str_list texts = { 0 };
+    int rc;
 
-    if (!request_is_of_docker(r) || request_query(r, "registryAuthFrom") != NULL ||
-        !stack_has_deployed_key(request_store(r), &s->spec))
+    if (!request_is_of_docker(r) || request_query(r, "registryAuthFrom") != NULL)
         return 0;
+    rc = spec->task.container == NULL ? 0 : keep_addresses(r, &s->spec, spec);
+    if (rc < 0 || !stack_has_deployed_key(request_store(r), &s->spec))
+        return rc;
     return warnings_add_all(r, stack_keep_key(request_store(r), spec, &texts, &r->err), &texts,
                             NULL);
 }
@@ -325,7 +382,7 @@ void handle_service_update(struct request *r)
         if (rc == 0)
             rc = zone_file_attach(&spec);
         if (rc == 0)
-            rc = keep_key_from_docker(r, s, &spec);
+            rc = keep_from_docker(r, s, &spec);
         if (rc == 0)
             rc = admit_service_update(&a, &s->id, version, &spec);
         if (rc == 0)

@@ -199,12 +199,13 @@ TEST(test_a_key_is_served_or_named_with_file_and_line)
         { WEB("ports: [\"\\e\"]"), .message = "shoal: a:4: ports: \\x1b: must be 8080:80" },
         { WEB("ports: ['127.0.0.1::1']"), .message = "an address needs a published port" },
         { WEB("ports: ['127.0.0.1:1:1', {target: 2, published: 2, protocol: udp, host_ip: eth1}, "
-              "'[::]:3:3']\n"
+              "'[::]:3:3', '0.0.0.0:3:3', '0.0.0.0:4:4', '[::]:5:5']\n"
               "    privileged: true\n    devices: ['/dev/a:/dev/b', {source: /dev/c, permissions: "
               "r}]"),
           .path = CONTAINER "Labels",
           "{'com.docker.stack.namespace':'s','shoal.publish.1.tcp':'127.0.0.1','shoal.publish.2."
-          "udp':'eth1','shoal.privileged':'true','shoal.devices':'/dev/a:/dev/b,/dev/c:r'}" },
+          "udp':'eth1','shoal.publish.4.tcp':'0.0.0.0','shoal.publish.5.tcp':'::',"
+          "'shoal.privileged':'true','shoal.devices':'/dev/a:/dev/b,/dev/c:r'}" },
         { WEB("ports: ['$EMPTY:1:2/UDP', '1:3/udp']"), .path = SPEC "EndpointSpec.Ports",
           "[{'Protocol':'udp','TargetPort':3,'PublishedPort':1,'PublishMode':'ingress'}]",
           "a:4: ports: replaces an earlier entry" },

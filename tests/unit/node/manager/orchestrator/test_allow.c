@@ -91,7 +91,7 @@ TEST(test_running_tasks_follow_the_rules_with_full_names)
                 "'Labels':{'com.docker.stack.namespace':'shop','shoal.https.hosts':'a.test:81'}");
     world_agents(&w);
     task = world_task(&w, &db, 1)->id;
-    assert_string_equal(label(&w, &db, LABEL_ALLOW_MODE), "none");
+    assert_string_equal(label(&w, &db, LABEL_ALLOW_MODE), "off");
     assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:5432 /dns:53/udp,db'}"), 0);
     assert_string_equal(label(&w, &db, LABEL_ALLOW),
                         "/shop_web:5432/tcp,/dns:53/udp,/shop_db,/shoal-https:81/tcp");
@@ -113,11 +113,12 @@ TEST(test_isolation_reaches_the_tasks_of_other_services)
     proxy = create_proxy(&w);
     app = create(&w, "'Labels':{'shoal.https.hosts':'a.test'}");
     other = create(&w, ON_BACK);
-    assert_int_equal(update_from(&w, &proxy, "'Labels':{'shoal.https.isolate':'true'}"), 0);
     assert_non_null(strstr(label(&w, &app, LABEL_ALLOW_ONLY), ":" HTTPS_PROXY));
     assert_string_equal(label(&w, &other, LABEL_ALLOW_ONLY), "none");
     assert_int_equal(update_from(&w, &proxy, "'Labels':{'shoal.https.isolate':'false'}"), 0);
     assert_string_equal(label(&w, &app, LABEL_ALLOW_ONLY), "none");
+    assert_int_equal(update_from(&w, &proxy, "'Labels':{'shoal.https.isolate':'true'}"), 0);
+    assert_non_null(strstr(label(&w, &app, LABEL_ALLOW_ONLY), ":" HTTPS_PROXY));
     world_deinit(&w);
 }
 

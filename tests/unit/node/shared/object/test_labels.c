@@ -39,8 +39,8 @@ TEST(test_an_absent_or_wrong_value_reads_as_the_default)
     assert_int_equal(label_number(&labels, LABEL_VOLUME_MAX_PAUSE), 60000000000);
     assert_int_equal(str_map_set(&labels, LABEL_VOLUME_MAX_PAUSE, "25h"), 0);
     assert_int_equal(label_number(&labels, LABEL_VOLUME_MAX_PAUSE), 30000000000);
-    assert_int_equal(str_map_set(&labels, LABEL_HTTPS_ISOLATE, "yes"), 0);
-    assert_false(label_is_true(&labels, LABEL_HTTPS_ISOLATE));
+    assert_int_equal(str_map_set(&labels, LABEL_HTTPS_ISOLATE, "no"), 0);
+    assert_true(label_is_true(&labels, LABEL_HTTPS_ISOLATE));
     assert_false(labels_have_topic(&labels, LABEL_ANYWHERE, TOPIC_PROTECTION));
     assert_int_equal(str_map_set(&labels, LABEL_CANARY, "0"), 0);
     assert_int_equal(label_number(&labels, LABEL_CANARY), 0);

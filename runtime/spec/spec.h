@@ -22,6 +22,7 @@ struct spec_source {
     const char *host_path;               /* NULL: tmpfs */
     bool is_file;                        /* not a directory: nothing can be mounted below it */
     const struct container_mount *mount; /* NULL: an anonymous volume for a VOLUME of the image */
+    bool is_nosuid, is_nodev, is_noexec; /* of a volume, which has them from its options */
 };
 
 /* What is the same for all containers of a host. */

@@ -100,6 +100,13 @@ static void add_bind(struct spec_builder *b, json_t *mounts, const struct spec_s
     } else {
         spec_append_str(b, options, "rw");
     }
+    /* The OCI runtime may mount it again, and then clears each flag that is not named. */
+    if (s->is_nosuid)
+        spec_append_str(b, options, "nosuid");
+    if (s->is_nodev)
+        spec_append_str(b, options, "nodev");
+    if (s->is_noexec)
+        spec_append_str(b, options, "noexec");
     add_mount(b, mounts, s->target, "bind", s->host_path, options);
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -233,6 +234,7 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
 {
     const struct container_mount *m = &c->record.spec.mounts.items[i];
     const char *name = str_or_empty(m->source);
+    struct statvfs mounted;
     int rc = 0;
 
     *s = (struct spec_source){ .target = m->target, .mount = m, .host_path = path->text };
@@ -256,6 +258,11 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
         if (name[0] == '\0')
             name = str_map_get(&c->record.volumes, m->target);
         rc = use_volume(c, name, m, m->target, path, f);
+        if (rc == 0 && statvfs(path->text, &mounted) == 0) {
+            s->is_nosuid = (mounted.f_flag & ST_NOSUID) != 0;
+            s->is_nodev = (mounted.f_flag & ST_NODEV) != 0;
+            s->is_noexec = (mounted.f_flag & ST_NOEXEC) != 0;
+        }
         break;
     }
     return rc;

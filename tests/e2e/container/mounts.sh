@@ -37,6 +37,13 @@ expect_exit 0 docker create --name idle --network none -v "$WORK/dir:/m" web:1 c
 expect_exit 0 docker cp idle:/m/below/deep/file "$WORK/copied"
 expect_prints deep docker start -a idle
 
+say "-- a volume's protective options hold in the container"
+expect_exit 0 docker volume create -o type=tmpfs -o device=tmpfs -o o=noexec,nosuid,nodev guarded
+for mode in rw ro; do
+    expect_success " $mode,nosuid,nodev,noexec" once -v guarded:/guarded:$mode web:1 sed -n '/guarded/p' /proc/mounts
+done
+expect_exit 0 docker volume rm guarded
+
 say "-- inspections, volumes of another container"
 expect_exit 0 docker run --name owner --network none -v /data -v /named -v named:/named/:nocopy --tmpfs /run:exec,size=1m \
     --mount type=tmpfs,dst=/tmp,tmpfs-size=4096 web:1 sh -c 'echo data >/data/file'

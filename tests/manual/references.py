@@ -164,6 +164,8 @@ def compose(_):
     ignored = [(code(*keys.split()), why) for keys, why in re.findall(r'\{ "(.*?)",\s+"(.*?)" \}', body["reason_to_ignore"])]
     ignored += [(code("build." + key), why) for key, why in re.findall(r'"(\w+)"\) == 0\) \{\n.*"ignored: (.*)"', body["read_key"])]
     ignored += [("in a sidecar: " + code(*re.findall(r'^ +"([\w.]+)",$', body["check_sidecar"], re.M)), "set it in the main service")]
+    unsupported = [(code(*keys.split()), code(*values.split()), why)
+                   for keys, values, why in re.findall(r'\{ "(.*?)",\s+"(.*?)",\s+"(.*?)" \}', body["refuse_unsupported"])]
     harmless = re.findall(r'"(\w+)"', body["is_harmless"])
     refused = re.search(r'refused\[\] =\s+"(.*)"', text)[1].split()
     return (f"\n## Supported\n{table(('in', 'keys'), compose_keys(text))}"
@@ -171,7 +173,9 @@ def compose(_):
             f"\n## Ignored without a warning\n\nThese keys are accepted: {code(*harmless)}, and keys that start with `x-`.\n"
             "They change nothing, except that in a stack with `survive`, `expose` becomes a label of the container, so that "
             "[proxies see the ports](tasks.md#the-docker-socket-in-a-task).\n"
-            f"\n## Refused\n\nEach unknown key, and in `build`: {code(*refused)}.\n")
+            f"\n## Refused\n\nEach unknown key, and in `build`: {code(*refused)}.\n"
+            "The following keys are refused too, except in the places that are listed above. Without them, a service would lack a protection, "
+            f"lose data or do something else.\n{table(('keys', 'accepted values', 'reason'), unsupported)}")
 
 
 def metrics(_):

@@ -133,6 +133,24 @@ bool allow_confines(const struct task_spec *spec, const char *network)
                                network);
 }
 
+const char *allow_option_problem(const char *key, const char *value)
+{
+    const bool is_on = strchr("1tT", value[0]) != NULL;
+
+    if (!take_text(&key, "com.docker.network.bridge."))
+        return NULL;
+    if (strcmp(key, "enable_icc") == 0 && !is_on)
+        return "an overlay network cannot apply it; remove it, and give the services rules "
+               "with " LABEL_ALLOW;
+    if (strcmp(key, "host_binding_ipv4") == 0 && strcmp(value, "0.0.0.0") != 0)
+        return "an overlay network cannot apply it; remove it, and give each port its address";
+    if ((strcmp(key, "enable_ip_masquerade") == 0 && !is_on) ||
+        (strcmp(key, "inhibit_ipv4") == 0 && is_on) ||
+        (take_text(&key, "gateway_mode_") && strcmp(value, "nat") != 0))
+        return "an overlay network cannot apply it; remove it, and make the network internal";
+    return NULL;
+}
+
 bool allow_is_used(const struct str_map *labels)
 {
     return allow_mode_of(labels) != ALLOW_OFF || str_map_get(labels, LABEL_ALLOW_ONLY) != NULL;

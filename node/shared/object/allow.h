@@ -41,6 +41,9 @@ bool allow_isolates(const struct str_map *labels);
 bool allow_lists_network(const char *list, const char *name);
 /* Whether the network gives the task no way out, even if the network is not internal yet. */
 bool allow_confines(const struct task_spec *spec, const char *network);
+/* Takes an option of an overlay network. If it is one by which a bridge network restricts its traffic,
+ * returns why it is refused, and otherwise NULL. */
+const char *allow_option_problem(const char *key, const char *value);
 
 /* Whether nodes must know rules for the service or task. */
 bool allow_is_used(const struct str_map *labels);

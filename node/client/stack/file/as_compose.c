@@ -203,7 +203,7 @@ static void read_link(struct stack_reader *r, const struct compose_value *servic
     if (target == NULL)
         reader_ignore(r, v, "the linked service does not exist, or is not in an active profile");
     else if (*alias != '\0' && means_another(r, alias, target))
-        reader_ignore(r, v,
+        READER_REFUSE(r, v,
                       "this alias is also a name of another service. To reach the linked service, "
                       "use its service name instead of the alias");
     else if (*alias != '\0' && !add_link(spec_of(r, service), spec_of(r, target), alias))
@@ -216,7 +216,7 @@ static void read_volumes_from(struct stack_reader *r, const json_t *spec, struct
     json_t *all = spec_object(r->stack, "VolumesFrom");
 
     if (source == NULL || source == spec) {
-        reader_ignore(r, v,
+        READER_REFUSE(r, v,
                       "the entry must name another service of this stack. That service must not be "
                       "a sidecar, or be disabled by `profiles`");
         return;

@@ -170,6 +170,17 @@ static void read_devices(struct stack_reader *r, struct compose_value *service, 
     spec_access_fold_container(container);
 }
 
+/* Whether a security option asks for what a task gets anyway. */
+static bool is_default_security(const char *text)
+{
+    const char *profile = security_value(text, "apparmor");
+
+    return *text == '\0' || strcmp(profile, "docker-default") == 0 ||
+           strcmp(profile, "shoal-default") == 0 ||
+           strcmp(security_value(text, "label"), "disable") == 0 ||
+           strcmp(security_value(text, "writable-cgroups"), "false") == 0;
+}
+
 static void read_security(struct stack_reader *r, struct compose_value *service, json_t *container)
 {
     static const struct spec_row row = { "no-new-privileges", OPTION_FLAG,
@@ -182,9 +193,11 @@ static void read_security(struct stack_reader *r, struct compose_value *service,
             spec_put(container, "Privileges.AppArmor.Mode", json_string("disabled"));
         else if (*security_value(v->text, "seccomp") != '\0')
             read_seccomp(r, v, security_value(v->text, "seccomp"), container);
-        else
-            reader_ignore(
-                r, v, "services support only no-new-privileges, seccomp and apparmor=unconfined");
+        else if (v->kind != COMPOSE_TEXT || !is_default_security(v->text))
+            READER_REFUSE(r, v,
+                          "'%.100s' cannot be applied, so remove it: services support only "
+                          "no-new-privileges, seccomp and apparmor=unconfined",
+                          v->text);
     }
 }
 
@@ -239,7 +252,9 @@ static void check_commands(struct stack_reader *r, const struct compose_value *s
     if (json_array_size(at(container, "Command")) > 0)
         return;
     if (entrypoint != NULL && entrypoint->kind != COMPOSE_NULL)
-        reader_ignore(r, entrypoint, "an empty entrypoint is not supported; put the command here");
+        READER_REFUSE(
+            r, entrypoint,
+            "an empty entrypoint is not supported, so the image's would run; put the command here");
     if (command != NULL && command->kind != COMPOSE_NULL &&
         json_array_size(at(container, "Args")) == 0)
         reader_ignore(r, command,

@@ -10,6 +10,7 @@
 #include "base/fields/json_builder.h"
 #include "base/text/parse.h"
 #include "node/client/stack/file/reader.h"
+#include "node/shared/object/allow.h"
 #include "node/shared/object/compose_view.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/service.h"
@@ -84,6 +85,10 @@ static void read_network(struct stack_reader *r, struct compose_value *v, json_t
     spec_put(spec, "Internal", json_false());
     spec_put(spec, "Attachable", json_false());
     reader_rows(r, v, rows, spec);
+    COMPOSE_EACH (option, compose_get(v, "driver_opts")) {
+        if (allow_option_problem(option->key, option->text) != NULL)
+            READER_REFUSE(r, option, "%s", allow_option_problem(option->key, option->text));
+    }
     COMPOSE_EACH (entry, reader_take(r, v, "ipam.config", COMPOSE_LIST)) {
         json_t *subnet = json_object();
 
@@ -197,6 +202,13 @@ static void define(struct stack_reader *r, const struct section *section, struct
 
     v->is_used = true;
     if (is_external) {
+        bool is_internal = false;
+
+        if (reader_check(r, compose_flag(r->c, compose_get(v, "internal"), &is_internal)) &&
+            is_internal)
+            READER_REFUSE(r, compose_get(v, "internal"),
+                          "cannot be applied to an external network; create that network with "
+                          "--internal, and remove the key here");
         COMPOSE_EACH (other, v) {
             if (!other->is_used && strncmp(other->key, "x-", 2) != 0)
                 reader_ignore(r, other, "an external object is used as it is");

@@ -23,15 +23,16 @@ static const struct spec_row mount_rows[] = {
 static const struct spec_row size_row = { "size", OPTION_BYTES, "TmpfsOptions.SizeBytes" };
 static const struct spec_row mode_row = { "mode", OPTION_MODE, "TmpfsOptions.Mode" };
 
-/* An empty variable, hints for macOS, and the default size of a tmpfs. */
-static bool is_harmless(const char *option)
+/* Whether the option asks for what the mount is anyway, or is only a hint. An empty one comes from a
+ * variable, and `z` lets other containers share the files. */
+static bool changes_nothing(const char *option, bool is_tmpfs)
 {
-    static const char *const options[] = { "", "cached", "delegated", "consistent", "size=50%" };
+    char word[OPTION_NAME_MAX];
 
-    for (size_t i = 0; i < ARRAY_LEN(options); i++)
-        if (strcmp(option, options[i]) == 0)
-            return true;
-    return false;
+    (void)snprintf(word, sizeof(word), ",%s,", option);
+    return strstr(",,z,cached,delegated,consistent,noatime,relatime,", word) != NULL ||
+           strstr(is_tmpfs ? ",noexec,nosuid,nodev,size=50%,uid=0,gid=0," : ",exec,suid,dev,",
+                  word) != NULL;
 }
 
 static void read_option(struct stack_reader *r, const struct compose_value *v, const char *option,
@@ -40,7 +41,7 @@ static void read_option(struct stack_reader *r, const struct compose_value *v, c
     bool is_tmpfs = text_is(mount, "Type", "tmpfs");
     int propagation;
 
-    if (is_harmless(option))
+    if (changes_nothing(option, is_tmpfs))
         return;
     if (strcmp(option, "ro") == 0 || strcmp(option, "rw") == 0)
         spec_put(mount, "ReadOnly", json_boolean(option[1] == 'o'));
@@ -53,8 +54,10 @@ static void read_option(struct stack_reader *r, const struct compose_value *v, c
     else if (is_tmpfs && strncmp(option, "mode=", 5) == 0)
         reader_set(r, v, &mode_row, option + 5, mount);
     else
-        compose_warn(r->c, v, "option '%.40s' is ignored: it is not supported for services",
-                     option);
+        READER_REFUSE(r, v,
+                      "option '%.40s' cannot be applied to this mount of a service; remove it, or "
+                      "use a volume that has it in `driver_opts`",
+                      option);
 }
 
 /* Splits `*rest` at the first separator, like strsep(), and returns the first part. Sets `*rest` to

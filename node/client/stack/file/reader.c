@@ -217,7 +217,58 @@ void reader_ignore(struct stack_reader *r, struct compose_value *v, const char *
     v->first = NULL;
 }
 
-/* Keys of the Compose Specification that a service cannot express. NULL: it is none of them. */
+/* Without these keys a service would lack a protection, lose data or do something else, so they are
+ * refused. The exceptions are the values that ask for what a service gets anyway. Returns false for
+ * any other key. */
+static bool refuse_unsupported(struct stack_reader *r, const struct compose_value *v)
+{
+    static const struct {
+        const char *keys, *accepted, *way_out;
+    } rows[] = {
+        { " runtime ", " runc crun ", "tasks run under the node's crun or runc" },
+        { " userns_mode ", " host ", "tasks have no user namespace; set `user` instead" },
+        { " cgroup ipc pid uts ", " private shareable ",
+          "each task has namespaces of its own, and only a standalone container can have others" },
+        { " selinux ", " z ", "containers have no SELinux labels" },
+        { " recursive ", " enabled ", "a bind includes the mounts below its source" },
+        { " post_start pre_stop ", "",
+          "no hooks are run; let the entrypoint do their work, at its start or on `stop_signal`" },
+        { " cpu_quota cpu_rt_period cpu_rt_runtime memswap_limit ", " 0 -1 ",
+          "set limits with `cpus` and `mem_limit`" },
+        { " blkio_config cgroup_parent cpuset storage_opt ", "",
+          "only a standalone container can have some of these limits" },
+        { " oom_kill_disable ", " false ", "lower `oom_score_adj` instead" },
+        { " devices gpus device_cgroup_rules ", "",
+          "use the service's `devices`, or `deploy.resources.reservations.generic_resources`" },
+        { " ipv4_address ipv6_address link_local_ips mac_address interface_name ", "",
+          "the cluster assigns the addresses and interfaces of tasks; reach a service by its "
+          "name" },
+        { " enable_ipv4 ", " true ", "every network has IPv4" },
+        { " domainname ", "", "put the whole name into `hostname`" },
+        { " driver_opts ", "",
+          "driver options apply only in the top-level `networks` and `volumes`" },
+        { " volumes_from ", "",
+          "it works in Compose mode, and otherwise only for a sidecar and its main service; mount "
+          "a named volume in both" },
+        { " use_api_socket ", " false ", "mount /var/run/docker.sock instead" },
+        { " credential_spec models provider ", "", "it needs Windows or a plugin of Docker" },
+    };
+    char key[OPTION_NAME_MAX], value[OPTION_NAME_MAX];
+
+    (void)snprintf(key, sizeof(key), " %s ", v->key);
+    (void)snprintf(value, sizeof(value), " %s ", v->text);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        if (strstr(rows[i].keys, key) == NULL)
+            continue;
+        if ((v->count > 0 || v->text[0] != '\0') && strstr(rows[i].accepted, value) == NULL)
+            READER_REFUSE(r, v, "cannot be applied to a service, so remove it: %s",
+                          rows[i].way_out);
+        return true;
+    }
+    return false;
+}
+
+/* Keys of the Compose Specification without which a service does the same work. NULL: it is none of them. */
 static const char *reason_to_ignore(const char *key)
 {
     static const struct {
@@ -228,24 +279,14 @@ static const char *reason_to_ignore(const char *key)
         { " container_name ", "containers are named after their tasks; use a network alias" },
         { " links external_links ",
           "services on a common network reach each other by name, on all ports" },
-        { " devices gpus device_cgroup_rules ",
-          "use the service's `devices`, or `deploy.resources.reservations.generic_resources`" },
         { " pull_policy pull_refresh_after ", "each deploy looks up the image's digest" },
         { " platform ", "use a placement constraint on node.platform.arch" },
-        { " ipv4_address ipv6_address link_local_ips mac_address ",
-          "the cluster assigns the addresses of tasks" },
-        { " driver_opts ", "driver options apply only in the top-level `networks` and `volumes`" },
         { " restart ", "a service is not restarted with its dependencies" },
-        { " volumes_from ", "it is supported only for a sidecar and its main service" },
-        { " annotations blkio_config cgroup cgroup_parent cpu_count"
-          " cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpuset "
-          "credential_spec"
-          " domainname enable_ipv4 gw_priority interface_name ipc mem_swappiness memswap_limit "
-          "models"
-          " oom_kill_disable pid post_start pre_stop priority provider recursive runtime selinux "
-          "storage_opt"
-          " use_api_socket userns_mode uts ",
-          "it is not supported for services" },
+        { " cpu_count cpu_percent ", "it is only for Windows" },
+        { " cpu_period cpu_shares mem_swappiness ",
+          "it only tunes the kernel; set limits with `cpus` and `mem_limit`" },
+        { " gw_priority priority ", "the default route does not lead through any of the networks" },
+        { " annotations ", "nothing reads the annotations of a task; use `labels`" },
     };
     char word[OPTION_NAME_MAX];
 
@@ -271,7 +312,8 @@ void reader_report_unused(struct stack_reader *r, const struct compose_value *pa
             reader_report_unused(r, v);
         else if (reason_to_ignore(v->key) != NULL)
             reader_ignore(r, v, reason_to_ignore(v->key));
-        else if (!stack_file_report_near_miss(r, v) && !is_harmless(v->key))
+        else if (!refuse_unsupported(r, v) && !stack_file_report_near_miss(r, v) &&
+                 !is_harmless(v->key))
             READER_REFUSE(r, v, "unknown key; check its spelling and indentation");
     }
 }

@@ -16,6 +16,7 @@
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/map.h"
 #include "node/manager/allocator/claims.h"
+#include "node/shared/object/allow.h"
 
 #define SERIAL_OPTION "com.docker.network.ipam.serial"
 #define VNI_OPTION    "com.docker.network.driver.overlay.vxlanid_list"
@@ -300,6 +301,13 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
         rc = errmsg_set(&r->err, ERR_EXISTS, "network with name %s already exists", spec->name);
     else
         rc = admit_network_create(&a, spec, &id);
+    for (size_t i = 0; rc == 0 && i < spec->options.count; i++) {
+        const struct str_map_item *o = &spec->options.items[i];
+        const char *problem = allow_option_problem(o->key, str_or_empty(o->value));
+
+        if (problem != NULL)
+            rc = errmsg_set(&r->err, ERR_INVALID, "option %.100s: %s", o->key, problem);
+    }
     if (rc == 0)
         rc = warnings_of_labels(r, &spec->labels, LABEL_ON_NETWORK);
     if (rc == 0 && str_map_get(&spec->options, VNI_OPTION) != NULL)

@@ -515,25 +515,21 @@ TEST(test_the_key_gives_compose_s_meaning_where_swarm_has_another)
         { .as_compose = { WEB("configs: [k]") "configs: {k: {file: sub/other}}", .other = "# a",
                           .path = "Name", "'s'" },
           "'s'" },
-        { .as_compose = { WEB("links: ['db:web']") DB(""), .path = OF_DB, ALIASES("'db'"),
-                          "also a name of another" },
-          ALIASES("'db'"),
-          "links: ignored" },
         { .as_compose = { WEB("links: [gone]"), .path = "After.s_web", "{}",
                           "linked service does not exist" },
           "{}",
           "links: ignored" },
         { .as_compose = { WEB("volumes_from: ['db:ro']") DB(""), .path = "VolumesFrom",
                           "{'s_web':{'s_db':true}}", "Compose leaves them writable" },
-          "null",
-          "volumes_from: ignored" },
-        { .as_compose = { WEB("volumes_from: ['container:a']"), .path = "VolumesFrom", "{}",
-                          "must name another service" },
-          "null",
-          "volumes_from: ignored" },
+          NULL,
+          "volumes_from: cannot be applied" },
+        { .as_compose = { WEB("volumes_from: ['container:a']"),
+                          .message = "must name another service" },
+          NULL,
+          "volumes_from: cannot be applied" },
         { .as_compose = { WEB("entrypoint: []\n    command: run it"), .path = CONTAINER "Command",
                           "['run','it']" },
-          "null",
+          NULL,
           "an empty entrypoint" },
         { .as_compose = { WEB("environment: ['A={{range .}}', 'B={{.Task.Slot}}']"),
                           .path = CONTAINER "Env",
@@ -566,12 +562,12 @@ TEST(test_the_key_gives_compose_s_meaning_where_swarm_has_another)
 
 TEST(test_equal_warnings_are_counted)
 {
-#define IGNORED(option) \
-    "volumes: option '" option "' is ignored: it is not supported for services\n"
+#define IGNORED(key) key ": ignored: it is only for Windows\n"
     json_auto_t *stack = load(&(struct row){
-        .a = WEB("volumes:\n    - /a:/a:z\n    - /b:/b:z\n    - /c:/c:Z\n    - /d:/d:z"),
-        .message = "a:5: " IGNORED("z") "shoal: a:7: " IGNORED(
-            "Z") "shoal: in 2 more lines: " IGNORED("z") });
+        .a = WEB("cpu_count: 1\n    cpu_percent: 1") "  b: {image: a, cpu_count: 1}\n  c: {image: "
+                                                     "a, cpu_count: 1}\n",
+        .message = "a:4: " IGNORED("cpu_count") "shoal: a:5: " IGNORED(
+            "cpu_percent") "shoal: in 2 more lines: " IGNORED("cpu_count") });
     json_auto_t *services = parse("{'a':1,'b':1,'c':1}");
     json_auto_t *warnings =
         parse("['a: x','b: y','b: x','c: x','a: y','port 1: x','port 2: x','c: z']");
@@ -589,7 +585,7 @@ TEST(test_only_a_repeated_warning_is_counted)
         { WEB("user: ${NO}"), .path = "Name", "'s'", "NO is not set", .prints_one_line = true },
         { WEB("user: ${NO}\n    hostname: ${NO}"), .path = "Name", "'s'",
           "a:5: hostname: variable NO" },
-        { WEB("volumes:\n    - /a:/a:z\n    - /b:/b:z"), .path = "Name", "'s'",
+        { WEB("cpu_count: 1") "  b: {image: a, cpu_count: 1}\n", .path = "Name", "'s'",
           "in 1 more line: " },
     };
 

@@ -139,7 +139,7 @@ TEST(test_the_container)
         { WEB("command: []"), WARNS("the image's command is used") },
         { WEB("command: []\n    entrypoint: a"), HAS("Command", "['a']") },
         { WEB("command:\n    entrypoint:"), IS_QUIET },
-        { WEB("entrypoint: []"), WARNS("an empty entrypoint") },
+        { WEB("entrypoint: []"), REFUSED("an empty entrypoint") },
         { WEB("entrypoint:\n    command: a"), HAS("Args", "['a']"), COMPOSE },
         { WEB("entrypoint: ['']\n    command: a"), HAS("Args", "null"), COMPOSE },
         { WEB("entrypoint: ['', b]\n    command: a"), HAS("Args", "['a']"), COMPOSE },
@@ -173,9 +173,9 @@ TEST(test_the_container)
           HAS("Privileges.AppArmor.Mode", "'disabled'") },
         { WEB("security_opt: [seccomp=unconfined]"),
           HAS("Privileges.Seccomp.Mode", "'unconfined'") },
-        { WEB("security_opt: [apparmor=a]"), WARNS("services support only") },
-        { WEB("security_opt: [seccomps=a]"), WARNS("services support only") },
-        { WEB("security_opt: [selinux=a]"), WARNS("services support only") },
+        { WEB("security_opt: [apparmor=a]"), REFUSED("services support only") },
+        { WEB("security_opt: [seccomps=a]"), REFUSED("services support only") },
+        { WEB("security_opt: [selinux=a]"), REFUSED("services support only") },
         { WEB("security_opt: [seccomp=no]"), REFUSED("cannot read no") },
         { WEB("security_opt: [seccomp=a]"), REFUSED("must be a seccomp profile") },
         { WEB("devices: ['']"), IS_QUIET },
@@ -222,9 +222,9 @@ TEST(test_mounts)
         { WEB("volumes: ['/a:/x:ro,cached,rshared']"),
           BIND(",'ReadOnly':true,'BindOptions':{'Propagation':'rshared'}") },
         { WEB("volumes: ['/a:/x:ro,rw']"), BIND("") },
-        { WEB("volumes: ['/a:/x:z']"), BIND(""), "option 'z' is ignored" },
-        { WEB("volumes: ['/a:/x:size=1']"), BIND(""), "option 'size=1' is ignored" },
-        { WEB("volumes: ['/a:/x:mode=1']"), BIND(""), "option 'mode=1' is ignored" },
+        { WEB("volumes: ['/a:/x:z']"), BIND("") },
+        { WEB("volumes: ['/a:/x:size=1']"), REFUSED("option 'size=1' cannot be applied") },
+        { WEB("volumes: ['/a:/x:mode=1']"), REFUSED("option 'mode=1' cannot be applied") },
         { WEB("volumes: ['/b:/x//', {type: bind, source: /a, target: /x, consistency: a}]"),
           BIND("") },
         { WEB("volumes: ['//a/:/x']"), BIND(""), COMPOSE },
@@ -245,8 +245,8 @@ TEST(test_mounts)
         { WEB("shm_size: 1k"),
           MOUNTS("{'Type':'tmpfs','Target':'/dev/shm','TmpfsOptions':{'SizeBytes':1024}}") },
         { WEB("tmpfs: ['/x:size=50%']"), MOUNTS("{'Type':'tmpfs','Target':'/x'}") },
-        { WEB("tmpfs: ['/x:size=10%']"), WARNS("is ignored") },
-        { WEB("tmpfs: ['/x:modes']"), WARNS("is ignored") },
+        { WEB("tmpfs: ['/x:size=10%']"), REFUSED("cannot be applied") },
+        { WEB("tmpfs: ['/x:modes']"), REFUSED("cannot be applied") },
         { WEB("volumes: ['v:/x:nocopy']") "volumes: {v: }",
           NAMED("'NoCopy':true,'Labels':{" IN_STACK "}") },
         { WEB("volumes: [{source: v, target: /x, volume: {labels: {a: 1, b: 1}}}]") "volumes: {v: "
@@ -338,9 +338,10 @@ TEST(test_dependencies_and_sidecars)
         { WEB("") SIDECAR("ports: [1]"), WARNS("takes this setting from its main service") },
         { WEB("") SIDECAR("") DB("network_mode: 'service:side'"), REFUSED("not a sidecar itself") },
         { WEB("network_mode: 'service:db'"), REFUSED("'db' must be a service") },
-        { WEB("") SIDECAR("volumes_from: [db]") DB(""), WARNS("only for a sidecar and its main") },
+        { WEB("") SIDECAR("volumes_from: [db]") DB(""),
+          REFUSED("only for a sidecar and its main") },
         { WEB("") SIDECAR("volumes_from: [web, db]") DB(""),
-          WARNS("only for a sidecar and its main") },
+          REFUSED("only for a sidecar and its main") },
         { WEB("mem_reservation: 7000000t") SIDECAR("mem_reservation: 7000000t"),
           .path = TASK "Resources.Reservations.MemoryBytes", "9223372036854775807" },
     };
@@ -360,10 +361,10 @@ TEST(test_links_and_volumes_from)
         { WEB("links: [db]\n    depends_on: {db: {condition: service_healthy}}") DB(""),
           AFTER("{'s_db':true}"), COMPOSE },
         { WEB("links: [no]"), WARNS("linked service does not exist"), COMPOSE },
-        { WEB("links: ['db:web']") DB(""), WARNS("also a name of another"), COMPOSE },
-        { WEB("links: ['db:c']\n    container_name: c") DB(""), WARNS("also a name of another"),
+        { WEB("links: ['db:web']") DB(""), REFUSED("also a name of another"), COMPOSE },
+        { WEB("links: ['db:c']\n    container_name: c") DB(""), REFUSED("also a name of another"),
           COMPOSE },
-        { WEB("links: ['db:x', 'web:x']") DB(""), WARNS("also a name of another"), COMPOSE },
+        { WEB("links: ['db:x', 'web:x']") DB(""), REFUSED("also a name of another"), COMPOSE },
         { WEB("links: ['db:x']") DB("networks: [n]") "networks: {n: }",
           WARNS("no network in common"), COMPOSE },
         { WEB("links: ['db:x']\n    network_mode: host") DB("network_mode: host"),
@@ -373,8 +374,8 @@ TEST(test_links_and_volumes_from)
         { WEB("volumes_from: ['db:ro', c]") DB("") "  c: {image: a}", .path = "VolumesFrom",
           "{'s_web':{'s_db':true,'s_c':false}}", "mounts these volumes read-only", COMPOSE },
         { WEB("volumes_from: [db]") DB(""), AFTER("{'s_db':false}"), COMPOSE },
-        { WEB("volumes_from: [web]"), WARNS("must name another service"), COMPOSE },
-        { WEB("volumes_from: [no]"), WARNS("must name another service"), COMPOSE },
+        { WEB("volumes_from: [web]"), REFUSED("must name another service"), COMPOSE },
+        { WEB("volumes_from: [no]"), REFUSED("must name another service"), COMPOSE },
     };
 
     check(rows, ARRAY_LEN(rows));
@@ -521,6 +522,42 @@ TEST(test_a_clone_keeps_only_what_cannot_reach_the_first_stack)
     }
 }
 
+TEST(test_a_key_that_protects_or_changes_the_result_is_never_ignored)
+{
+#define LONG_BIND(keys) WEB("volumes: [{type: bind, source: /a, target: /x, bind: {" keys "}}]")
+#define BRIDGE(option)  NETWORK("driver_opts: {com.docker.network.bridge." option "}")
+    static const struct row rows[] = {
+        { WEB("runtime: runsc"), REFUSED("a:4: runtime: cannot be applied") },
+        { WEB("runtime: runc\n    userns_mode: host\n    ipc: private\n    pid: ''"), IS_QUIET },
+        { WEB("pre_stop: []\n    memswap_limit: -1\n    oom_kill_disable: false"), IS_QUIET },
+        { WEB("userns_mode: auto"), REFUSED("no user namespace") },
+        { WEB("ipc: none"), REFUSED("namespaces of its own") },
+        { WEB("pid: host"), REFUSED("namespaces of its own") },
+        { WEB("pre_stop: [{command: flush}]"), REFUSED("no hooks") },
+        { WEB("cpu_quota: 1000"), REFUSED("`cpus`") },
+        { WEB("cpuset: '0'"), REFUSED("cpuset: cannot") },
+        { WEB("cpu_shares: 2"), WARNS("ignored") },
+        { WEB("") SIDECAR("runtime: runsc"), REFUSED("runtime: cannot") },
+        { WEB("security_opt: ['label:type:a']"), REFUSED("'label:type:a' cannot") },
+        { WEB("security_opt: ['label:disable', apparmor=docker-default]"), IS_QUIET },
+        { WEB("volumes: ['/a:/x:ro,noexec']"), REFUSED("option 'noexec' cannot") },
+        { WEB("volumes: ['/a:/x:Z']"), REFUSED("option 'Z' cannot") },
+        { WEB("tmpfs: ['/x:rw,noexec,nosuid,nodev']"), IS_QUIET },
+        { WEB("tmpfs: ['/x:exec']"), REFUSED("option 'exec' cannot") },
+        { LONG_BIND("selinux: Z"), REFUSED("no SELinux labels") },
+        { LONG_BIND("recursive: disabled"), REFUSED("the mounts below") },
+        { LONG_BIND("selinux: z, recursive: enabled"), IS_QUIET },
+        { NETWORK("external: true, internal: true"), REFUSED("an external network") },
+        { NETWORK("enable_ipv4: false"), REFUSED("every network has IPv4") },
+        { BRIDGE("enable_icc: 'false'"), REFUSED("shoal.allow") },
+        { BRIDGE("host_binding_ipv4: 127.0.0.1"), REFUSED("give each port its address") },
+        { BRIDGE("enable_ip_masquerade: 0"), REFUSED("make the network internal") },
+        { BRIDGE("enable_icc: 'true'"), IS_QUIET },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -530,6 +567,7 @@ int main(void)
         cmocka_unit_test(test_the_container),
         cmocka_unit_test(test_values_that_compose_spells_in_another_way_are_named),
         cmocka_unit_test(test_mounts),
+        cmocka_unit_test(test_a_key_that_protects_or_changes_the_result_is_never_ignored),
         cmocka_unit_test(test_secrets_and_configs),
         cmocka_unit_test(test_dependencies_and_sidecars),
         cmocka_unit_test(test_links_and_volumes_from),

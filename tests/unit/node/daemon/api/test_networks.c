@@ -128,6 +128,10 @@ TEST(test_options_without_effect_give_a_warning)
     json = ask_json(&w, "POST", "/networks/create",
                     OVERLAY("a", ",\"IPAM\":{\"Options\":{\"a\":\"b\"}}"), 201);
     assert_non_null(strstr(json_string_value(json_object_get(json, "Warning")), "IPAM.Options"));
+    assert_refused(
+        &w, "POST", "/networks/create",
+        OVERLAY("b", ",\"Options\":{\"com.docker.network.bridge.enable_icc\":\"false\"}"), 400,
+        "cannot apply it");
     world_close(&w);
 }
 

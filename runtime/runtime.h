@@ -254,9 +254,9 @@ void runtime_container_wait(struct runtime *rt, const char *id, runtime_done don
  * one, or a name. NULL: no such container. */
 const struct container_info *runtime_container_inspect(struct runtime *rt, const char *key);
 
-/* The running container accepts TCP connections on all these ports. */
-bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
-                               size_t count);
+/* Reduces `ports` to those on which the running container accepts TCP connections from outside. Returns false,
+ * and changes nothing, if the kernel cannot tell. */
+bool runtime_container_listens(struct runtime *rt, const char *id, struct u64_list *ports);
 /* Connections wait to be accepted in a container on a network. Slower: see tcp_sockets.h. */
 bool runtime_container_has_backlog(struct runtime *rt, const char *id);
 

@@ -20,16 +20,17 @@ static bool read_sockets(struct runtime *rt, const char *id, enum tcp_sockets_sc
     return rc == 0;
 }
 
-bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
-                               size_t count)
+bool runtime_container_listens(struct runtime *rt, const char *id, struct u64_list *ports)
 {
     struct tcp_sockets s;
+    size_t kept = 0;
 
     if (!read_sockets(rt, id, TCP_SOCKETS_LISTENERS, &s))
         return false;
-    for (size_t i = 0; i < count; i++)
-        if (!tcp_sockets_has_port(&s, ports[i]))
-            return false;
+    for (size_t i = 0; i < ports->count; i++)
+        if (tcp_sockets_has_port(&s, (uint16_t)ports->items[i]))
+            ports->items[kept++] = ports->items[i];
+    ports->count = kept;
     return true;
 }
 

@@ -6,6 +6,7 @@
 #include <netinet/tcp.h>
 #include <sched.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
@@ -43,15 +44,25 @@ int tcp_sockets_open(pid_t pid, int family)
     return fd;
 }
 
+static bool is_on_loopback(const struct inet_diag_msg *m)
+{
+    struct in6_addr a;
+
+    memcpy(&a, m->id.idiag_src, sizeof(a));
+    if (m->idiag_family == AF_INET)
+        return a.s6_addr[0] == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(&a) ||
+           (IN6_IS_ADDR_V4MAPPED(&a) && a.s6_addr[12] == IN_LOOPBACKNET);
+}
+
 static int on_socket(void *ctx, const struct inet_diag_msg *m)
 {
     uint16_t port = ntohs(m->id.idiag_sport);
     struct tcp_sockets *s = ctx;
 
-    if (m->idiag_state == TCP_LISTEN) {
-        s->listener_count++;
+    s->listener_count += m->idiag_state == TCP_LISTEN;
+    if (m->idiag_state == TCP_LISTEN && !is_on_loopback(m))
         s->ports[port / 8] |= (uint8_t)(1u << port % 8);
-    }
     if (m->idiag_state == TCP_SYN_RECV || m->idiag_rqueue > 0)
         s->has_backlog = true;
     return 0;

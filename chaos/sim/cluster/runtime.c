@@ -122,12 +122,13 @@ bool runtime_container_has_backlog(UNUSED struct runtime *rt, UNUSED const char 
     return false; /* requests take no time */
 }
 
-bool runtime_container_listens(struct runtime *rt, const char *id, UNUSED const uint16_t *ports,
-                               UNUSED size_t count)
+bool runtime_container_listens(struct runtime *rt, const char *id, struct u64_list *ports)
 {
     const struct sim_container *k = container_find(rt->computer, id);
 
-    return k != NULL && container_listens(rt->computer, k);
+    if (k == NULL || !container_listens(rt->computer, k))
+        ports->count = 0;
+    return true;
 }
 
 /* --- Operations */

@@ -32,6 +32,7 @@
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/storage.h"
+#include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
 
 #define SHUTDOWN_WAIT_NS (INT64_C(5) * 1000000000)
@@ -168,14 +169,38 @@ static enum task_sharing sharing_for(enum replace_cause cause)
     return cause == REPLACE_UPDATE ? TASK_SHARING_BESIDE : TASK_SHARING_ALONE;
 }
 
-/* Creates a task and makes it the slot's live task. Returns NULL if memory runs out. */
+/* A task owes the ports that `old` has served or still owed, as far as it publishes them. An earlier spec owes nothing
+ * that a later one has added. Of a service with a primary, only the primary may listen. */
+static void pass_on_ports(struct plan *p, const struct service *s, const struct task *old,
+                          struct task *t)
+{
+    const bool goes_back =
+        s->update_status != NULL && s->update_status->state == UPDATE_ROLLBACK_STARTED;
+
+    for (size_t i = 0; i < t->ports.count && !primary_check_is_used(&t->spec); i++) {
+        const uint64_t port = t->ports.items[i].target_port;
+        uint64_t *owed;
+
+        if (t->ports.items[i].protocol != PORT_TCP || port_numbers_have(&t->owed_ports, port) ||
+            !(port_numbers_have(&old->owed_ports, port) ||
+              (!goes_back && port_numbers_have(&old->status.listened, port))))
+            continue;
+        if ((owed = LIST_ADD(&t->owed_ports)) == NULL)
+            p->err = -ENOMEM;
+        else
+            *owed = port;
+    }
+}
+
+/* Creates a task that follows `old`, and makes it the slot's live task. Returns NULL if memory runs out. */
 static struct task *add_successor(struct plan *p, const struct service *s, struct slot *slot,
-                                  enum task_state desired, struct restart when)
+                                  struct id old, enum task_state desired, struct restart when)
 {
     struct task *t = service_new_task(p, s, slot, desired, when.at, when.count);
 
     if (t == NULL)
         return NULL;
+    pass_on_ports(p, s, plan_get_task(p, &old), t);
     slot->live = t->id;
     slot->live_is_dead = false;
     slot->count++;
@@ -224,7 +249,8 @@ void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
         slot->older = old->id;
     else
         task_shut(p, &succession.old_id, TASK_SHUTDOWN);
-    t = add_successor(p, &next, slot, starts_first ? TASK_RUNNING : TASK_READY, when);
+    t = add_successor(p, &next, slot, succession.old_id, starts_first ? TASK_RUNNING : TASK_READY,
+                      when);
     if (t == NULL)
         return;
     t->succession = succession;
@@ -253,7 +279,7 @@ void replace_retry(struct plan *p, const struct service *s, struct slot *slot, s
     struct task *t;
 
     task_shut(p, &slot->live, TASK_SHUTDOWN);
-    t = add_successor(p, &next, slot, TASK_READY, when);
+    t = add_successor(p, &next, slot, slot->live, TASK_READY, when);
     if (t == NULL)
         return;
     t->succession = succession;

@@ -138,11 +138,14 @@ static inline bool task_completed_within(const struct task *t, int64_t time)
 
 /* update.c: the progress of an update or rollback. */
 struct update_progress {
-    size_t dirty;       /* slots whose task has to be replaced */
-    size_t busy;        /* slots whose new task is monitored */
-    size_t unrouted;    /* new tasks that some node does not route to yet */
-    size_t failed;      /* slots in which a new task has failed */
-    size_t total;       /* slots on available nodes */
+    size_t dirty;    /* slots whose task has to be replaced */
+    size_t busy;     /* slots whose new task is monitored */
+    size_t unrouted; /* new tasks that some node does not route to yet */
+    size_t failed;   /* slots in which a new task has failed */
+    size_t total;    /* slots on available nodes */
+    size_t serving;  /* dirty slots whose task is ready */
+    wall_ns
+        proven_at; /* when the first ready task that stays has run for the monitor time; 0: there is none */
     wall_ns settles_at; /* when the last new task has run for the monitor time; 0 = now */
     wall_ns resumes_at; /* when the last delay ends; 0: there is none */
 };

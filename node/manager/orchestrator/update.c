@@ -16,6 +16,8 @@
  *
  * Invariants:
  *   - No further slot is replaced while `parallelism` slots are busy.
+ *   - The last old task that is ready stays while a new task has yet to outlive the monitor time, unless
+ *     `parallelism` covers all slots.
  *   - No task is stopped while its successor would fit on no node; the update is held.
  *   - A slot whose new task has failed counts once against the failure ratio, and releases its
  *     permit. A slot that had no node before the update and still finds none may also release its
@@ -378,6 +380,11 @@ static void note_delay(struct plan *p, const struct service *s, wall_ns from,
     out->resumes_at = MAX(out->resumes_at, until);
 }
 
+static wall_ns earlier(wall_ns a, wall_ns b)
+{
+    return a == 0 || b == 0 ? MAX(a, b) : MIN(a, b);
+}
+
 /* Adds one slot to the counts in `out` and `stalled`. */
 static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
                          const struct record *r, struct update_progress *out,
@@ -392,8 +399,11 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     out->total++;
     if (is_dirty(p, s, slot)) {
         out->dirty++;
+        out->serving += task_is_ready(t);
         return;
     }
+    if (task_is_ready(t))
+        out->proven_at = earlier(out->proven_at, update_later(t->running_since, monitor_of(c)));
     if (t->spec_version != s->spec_version) {
         /* This update need not replace the task, but the previous update may have just started it.
          * The slot then counts as busy until that earlier replacement is over, or too many tasks
@@ -457,6 +467,8 @@ void update_counts_add(struct update_counts *sum, const struct update_counts *mo
     sum->progress.unrouted += more->progress.unrouted;
     sum->progress.failed += more->progress.failed;
     sum->progress.total += more->progress.total;
+    sum->progress.serving += more->progress.serving;
+    sum->progress.proven_at = earlier(sum->progress.proven_at, more->progress.proven_at);
     sum->progress.settles_at = MAX(sum->progress.settles_at, more->progress.settles_at);
     sum->progress.resumes_at = MAX(sum->progress.resumes_at, more->progress.resumes_at);
     sum->stalled.unplaced += more->stalled.unplaced;
@@ -689,41 +701,54 @@ static void note_obstacle(struct plan *p, const struct service *s, const char *o
         p->err = -ENOMEM;
 }
 
-/* Starts to replace dirty slots until `limit` slots are busy. Returns whether it started any.
+/* Whether the slot has the last old task that serves, and the new spec is still being tried in other slots. */
+static bool is_last_resort(struct plan *p, const struct service *s, const struct slot *slot,
+                           const struct update_progress *now)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    return now->serving == 1 && task_is_ready(t) && update_parallelism(s) < now->total &&
+           !replace_starts_first(p, s, t, REPLACE_UPDATE) &&
+           (now->proven_at == 0 ? now->busy > 0 : !plan_is_due(p, now->proven_at));
+}
+
+/* Starts to replace dirty slots until `parallelism` slots are busy. Returns whether it started any.
  *
  * Tasks that are not ready are replaced first, because they serve no requests. A primary is
  * replaced last, when no other slot is busy, so that an updated replica can take over its role. */
 static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
-                        const struct prepull *prepull, size_t busy, size_t limit)
+                        const struct prepull *prepull, struct update_progress now)
 {
+    const size_t limit = update_parallelism(s);
     struct errmsg obstacle = { "" }, of_unplaced = { "" };
     bool has_begun = false;
 
     for (int rank = RANK_UNREADY; rank <= RANK_PRIMARY; rank++)
-        for (size_t i = 0; i < slots->count && busy < limit && p->err == 0 && !p->is_unfinished;
+        for (size_t i = 0; i < slots->count && now.busy < limit && p->err == 0 && !p->is_unfinished;
              i++) {
             struct slot *slot = &slots->items[i];
 
-            if ((int)rank_of(p, slot) != rank || (rank == RANK_PRIMARY && busy > 0) ||
-                !is_dirty(p, s, slot))
+            if ((int)rank_of(p, slot) != rank || (rank == RANK_PRIMARY && now.busy > 0) ||
+                !is_dirty(p, s, slot) || is_last_resort(p, s, slot, &now))
                 continue;
             /* A slot that waits for its images takes a permit too, so later slots do not overtake
              * it. That slot may be outside the focus. */
             if (p->focus != NULL && rank == RANK_READY &&
-                busy + p->focus->others->facts[slot->number].held_before >= limit)
+                now.busy + p->focus->others->facts[slot->number].held_before >= limit)
                 break;
             /* A slot without a node may wait for its own reasons, so it holds up no other. */
             if (schedule_found_no_node(plan_get_task(p, &slot->live)) &&
                 must_hold(p, s, slot, &of_unplaced))
                 continue;
-            busy++;
+            now.busy++;
             if (prepull_holds(p, s, prepull, slot) || must_hold(p, s, slot, &obstacle) ||
                 !plan_step(p))
                 continue;
+            now.serving -= task_is_ready(plan_get_task(p, &slot->live));
             replace_begin(p, s, slot, REPLACE_UPDATE);
             has_begun = true;
         }
-    note_obstacle(p, s, busy == 0 ? of_unplaced.text : obstacle.text);
+    note_obstacle(p, s, now.busy == 0 ? of_unplaced.text : obstacle.text);
     return has_begun;
 }
 
@@ -757,7 +782,7 @@ bool update_awaits_nodes(struct plan *p, const struct service *s)
 static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
 {
     int64_t deadline = update_deadline(s);
-    wall_ns waits_until = MAX(now->settles_at, now->resumes_at);
+    wall_ns waits_until = MAX(MAX(now->settles_at, now->proven_at), now->resumes_at);
     wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), waits_until);
 
     return deadline != 0 && plan_is_due(p, at);
@@ -834,8 +859,7 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     }
     if (now.dirty == 0 && now.busy == 0)
         complete(p, s, &now);
-    else if ((now.dirty > 0 && now.busy < parallelism &&
-              update_some(p, s, slots, prepull, now.busy, parallelism)) ||
+    else if ((now.dirty > 0 && now.busy < parallelism && update_some(p, s, slots, prepull, now)) ||
              (now.busy == 0 && prepull->has_new_commands))
         note_progress(p, id, p->now.wall);
     else if (!p->is_unfinished && is_stuck(p, s, &now))
@@ -863,7 +887,7 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
     }
     now = update_measure(p, s, slots);
     if (now.busy < update_parallelism(s))
-        (void)update_some(p, s, slots, prepull, now.busy, update_parallelism(s));
+        (void)update_some(p, s, slots, prepull, now);
 }
 
 static void step(struct plan *p, const struct id *service_id, struct slots *slots)

@@ -1,11 +1,11 @@
 /* node/manager/scheduler/schedule.h - Chooses the node of a task. Pure.
  *
  * Filters exclude unsuitable nodes, in this order: ready and active, reservations, constraints,
- * platform, host ports, replicas per node, disk space, conditions, version. The others are ranked: last those
+ * platform, host ports, replicas per node, disk space, conditions. The others are ranked: last those
  * with a lesser condition or on which the spec keeps failing,
  * then those that are poor holders for a mirrored volume (mirror_pair.h), then (for a service that is to survive) by the mirrored
  * volumes that they hold, then by the spread preferences, then by the tasks of the service (the task that
- * this one replaces does not count). Among equals the best has fewest tasks, then least reserved memory,
+ * this one replaces does not count). Among equals the best has fewest tasks, then most unreserved memory,
  * then the id. Tasks that are stopping count only for the filters.
  *
  * A task whose volume has a claim goes to the holder, or waits. Any other replacement stays on its

@@ -81,6 +81,8 @@ FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
     X(S, 11, STR, LEN(OBJECT_TEXT_LEN_MAX), cause_path, NULL, DIAGNOSTIC(OPTIONAL))                \
     X(S, 12, U64, ANY, lease, NULL, OPTIONAL) /* the number of the lease that its node enforces */ \
     X(S, 13, BOOL, ANY, has_lease_ended, NULL, OPTIONAL)                                           \
+    /* The published TCP ports on which it has listened at some time, by their targets. */         \
+    X(S, 14, LIST_U64, COUNT(OBJECT_LIST_MAX), listened, NULL, OPTIONAL)                           \
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
@@ -89,7 +91,7 @@ FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 enum task_cause {
     TASK_CAUSE_UNKNOWN = 0,
     TASK_CAUSE_IMAGE = 1,     /* the image is not on the node and could not be fetched */
-    TASK_CAUSE_READINESS = 2, /* it runs, but its readiness check fails */
+    TASK_CAUSE_READINESS = 2, /* it runs, but its readiness check fails or a port is deaf */
     TASK_CAUSE_SIDECAR = 3,   /* `message` names the sidecar that it waits for */
     TASK_CAUSE_STOPPING = 4,  /* it has failed or finished; some of its containers still run */
     TASK_CAUSE_RIVAL = 20,    /* `message` names the task that has to stop before this one starts */
@@ -175,6 +177,8 @@ FIELDS_STRUCT(task_lease, TASK_LEASE_FIELDS);
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
     X(S, 46, STRUCT, task_lease, lease, NULL, OPTIONAL)                                       \
+    /* It is not running until it listens on these ports, as its predecessor did. */          \
+    X(S, 47, LIST_U64, COUNT(OBJECT_LIST_MAX), owed_ports, NULL, OPTIONAL)                    \
     X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                     \
     X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* see task_order.h */
 FIELDS_STRUCT(task, TASK_FIELDS);
@@ -213,6 +217,14 @@ static inline enum task_state task_target(const struct task *t)
 static inline bool task_is_live(const struct task *t)
 {
     return task_target(t) <= TASK_COMPLETE;
+}
+
+static inline bool port_numbers_have(const struct u64_list *all, uint64_t port)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i] == port)
+            return true;
+    return false;
 }
 
 /* Checks whether two tasks with the port lists `a` and `b` would bind the same port on one node.

@@ -80,7 +80,8 @@ enum agent_event_kind {
     AGENT_READY,
     AGENT_NOT_READY,
     AGENT_PRIMARY,
-    AGENT_NOT_PRIMARY
+    AGENT_NOT_PRIMARY,
+    AGENT_LISTENS
 };
 
 struct agent_event {
@@ -90,7 +91,8 @@ struct agent_event {
     const char *output; /* of the check, or the last lines before an exit; may be NULL */
     int64_t exit_code;  /* 128 + signal when killed by one */
     bool oom_killed;
-    bool is_lost; /* it left no exit status: the host or its monitor went down */
+    bool is_lost;  /* it left no exit status: the host or its monitor went down */
+    uint64_t port; /* on which it listens */
 };
 
 /* A container that the runtime has, from before. */

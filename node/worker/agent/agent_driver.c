@@ -274,7 +274,7 @@ void agent_driver_shut_down(struct agent_driver *d)
 void agent_driver_backlog(const struct agent_driver *d, struct backlog *out)
 {
     out->agent_is_busy = d->awake || d->writing || !list_is_empty(&d->operations) ||
-                         !list_is_empty(&d->listen_waits) || !agent_is_idle(d->agent);
+                         listen_is_awaited(d) || !agent_is_idle(d->agent);
     out->version_held = agent_version(d->agent);
 }
 

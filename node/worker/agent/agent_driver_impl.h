@@ -107,6 +107,7 @@ void operation_note_progress(void *owner, const struct pull_progress *p);
 bool listen_await(struct agent_driver *d, const struct task *task, unsigned number,
                   const struct container_info *info);
 mono_ns listen_pass(struct agent_driver *d, mono_ns now); /* when it is due again */
+bool listen_is_awaited(const struct agent_driver *d);
 void listen_clear(struct agent_driver *d);
 
 /* Keeps the tasks' leases, and hands them to the guard. It has a timer of its own, because the pump waits for the disk. */

@@ -1,9 +1,9 @@
-/* node/worker/agent/agent_driver_listen.c - Waits until a task that has started listens on its published
- * ports.
+/* node/worker/agent/agent_driver_listen.c - Finds out on which of its published TCP ports a task listens.
  *
  * A task without a health check that publishes TCP ports is running once it listens on them: before
  * that, its address would refuse connections. Any of its containers may be the one that listens, so
- * the wait follows the start of the last one. */
+ * the watch follows the start of the last one. It goes on while a port is deaf, because the task may owe
+ * that port, and its successor owes each port on which the task has listened. */
 #include <stdlib.h>
 
 #include "base/sys/clock.h"
@@ -11,11 +11,14 @@
 
 #define LISTEN_WAIT_NS (5 * NS_PER_S) /* then it is running all the same: it may never listen */
 #define LISTEN_POLL_NS (4 * NS_PER_MS)
+#define OWED_POLL_NS   (500 * NS_PER_MS) /* the longest pause while the task is not running */
+#define IDLE_POLL_NS   (10 * NS_PER_S)   /* the longest pause afterwards */
 
 struct listen_wait {
     struct list link;
     struct id task_id;
     unsigned container;
+    bool is_awaited; /* the container awaits AGENT_HEALTHY from here */
     mono_ns since, check_at;
 };
 
@@ -33,38 +36,69 @@ bool listen_await(struct agent_driver *d, const struct task *task, unsigned numb
     bool is_last = info->spec->stop_round == 0;
     struct listen_wait *w;
 
-    if (info->state != CONTAINER_RUNNING || info->health != HEALTH_NONE || !is_last ||
-        !publishes_tcp(task))
+    if (info->state != CONTAINER_RUNNING || !is_last || !publishes_tcp(task))
         return false;
     w = malloc(sizeof(*w));
     if (w == NULL)
-        return false; /* running at once: only early connections suffer */
-    *w = (struct listen_wait){ .task_id = task->id, .container = number, .since = uv_hrtime() };
+        return false; /* running at once, unless it owes a port */
+    *w = (struct listen_wait){ .task_id = task->id,
+                               .container = number,
+                               .is_awaited = info->health == HEALTH_NONE,
+                               .since = uv_hrtime() };
     list_push_back(&d->listen_waits, &w->link);
-    return true;
+    return w->is_awaited;
 }
 
-static bool listens(struct agent_driver *d, const struct id *task_id)
+static void tell(struct agent_driver *d, const struct listen_wait *w, enum agent_event_kind kind,
+                 uint64_t port, mono_ns now)
 {
-    const struct task *task = agent_driver_task(d, task_id->text);
-    uint16_t ports[OVERLAY_PORTS_MAX] = { 0 };
-    size_t count = 0;
+    const struct agent_event e = {
+        .kind = kind, .task_id = w->task_id, .container = w->container, .port = port
+    };
 
-    if (task == NULL)
-        return true;
-    for (size_t i = 0; i < task->ports.count && count < ARRAY_LEN(ports); i++)
+    agent_event(d->agent, &e, now, clock_wall()); /* no matter if it has exited */
+}
+
+/* Reports the ports on which the task listens, and returns whether none is deaf. */
+static bool listens(struct agent_driver *d, const struct listen_wait *w, const struct task *task,
+                    mono_ns now)
+{
+    uint64_t numbers[OVERLAY_PORTS_MAX];
+    struct u64_list ports = { numbers, 0 };
+    size_t published;
+
+    for (size_t i = 0; i < task->ports.count && ports.count < ARRAY_LEN(numbers); i++)
         if (task->ports.items[i].protocol == PORT_TCP)
-            ports[count++] = (uint16_t)task->ports.items[i].target_port;
-    return runtime_container_listens(d->cfg.runtime, task_id->text, ports, count);
+            numbers[ports.count++] = task->ports.items[i].target_port;
+    published = ports.count;
+    if (!runtime_container_listens(d->cfg.runtime, task->id.text, &ports)) {
+        for (size_t i = 0; now >= w->since + LISTEN_WAIT_NS && i < task->owed_ports.count; i++)
+            tell(d, w, AGENT_LISTENS, task->owed_ports.items[i], now);
+        return now >= w->since + LISTEN_WAIT_NS;
+    }
+    for (size_t i = 0; i < ports.count; i++)
+        tell(d, w, AGENT_LISTENS, numbers[i], now);
+    return ports.count == published;
 }
 
-/* Checks become rarer the longer a program takes. */
-static bool is_over(struct agent_driver *d, struct listen_wait *w, mono_ns now)
+/* Returns whether the watch is over. Checks become rarer the longer a program takes. */
+static bool check(struct agent_driver *d, struct listen_wait *w, mono_ns now)
 {
-    if (now < w->check_at)
-        return false;
-    w->check_at = MIN(now + MAX(LISTEN_POLL_NS, (now - w->since) / 4), w->since + LISTEN_WAIT_NS);
-    return now >= w->since + LISTEN_WAIT_NS || listens(d, &w->task_id);
+    const struct task *task = agent_driver_task(d, w->task_id.text);
+    const bool is_over =
+        task == NULL || task_state_is_terminal(task->status.state) || listens(d, w, task, now);
+
+    if (w->is_awaited && (is_over || now >= w->since + LISTEN_WAIT_NS)) {
+        tell(d, w, AGENT_HEALTHY, 0, now);
+        w->is_awaited = false;
+    }
+    if (is_over)
+        return true;
+    w->check_at = now + MIN(MAX(LISTEN_POLL_NS, (now - w->since) / 4),
+                            task->status.state < TASK_RUNNING ? OWED_POLL_NS : IDLE_POLL_NS);
+    if (w->is_awaited)
+        w->check_at = MIN(w->check_at, w->since + LISTEN_WAIT_NS);
+    return false;
 }
 
 mono_ns listen_pass(struct agent_driver *d, mono_ns now)
@@ -73,19 +107,23 @@ mono_ns listen_pass(struct agent_driver *d, mono_ns now)
 
     LIST_EACH_SAFE (link, &d->listen_waits) {
         struct listen_wait *w = CONTAINER_OF(link, struct listen_wait, link);
-        struct agent_event e = { .kind = AGENT_HEALTHY,
-                                 .task_id = w->task_id,
-                                 .container = w->container };
 
-        if (!is_over(d, w, now)) {
+        if (now < w->check_at || !check(d, w, now)) {
             next = MIN(next, w->check_at);
             continue;
         }
-        agent_event(d->agent, &e, now, clock_wall()); /* no matter if it has exited */
         list_remove(&w->link);
         free(w);
     }
     return next;
+}
+
+bool listen_is_awaited(const struct agent_driver *d)
+{
+    LIST_EACH (link, &d->listen_waits)
+        if (CONTAINER_OF(link, struct listen_wait, link)->is_awaited)
+            return true;
+    return false;
 }
 
 void listen_clear(struct agent_driver *d)

@@ -109,8 +109,8 @@ void agent_driver_container_found(struct agent_driver *d, const struct container
     if (!identify(info->spec, &o.task_id, &o.number))
         return;
     task = agent_driver_task(d, o.task_id.text);
-    o.awaits_health = info->health == HEALTH_STARTING || info->health == HEALTH_UNHEALTHY ||
-                      (task != NULL && listen_await(d, task, o.number, info));
+    o.awaits_health = (task != NULL && listen_await(d, task, o.number, info)) ||
+                      info->health == HEALTH_STARTING || info->health == HEALTH_UNHEALTHY;
     if (agent_observe(d->agent, &o, clock_wall()) < 0)
         log_error("agent", "cannot take over container %s: out of memory", info->spec->id);
     pass_event(d, CONTAINER_EVENT_READINESS, info); /* checks also run while a manager is locked */
@@ -158,9 +158,9 @@ void operation_report(struct agent_driver *d, const struct driver_operation *op,
         status = status_of(info);
         r.container = &status;
         r.awaits_readiness = info->readiness == HEALTH_STARTING;
-        r.awaits_health =
-            info->health == HEALTH_STARTING ||
-            (op->kind == AGENT_CONTAINER_START && listen_await(d, &op->task, op->container, info));
+        r.awaits_health = (op->kind == AGENT_CONTAINER_START &&
+                           listen_await(d, &op->task, op->container, info)) ||
+                          info->health == HEALTH_STARTING;
     }
     agent_result(d->agent, &r, uv_hrtime(), clock_wall());
 }

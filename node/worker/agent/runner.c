@@ -466,6 +466,9 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
         tr->is_primary = e->kind == AGENT_PRIMARY;
         status_changed(tr);
         break;
+    case AGENT_LISTENS:
+        status_note_port(tr, e->port);
+        break;
     }
     status_update(tr, wall);
 }

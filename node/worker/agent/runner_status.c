@@ -226,6 +226,36 @@ void status_note_last_words(struct runner *tr, const char *source, const char *o
     status_set_text(tr, &tr->status.last_words, text);
 }
 
+void status_note_port(struct runner *tr, uint64_t port)
+{
+    uint64_t *added;
+
+    if (port_numbers_have(&tr->status.listened, port) || task_state_is_terminal(tr->status.state) ||
+        (added = LIST_ADD(&tr->status.listened)) == NULL)
+        return;
+    *added = port;
+    if (tr->status.state == TASK_RUNNING) /* an earlier change is reported with that state */
+        status_changed(tr);
+}
+
+static bool reports_deaf_port(struct runner *tr)
+{
+    char text[TEXT_MAX];
+
+    for (size_t i = 0; tr->task != NULL && i < tr->task->owed_ports.count; i++) {
+        if (port_numbers_have(&tr->status.listened, tr->task->owed_ports.items[i]))
+            continue;
+        (void)snprintf(
+            text, sizeof(text),
+            "its program does not listen on port %" PRIu64
+            ", as its predecessor did; make it listen on 0.0.0.0, or stop publishing that port",
+            tr->task->owed_ports.items[i]);
+        set_details(tr, TASK_CAUSE_READINESS, "not ready", text);
+        return true;
+    }
+    return false;
+}
+
 static void report_start(struct runner *tr, wall_ns wall)
 {
     char text[TEXT_MAX];
@@ -245,7 +275,7 @@ static void report_start(struct runner *tr, wall_ns wall)
         }
         return;
     }
-    if (tr->readiness == RUNNER_READY)
+    if (tr->readiness == RUNNER_READY && !reports_deaf_port(tr))
         status_advance(tr, TASK_RUNNING, "started", wall);
 }
 

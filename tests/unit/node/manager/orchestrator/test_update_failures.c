@@ -196,6 +196,31 @@ TEST(test_the_delay_of_an_update_follows_the_stop_of_the_old_task)
     world_deinit(&w);
 }
 
+TEST(test_the_last_old_task_stays_until_a_new_one_has_outlived_the_monitor_time)
+{
+    static const struct {
+        const char *change;
+        size_t stay;
+    } rows[] = {
+        { IMAGE("web:2"), 1 },
+        { IMAGE("web:2") ",'UpdateConfig':{'Parallelism':2}", 1 },
+        { IMAGE("web:2") ",'UpdateConfig':{'Parallelism':3}", 0 },
+        { IMAGE("web:2") ",'UpdateConfig':{'Parallelism':0}", 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        start(2, "", "'Monitor':30000000000");
+        update(rows[i].change, 30);
+        assert_int_equal(change_running(&w, &web, "web:1"), rows[i].stay);
+        assert_int_equal(change_running(&w, &web, "web:2"), 3 - rows[i].stay);
+        change_run(&w, 10);
+        assert_int_equal(change_running(&w, &web, "web:2"), 3);
+        change_run(&w, 30);
+        assert_outcome(&w, &web, "done");
+        world_deinit(&w);
+    }
+}
+
 TEST(test_a_delay_may_be_longer_than_the_progress_deadline)
 {
     static const char *const settings[] = {
@@ -385,6 +410,8 @@ int main(void)
         cmocka_unit_test(test_a_slot_that_had_no_node_does_not_hold_up_the_others),
         cmocka_unit_test(test_updates_that_fit_nowhere_cost_no_replica),
         cmocka_unit_test(test_the_delay_of_an_update_follows_the_stop_of_the_old_task),
+        cmocka_unit_test(
+            test_the_last_old_task_stays_until_a_new_one_has_outlived_the_monitor_time),
         cmocka_unit_test(test_a_delay_may_be_longer_than_the_progress_deadline),
         cmocka_unit_test(test_only_failures_lengthen_the_delay_and_nothing_shortens_it),
         cmocka_unit_test(test_an_update_that_ends_a_crash_loop_does_not_wait_for_the_back_off),

@@ -161,13 +161,14 @@ bool runtime_container_has_backlog(UNUSED struct runtime *rt, UNUSED const char 
     return false;
 }
 
-bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
-                               size_t count)
+bool runtime_container_listens(struct runtime *rt, const char *id, struct u64_list *ports)
 {
     (void)rt;
     assert_string_equal(id, fake_spec.id);
+    assert_int_equal(ports->count, 1);
     fake_listen_checks++;
-    return count == 1 && ports[0] == fake_listens;
+    ports->count = ports->items[0] == fake_listens;
+    return true;
 }
 
 /* --- The overlay */

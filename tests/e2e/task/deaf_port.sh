@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# A task is not ready while it is deaf on a published port on which its predecessor listened.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_task.sh
+
+pair_up
+serve() { echo "echo $1 >/tmp/index.html; until [ -e /tmp/go ] || [ -z '${3:-}' ]; do sleep 0.1; done; exec httpd -f -p $2 -h /tmp"; }
+update() { shoal 1 service update -d --args "sh -c \"$1\"" "${@:2}" web; }
+answers() { for i in $(seq 10); do ask $((i % 2 + 1)) || echo lost; done | sort -u | xargs; }
+expect_deaf() { expect_match_within 30 'receives no connections: .*does not listen on port 80, as its predecessor did' shoal 1 service why web; }
+
+say "-- a port that never had a listener holds up nothing"
+expect_exit 0 shoal 1 service create --name web --replicas 2 -p 8080:80 -p 8081:81 --stop-signal KILL \
+    --update-monitor 100ms --health-cmd true --health-interval 100ms web:1 sh -c "$(serve one 80)"
+expect_exit 0 shoal 1 service update --args "sh -c \"$(serve two 80)\"" web
+expect_match_within 30 '^two$' answers
+
+say "-- a version that listens on loopback gets no traffic, although it is healthy, and so does the next such version"
+for version in three four; do
+    expect_exit 0 update "$(serve $version 127.0.0.1:80)"
+    expect_match_within 30 "^$version\$" shoal 1 exec web.1 cat /tmp/index.html
+    expect_deaf
+    expect_match_within 30 '^two$' answers
+done
+
+say "-- a slow version becomes ready when it listens"
+expect_exit 0 update "$(serve five 80 slow)"
+for slot in 1 2; do
+    expect_match_within 30 '^five$' shoal 1 exec web.$slot cat /tmp/index.html
+    expect_deaf
+    expect_exit 0 shoal 1 exec web.$slot sh -c 'echo >/tmp/go'
+done
+expect_match_within 30 '^five$' answers
+
+say "-- the port can be given up"
+expect_exit 0 shoal 1 service update --publish-rm 80 --args 'sleep 1d' web
+say "a deaf version is not ready"

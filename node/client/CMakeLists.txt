@@ -9,7 +9,7 @@ shoal_library(node_stack_file DIR stack/file USES base runtime_spec node_object 
   node_stack_compose PURE_FILES as_compose.c build.c container.c content.c file.c mounts.c paths.c paths_absent.c
   paths_apply.c paths_left.c paths_moves.c paths_nodes.c paths_shared.c paths_writers.c reader.c service.c settings.c stack.c)
 shoal_library(node_stack_plan DIR stack/plan USES base base_sys runtime_spec node_object node_https node_cli_output node_cli_client
-  node_cli_spec node_stack_compose node_stack_file PURE_FILES diff.c kept.c point_choice.c point_rows.c renames.c
+  node_cli_spec node_stack_compose node_stack_file LIBS PkgConfig::ARCHIVE PURE_FILES diff.c kept.c point_choice.c point_rows.c renames.c
   rewind_rules.c
   warnings.c)
 shoal_library(node_stack_build DIR stack/build USES base base_sys runtime_spec runtime_dockerfile node_object

@@ -441,7 +441,6 @@ static int report_kept(const struct walk *w, const char *reason)
     return 0;
 }
 
-#define CHANGED  "the application has changed it"
 #define IN_DOUBT "the change may come from an application that has run in the project's folder"
 
 /* Other containers may have written to the volume since its files were compared. */
@@ -462,7 +461,7 @@ static int update_file(const struct level *l, const char *from_name, const char 
     const bool exists = fstatat(l->to, to_name, &now, AT_SYMLINK_NOFOLLOW) == 0;
 
     if (e == NULL || e->verdict == SENT_CONFLICT)
-        return report_kept(l->w, CHANGED);
+        return report_kept(l->w, SENT_CHANGED);
     /* The file counts as sent, so that it does not follow later, when the signs of doubt are gone. */
     if (e->verdict == SENT_DOUBT) {
         (void)report_kept(l->w, IN_DOUBT);
@@ -476,7 +475,7 @@ static int update_file(const struct level *l, const char *from_name, const char 
     if (e->verdict == SENT_LEAVE && (next.st_mode & ~now.st_mode & S_IXUSR) == 0)
         return record_digest(l->to, to_name, &e->project);
     if (!is_still(l, to_name, e))
-        return report_kept(l->w, CHANGED);
+        return report_kept(l->w, SENT_CHANGED);
     next = with_new_owner(l->w, next);
     if (exists) {
         next.st_uid = now.st_uid;
@@ -654,7 +653,7 @@ static int remove_file(const struct level *l, const char *name, const struct sen
         reason = "the application may need it, although " SENT_LACKED;
     }
     if (reason == NULL && (e->verdict != SENT_DELETE || !is_still(l, name, e)))
-        reason = CHANGED ", although " SENT_LACKED;
+        reason = SENT_CHANGED ", although " SENT_LACKED;
     if (reason != NULL) {
         /* The file is the application's from now on. */
         (void)lremovexattr(path_at(l->to, name).text, DIGEST_ATTRIBUTE);

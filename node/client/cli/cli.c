@@ -93,6 +93,11 @@ static int run(const struct command *c, int argc, char **argv, struct destinatio
         if (result == EXIT_OK)
             result = c->run(&in);
     }
+    if (client_shortfall(in.client)[0] != '\0') {
+        (void)fflush(stdout);
+        printable_printf(stderr, "shoal: %s\n", client_shortfall(in.client));
+        result = result == EXIT_OK ? EXIT_ERROR : result;
+    }
     client_close(in.client);
     args_deinit(&in.args);
     return result;

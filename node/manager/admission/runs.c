@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/allocator/allocate.h"
 #include "node/shared/translate/placeholders.h"
@@ -183,6 +184,21 @@ static int check_containers(const struct store *store, const struct service *s, 
     return rc;
 }
 
+static int check_images(UNUSED const struct store *store, const struct service *s,
+                        struct errmsg *err)
+{
+    struct sidecar_list sidecars;
+    struct reference parsed;
+    int rc = sidecars_read(&s->spec.task, &sidecars, err);
+
+    for (size_t i = 0; rc == 0 && i <= sidecars.count; i++)
+        rc = reference_parse(i == MAIN_CONTAINER ? s->spec.task.container->image
+                                                 : sidecars.items[i - 1].container.image,
+                             &parsed, err);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
 /* --- Networks */
 
 #define DNS_NAME_RULE "letters, digits, '-' and '_', with single dots between parts of at most 63"
@@ -234,8 +250,8 @@ static int check_names(UNUSED const struct store *store, const struct service *s
 int check_runs(struct admit *a, const struct service *s)
 {
     static int (*const checks[])(const struct store *, const struct service *,
-                                 struct errmsg *) = { check_containers, check_name_servers,
-                                                      check_names };
+                                 struct errmsg *) = { check_containers, check_images,
+                                                      check_name_servers, check_names };
     const struct service *stored = store_service(a->store, &s->id);
 
     for (size_t i = 0; i < ARRAY_LEN(checks); i++) {

@@ -20,6 +20,8 @@ NODISCARD int survey_plan_usage(const struct store *s, const struct id *subject,
 NODISCARD int survey_plan_ports(const struct store *s, const struct service *now,
                                 const struct service_spec *spec, struct survey *out);
 
+/* Refuses a change that adds a port which a node would leave to a program.  ERR_INVALID */
+NODISCARD int survey_check_ports(const struct survey *survey, struct errmsg *why);
 /* Appends a warning for each conflict that those probes have found.  -ENOMEM */
 NODISCARD int survey_warn_of_ports(const struct survey *survey, struct str_list *out);
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "node/manager/explain/node_report.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/shared/object/host_access.h"
@@ -92,19 +93,38 @@ static struct port_question *question_for(const struct node *n, struct survey *s
     return p->wants_ports;
 }
 
+/* Whether the change adds the port, and the user has not said who is to have it in a conflict. */
+static bool is_demanded(const struct service *now, const struct service_spec *spec,
+                        const struct port *p)
+{
+    const struct task_container *c = spec->task.container;
+
+    for (size_t i = 0;
+         now != NULL && now->spec.endpoint != NULL && i < now->spec.endpoint->ports.count; i++)
+        if (now->spec.endpoint->ports.items[i].published_port == p->published_port &&
+            now->spec.endpoint->ports.items[i].protocol == p->protocol)
+            return false;
+    return p->published_port != 0 && c != NULL && str_map_get(&c->labels, LABEL_TAKE_PORTS) == NULL;
+}
+
+/* A node's answer lumps a service's ports together. So if any is demanded, the question has only such ports. */
 static int plan_node(const struct node *n, const struct service *now,
                      const struct service_spec *spec, struct survey *out)
 {
     struct port_question *q = NULL;
+    bool demands = false;
 
+    for (size_t i = 0; i < spec->endpoint->ports.count; i++)
+        demands = demands || is_demanded(now, spec, &spec->endpoint->ports.items[i]);
     for (size_t i = 0; i < spec->endpoint->ports.count; i++) {
         const struct port *p = &spec->endpoint->ports.items[i];
         struct port_range r = { .service = spec->name,
                                 .first = *p,
+                                .is_demanded = demands,
                                 .is_overridden = port_conflict_is_overridden(&spec->task) };
         char address[65];
 
-        if (!may_open(spec, p, n))
+        if (!may_open(spec, p, n) || (demands && !is_demanded(now, spec, p)))
             continue;
         (void)snprintf(address, sizeof(address), "%s", host_access_port_address(&spec->task, p));
         r.first.address = address;
@@ -185,6 +205,36 @@ static int warn(const struct survey *survey, size_t probe, const struct port_con
                    str_is_empty(c->service) ? "" : " ", count > 1 ? "s" : "", nodes,
                    port_conflict_text(c, text), port_conflict_remedy(c, remedy));
     return str_list_append(out, warning);
+}
+
+int survey_check_ports(const struct survey *survey, struct errmsg *why)
+{
+    char text[PORT_CONFLICT_TEXT_MAX];
+
+    for (size_t i = 0; i < survey->probes.count; i++) {
+        const struct node_probe *p = &survey->probes.items[i];
+
+        for (size_t k = 0; p->wants_ports != NULL && k < p->report.ports.count; k++) {
+            const struct port_conflict *c = &p->report.ports.items[k];
+
+            for (size_t r = 0; r < p->wants_ports->ranges.count && !port_conflict_is_served(c); r++)
+                if (p->wants_ports->ranges.items[r].is_demanded &&
+                    strcmp(str_or_empty(p->wants_ports->ranges.items[r].service),
+                           str_or_empty(c->service)) == 0)
+                    return errmsg_set(
+                        why, ERR_INVALID,
+                        "service %s would get no connections on node %.256s, where %s. Publish "
+                        "another port%s",
+                        str_or_empty(c->service), str_or(p->name, p->node.text),
+                        port_conflict_text(c, text),
+                        c->use == PORT_RESERVED
+                            ? ""
+                            : ", or stop that program. The container label " LABEL_TAKE_PORTS
+                              "=true takes the port on all nodes, and =false leaves it to such "
+                              "programs");
+        }
+    }
+    return 0;
 }
 
 int survey_warn_of_ports(const struct survey *survey, struct str_list *out)

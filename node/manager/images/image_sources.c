@@ -90,7 +90,7 @@ static bool is_registry_outside(const struct store *s, const char *image)
            !may_be_service(s, host, port == NULL ? 0 : leading_uint(port + 1));
 }
 
-bool image_is_in_registry(const struct store *s, const char *image)
+bool image_was_pulled(const struct store *s, const char *image)
 {
     const uint64_t key = image_registry_key(image);
     struct store_iter it;
@@ -98,8 +98,13 @@ bool image_is_in_registry(const struct store *s, const char *image)
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         if (image_keys_have(&n->in_registry, key) ||
             image_keys_have(&n->description.images.in_registry, key))
-            return is_registry_outside(s, image);
+            return true;
     return false;
+}
+
+bool image_is_in_registry(const struct store *s, const char *image)
+{
+    return image_was_pulled(s, image) && is_registry_outside(s, image);
 }
 
 static bool has_login(const struct store *s, const char *image)

@@ -9,8 +9,10 @@
 #include "base/errmsg.h"
 #include "node/shared/store/store.h"
 
-/* Whether a registry is known to have `image`, a reference from a service's spec. A registry inside
- * the cluster does not count, because it can be lost with a node. That covers a loopback address, a
+/* Whether a registry is known to have `image`, a reference from a service's spec. */
+bool image_was_pulled(const struct store *s, const char *image);
+
+/* The same, but a registry inside the cluster does not count, because it can be lost with a node. That covers a loopback address, a
  * node's name or address, a floating address, and a service of this cluster. */
 bool image_is_in_registry(const struct store *s, const char *image);
 /* The same, and no service pulls it with a login, which may expire at any time. */

@@ -402,8 +402,10 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         out->serving += task_is_ready(t);
         return;
     }
-    if (task_is_ready(t))
-        out->proven_at = earlier(out->proven_at, update_later(t->running_since, monitor_of(c)));
+    if (task_is_ready(t)) /* one that the update leaves alone needs no proof */
+        out->proven_at = earlier(
+            out->proven_at,
+            update_later(t->running_since, t->spec_version == s->spec_version ? monitor_of(c) : 0));
     if (t->spec_version != s->spec_version) {
         /* This update need not replace the task, but the previous update may have just started it.
          * The slot then counts as busy until that earlier replacement is over, or too many tasks
@@ -709,7 +711,7 @@ static bool is_last_resort(struct plan *p, const struct service *s, const struct
 
     return now->serving == 1 && task_is_ready(t) && update_parallelism(s) < now->total &&
            !replace_starts_first(p, s, t, REPLACE_UPDATE) &&
-           (now->proven_at == 0 ? now->busy > 0 : !plan_is_due(p, now->proven_at));
+           (now->proven_at == 0 ? now->busy > 0 : now->proven_at > p->now.wall);
 }
 
 /* Starts to replace dirty slots until `parallelism` slots are busy. Returns whether it started any.
@@ -723,6 +725,8 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
     struct errmsg obstacle = { "" }, of_unplaced = { "" };
     bool has_begun = false;
 
+    if (now.serving > 0 && now.proven_at > p->now.wall) /* its slot may be outside the focus */
+        plan_wake_at(p, now.proven_at);
     for (int rank = RANK_UNREADY; rank <= RANK_PRIMARY; rank++)
         for (size_t i = 0; i < slots->count && now.busy < limit && p->err == 0 && !p->is_unfinished;
              i++) {

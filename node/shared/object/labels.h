@@ -423,8 +423,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       LABEL_IS_TEXT("an IP address or an interface"), .topic = TOPIC_HOST_ACCESS, \
       .own_option = "publish", .prefix = LABEL_PUBLISH_PREFIX) \
     /* It is a label of the container so that a change replaces the tasks, which hold ports in host mode. */ \
-    X(LABEL_TAKE_PORTS, LABEL_ON_CONTAINER, "false", "", "", \
-      "take the published ports even where a program of a node listens on them", LABEL_IS_FLAG) \
+    X(LABEL_TAKE_PORTS, LABEL_ON_CONTAINER, "", "", "", \
+      "where a program of a node listens on a published port, true takes the port and false leaves " \
+      "it to the program; without the label, adding such a port is refused", LABEL_IS_FLAG) \
     X(LABEL_API_ACCESS, LABEL_ON_CONTAINER, "", "api-access", "ROLE", \
       "with discover, each task gets a read-only API socket at /var/run/docker.sock " \
       "(--api-access none: no socket)", \

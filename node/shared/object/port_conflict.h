@@ -41,7 +41,8 @@ FIELDS_STRUCT(port_conflict, PORT_CONFLICT_FIELDS);
     X(S, 2, STR, LEN(OBJECT_NAME_LEN_MAX), service, NULL, OPTIONAL)                 \
     X(S, 3, STRUCT, port, first, NULL, OPTIONAL)                                    \
     X(S, 4, U32, RANGE(0, 1023), others, NULL, OPTIONAL) /* the numbers after it */ \
-    X(S, 5, BOOL, ANY, is_overridden, NULL, OPTIONAL)
+    X(S, 5, BOOL, ANY, is_overridden, NULL, OPTIONAL)                               \
+    X(S, 6, BOOL, ANY, is_demanded, NULL, OPTIONAL) /* a conflict refuses the change */
 FIELDS_STRUCT(port_range, PORT_RANGE_FIELDS);
 
 #define PORT_QUESTION_FIELDS(X, S) \

@@ -130,6 +130,10 @@ static void end_with_best(struct resolution *r)
                                       .media_type = r->best.media_type,
                                       .size = r->best.size,
                                       .namer = r->best.namer,
+                                      .is_unchecked = r->fallback.is_pulled &&
+                                                      !r->fallback.has_digest &&
+                                                      r->fallback.err != ERR_NOT_FOUND &&
+                                                      r->best.origin != IMAGE_LOCAL,
                                       .platforms = platforms,
                                       .volumes = r->best.knows_volumes ? &r->best.volumes : NULL };
     char text[900];

@@ -35,8 +35,10 @@ judge_difference() { # FILE WARNINGS
 deploy_and_compare() {
     local file warnings
     expect_exit 0 compose_edits up -d --pull never
-    expect_exit 0 shoal 1 stack deploy
+    run_command shoal 1 stack deploy
     warnings=$ERR
+    [ "$CODE" = "$(grep -cm 1 'updated in the cluster, because the application has changed it' <<<"$warnings")" ] ||
+        unexpected "must fail if and only if it withholds an edit"
     files_seen on_server >"$WORK/docker.txt"
     files_seen on_cluster >"$WORK/shoal.txt"
     for file in $(sort "$WORK/docker.txt" "$WORK/shoal.txt" | uniq -u | cut -c 35- | sort -u); do

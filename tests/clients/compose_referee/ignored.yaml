@@ -16,7 +16,6 @@ services:
     ipc: private
     mem_swappiness: 1 # named
     platform: linux/amd64 # named
-    pull_policy: never # named
     runtime: runc
     userns_mode: host
     pull_refresh_after: 1h # named

@@ -7,5 +7,6 @@ services:
     healthcheck: {test: "true", start_period: 1m, start_interval: 1s}
     volumes: [{type: volume, source: data, target: /data, volume: {subpath: part}}]
     configs: [page]
+    pull_policy: missing
 volumes: {data: {}}
 configs: {page: {content: a, template_driver: golang}}

@@ -47,7 +47,14 @@ listen 2 22 TCP6-LISTEN:22,ipv6only=0
 listen 2 24 "TCP4-LISTEN:24,bind=$(address 2)"
 shoal 1 container run -d -p 55:80 web:1 sh -c "${server/service/container}" >/dev/null || fail "run"
 
-say "-- the deploy succeeds, and warns"
+say "-- without the label, the deploy is refused before any change"
+stack false
+sed -i /take-ports/d "$WORK/compose.yml"
+expect_error 'app_git would get no connections on node h1, where port 5[45]/.*=false leaves it' shoal 1 stack deploy -c "$WORK/compose.yml" app
+expect_absent app_ shoal 1 service ls
+expect_absent app_ shoal 1 network ls
+
+say "-- with it, the deploy succeeds, and warns"
 stack false
 expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yml" app
 expect_match 'service app_git on node h1: port 54/udp is left to socat.*shoal.take-ports=true'
@@ -69,7 +76,10 @@ leads_to program 2 24
 expect_success 'warning: node h2: service app_git: port 22/tcp \(and 1 more\) is left to socat' shoal 1 doctor
 expect_why app_git 'on h2: port 22/tcp'
 expect_success 'on node h2: port 22/tcp' shoal 1 service update -d --label-add a=b app_git
-expect_success 'on nodes h., h.: port 2377/tcp is left to Shoal' \
+expect_success 'on node h2: port 22/tcp' shoal 1 service update -d --container-label-rm shoal.take-ports app_git
+listen 2 26 TCP4-LISTEN:26
+expect_error 'on node h2, where port 26/tcp is left to socat' shoal 1 service update -d --publish-add 26:80 app_git
+expect_error 'port 2377/tcp is left to Shoal' \
     docker_on 1 service create -d --no-resolve-image --name own --replicas 0 -p 2377:80 web:1
 
 say "-- after a restart without rules, it does not matter who listens first"

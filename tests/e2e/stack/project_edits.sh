@@ -52,12 +52,15 @@ expect_success '^- file \./config/new.yaml is not in this revision' shoal 1 stac
 expect_has '1 cluster app.yaml history.db old.yaml' 'cd /config; cat app.yaml history.db; busybox ls'
 rm config/new.yaml
 
-say "-- the deploy names a conflict, and its advice settles it"
+say "-- each deploy fails and names a conflict, until its advice settles it"
 expect_exit 0 inside 'echo own >/config/app.yaml'
-expect_success '\./config/app.yaml was not updated in the cluster, because the application has changed it' shoal 1 stack deploy
+for _ in first second; do
+    expect_error '\./config/app.yaml was not updated in the cluster, because the application has changed it' shoal 1 stack deploy
+done
 expect_match '`shoal cp \./config/app.yaml home_app:/config/app.yaml`'
 expect_has own 'cat /config/app.yaml'
 expect_exit 0 shoal 1 cp ./config/app.yaml home_app:/config/app.yaml
+expect_absent 'not updated' shoal 1 stack deploy
 echo 3 >config/app.yaml
 expect_exit 0 shoal 1 stack deploy
 expect_has 3 'cat /config/app.yaml'

@@ -65,7 +65,7 @@ echo other >data/seed
 echo 2 | tee app.conf own.conf >site/index.html
 rm site/empty
 TOKEN=$(shoal 1 access grant pipeline --role deploy --stack shop --image web --token)
-SHOAL_ACCESS_TOKEN=$TOKEN expect_exit 0 shoal 1 stack deploy
+SHOAL_ACCESS_TOKEN=$TOKEN expect_error 'the cluster lacks an edit of yours' shoal 1 stack deploy
 expect_match '^- file \./site/empty is no longer in the project'
 expect_app_has 'seed more note 2 own'
 expect_prints 2 inside front 'cat /site/index.html'

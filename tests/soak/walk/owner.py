@@ -108,6 +108,8 @@ class Owner:
         began = time.time()
         result = self.run(*words)
         moments = printed_moments(result)
+        if "the data is in place, but" in result.output and self.has_fault:
+            result = replace(result, status=0)
         if result.status == 0:
             self.last_replacement = Moment(began, time.time())
         elif not moments:  # it may have lost its manager before it could print them

@@ -94,10 +94,11 @@ static int look(struct waiter *w)
     if (r == READY_NOW)
         return EXIT_OK;
     if (!readiness_is_awaited(r, waited)) {
-        printable_printf(stderr,
-                         "shoal: warning: the data is in place, but service %s is not ready: %s; "
-                         "`shoal service why %s` follows it\n",
-                         a->service, cause, a->service);
+        client_note_shortfall(
+            w->client, path_of("the data is in place, but service %.100s is not ready: %.600s; "
+                               "`shoal service why %.100s` follows it",
+                               a->service, cause, a->service)
+                           .text);
         return EXIT_OK;
     }
     if (waited > SILENT_NS && !a->is_announced) {
@@ -107,11 +108,11 @@ static int look(struct waiter *w)
     return WAIT_AGAIN;
 }
 
-static void warn_of_unknown(void)
+static void note_unknown(struct invocation *in)
 {
-    (void)fputs("shoal: warning: the data is in place, but it is not known whether the tasks are "
-                "ready; see `shoal service ls`\n",
-                stderr);
+    client_note_shortfall(in->client,
+                          "the data is in place, but it is not known whether the tasks are "
+                          "ready; see `shoal service ls`");
 }
 
 /* False: the managers have not answered. */
@@ -126,7 +127,7 @@ void ready_await_updated(struct invocation *in, const char *service)
 {
     if (!await_service(
             (struct awaited){ in, service, READY_WITH_PRESENT_SPEC, .began = clock_mono() }))
-        warn_of_unknown();
+        note_unknown(in);
 }
 
 /* A mount's name may be a template, so the claims tell more. But a volume that a restore has just
@@ -162,7 +163,7 @@ void ready_await_users(struct invocation *in, const struct str_list *volumes)
                 (struct awaited){ in, spec->name, READY_WITH_ANY_SPEC, .began = began });
     }
     if (!is_known)
-        warn_of_unknown();
+        note_unknown(in);
     fields_deinit(&service_rows_type, &all);
     fields_deinit(&volume_rows_type, &claims);
 }

@@ -1,13 +1,12 @@
 /* node/client/cli/client/ready_wait.h - Ends a rewind or a restore when the tasks are ready again.
  *
- * The data has been replaced by then, as the user asked. So a service that does not become ready
- * causes a warning, and does not change the command's exit status. */
+ * A service that does not become ready is a shortfall (client.h), so the command still says what it has done. */
 #ifndef NODE_CLIENT_CLI_CLIENT_READY_WAIT_H
 #define NODE_CLIENT_CLI_CLIENT_READY_WAIT_H
 
 #include "node/client/cli/client/wait.h"
 
-#define READY_PATIENCE_NS         (120 * NS_PER_S)
+#define READY_PATIENCE_NS         (600 * NS_PER_S) /* as a deploy waits by default */
 #define READY_BLOCKED_PATIENCE_NS (30 * NS_PER_S)
 
 /* Waits for the services that use these volumes. Jobs are not awaited. */

@@ -78,6 +78,7 @@ static int run_create(struct invocation *in)
         result = exit_of(call(in, "POST", spec, &answer, "/services/create"));
     if (result == EXIT_OK) {
         print_warnings(answer);
+        client_note_shortfall(in->client, text_at(answer, "Unchecked"));
         printable_printf(stdout, "%s\n", text_at(answer, "ID"));
         result = service_progress_wait(in, text_at(answer, "ID"), 1);
     }
@@ -94,6 +95,7 @@ static int change(struct invocation *in, const json_t *service, const json_t *bo
              action, (long long)number_at(service, "Version.Index"), query);
 
     print_warnings(answer);
+    client_note_shortfall(in->client, text_at(answer, "Unchecked"));
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
     printable_printf(stdout, "%s\n", text_at(service, "Spec.Name"));

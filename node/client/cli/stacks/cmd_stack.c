@@ -235,6 +235,7 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
         return attempt_of(stack_follow(api, name, last, s));
     if (last != 0)
         stack_warn_of_volumes(api, name, last);
+    file_notes_print(api, plan, NULL, s->is_rollback);
     return ATTEMPT_DONE;
 }
 

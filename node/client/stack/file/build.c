@@ -197,7 +197,7 @@ void stack_file_build(struct stack_reader *r, struct compose_value *service, jso
         cluster_repository_of(str_or(reference_familiar(image), text_at(name, ""))).text, "Query");
     rc = read_keys(r, v, build);
     v->first = NULL; /* no key is left to report */
-    if (*image == '\0') {
+    if (*image == '\0' || strcmp(compose_get_text(service, "pull_policy"), "build") == 0) {
         (void)reader_check(r, rc);
         spec_put(container, "Image", json_string(text_at(build, "Repository")));
     } else {

@@ -261,6 +261,23 @@ static void check_commands(struct stack_reader *r, const struct compose_value *s
                       "the image's command is used; to run without it, set `entrypoint`");
 }
 
+/* The policies that pull at intervals are met by a lookup at each deploy. A built image needs no policy. */
+static void read_pull_policy(struct stack_reader *r, struct compose_value *service,
+                             const char *image)
+{
+    const struct compose_value *v = reader_take(r, service, "pull_policy", COMPOSE_TEXT);
+    const char *policy = v == NULL ? "always" : v->text;
+    struct errmsg word;
+
+    errmsg_set(&word, 0, " %.100s ", policy);
+    if (strstr(" never missing if_not_present build ", word.text) != NULL)
+        (void)json_object_set_new(spec_object(r->stack, "PullPolicies"), image,
+                                  json_string(strcmp(policy, "never") == 0 ? "never" : "missing"));
+    else if (strstr(" always refresh daily weekly ", word.text) == NULL &&
+             strncmp(policy, "every_", strlen("every_")) != 0)
+        READER_REFUSE(r, v, "must be always, missing, never, build, daily, weekly or every_TIME");
+}
+
 void stack_file_container(struct stack_reader *r, struct compose_value *service, json_t *spec)
 {
     json_t *container = spec_object(spec, STACK_CONTAINER);
@@ -271,6 +288,7 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
     stack_file_build(r, service, container);
     if (text_is(container, "Image", ""))
         READER_REFUSE(r, service, "needs an `image` or a `build`");
+    read_pull_policy(r, service, text_at(container, "Image"));
     if (number_at(spec, "TaskTemplate.Resources.Limits.Pids") == -1) /* unlimited */
         spec_put(spec, "TaskTemplate.Resources.Limits.Pids", NULL);
     (void)json_object_set_new(spec_object(container, "Labels"), STACK_LABEL,

@@ -18,6 +18,7 @@
  *       "Pruned": { SERVICE: SPEC },                   new services that an earlier revision had
  *       "ImageVolumes": { SERVICE: [ PATH ] },         only from an import, which knows what its images declare
  *       "StartEmpty": [ VOLUME or SERVICE ],           from the option --start-empty; "*": each volume
+ *       "PullPolicies": { IMAGE: "missing" or "never" },  as "Builds"
  *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
  *
  * A BUILD has "Context" and "Dockerfile" (absolute paths) or "Inline" (its text), "Query" (parameters of

@@ -200,13 +200,13 @@ const char *stack_api_login(const struct stack_api *api, const char *image)
     return NULL;
 }
 
-static int look_up(struct stack_api *api, const char *image, json_t **out)
+static int look_up(struct stack_api *api, const char *image, const char *suffix, json_t **out)
 {
     struct stack_api once = { .client = api->client }; /* a registry may stay unavailable */
     int status;
 
     client_set_header(api->client, stack_api_login(api, image));
-    status = stack_api_try(&once, "GET", "distribution", image, "/json", NULL, out);
+    status = stack_api_try(&once, "GET", "distribution", image, suffix, NULL, out);
     client_set_header(api->client, NULL);
     memcpy(api->why, once.why, sizeof(api->why));
     return status;
@@ -216,13 +216,21 @@ json_t *stack_api_describe(struct stack_api *api, const char *image)
 {
     json_auto_t *answer = NULL;
 
-    return exit_of(look_up(api, image, &answer)) == EXIT_OK ? json_incref(answer) : NULL;
+    return exit_of(look_up(api, image, "/json", &answer)) == EXIT_OK ? json_incref(answer) : NULL;
 }
 
 json_t *stack_api_digest(struct stack_api *api, const char *image)
 {
     json_auto_t *answer = stack_api_describe(api, image);
 
+    return json_incref(spec_at(answer, "Descriptor.digest"));
+}
+
+json_t *stack_api_nodes_digest(struct stack_api *api, const char *image)
+{
+    json_auto_t *answer = NULL;
+
+    (void)look_up(api, image, "/json?nodesOnly=1", &answer); /* an error has no digest */
     return json_incref(spec_at(answer, "Descriptor.digest"));
 }
 
@@ -235,16 +243,39 @@ json_t *stack_api_own_digest(struct stack_api *api, const char *image)
                : json_incref(spec_at(answer, "Descriptor.digest"));
 }
 
-/* While a registry fails, a service takes an image of the nodes that a lookup does not vouch for. */
-static bool would_be_pinned(const struct stack_api *api, const char *service, const char *image)
+/* Returns the owned answer to what the service would get for `image`, or NULL. While a registry fails, that may be an
+ * image of the nodes that a lookup does not vouch for. */
+static json_t *rehearse(const struct stack_api *api, const char *service, const char *image)
 {
     struct stack_api once = { .client = api->client };
-    json_auto_t *spec = json_pack("{s:s}", "Name", service), *answer = NULL;
+    json_auto_t *spec = json_pack("{s:s}", "Name", service);
+    json_t *answer = NULL;
 
     spec_put(spec, STACK_CONTAINER ".Image", json_string(image));
     client_set_header(api->client, stack_api_login(api, image));
-    (void)stack_api_try(&once, "POST", "stacks", NULL, "/resolve", spec, &answer); /* then not */
+    (void)stack_api_try(&once, "POST", "stacks", NULL, "/resolve?startEmpty=1", spec,
+                        &answer); /* then NULL */
     client_set_header(api->client, NULL);
+    return answer;
+}
+
+bool stack_api_is_latest(struct stack_api *api, const char *service, const char *image,
+                         const char *digest)
+{
+    json_auto_t *found = stack_api_describe(api, image),
+                *tried = found != NULL ? NULL : rehearse(api, service, image);
+    const char *unchecked = text_at(found != NULL ? found : tried, "Unchecked");
+
+    client_note_shortfall(api->client, unchecked);
+    if (found == NULL && *unchecked == '\0')
+        (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
+    return found == NULL || text_is(found, "Descriptor.digest", digest);
+}
+
+static bool would_be_pinned(const struct stack_api *api, const char *service, const char *image)
+{
+    json_auto_t *answer = rehearse(api, service, image);
+
     return strchr(text_at(answer, "Spec." STACK_CONTAINER ".Image"), '@') != NULL;
 }
 
@@ -252,7 +283,7 @@ enum stack_image_state stack_api_image_state(struct stack_api *api, const char *
                                              const char *image)
 {
     json_auto_t *answer = NULL;
-    int status = look_up(api, image, &answer);
+    int status = look_up(api, image, "/json", &answer);
 
     if (status == HTTP_NOT_FOUND)
         return STACK_IMAGE_MISSING;
@@ -274,6 +305,7 @@ int stack_api_post(struct stack_api *api, const char *collection, const char *na
     client_set_header(api->client, NULL);
     EACH_ITEM (warning, at(answer, "Warnings"))
         (void)stack_report("warning: %s: %s", text_at(spec, "Name"), text_at(warning.value, ""));
+    client_note_shortfall(api->client, text_at(answer, "Unchecked"));
     if (out != NULL)
         *out = json_incref(answer);
     return status;

@@ -59,6 +59,12 @@ const char *stack_api_login(const struct stack_api *api, const char *image); /* 
 json_t *stack_api_describe(struct stack_api *api, const char *image);
 /* Returns the current digest of the image's tag, as a string. Fails like stack_api_describe(). */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
+/* The same, but no registry is asked. */
+json_t *stack_api_nodes_digest(struct stack_api *api, const char *image);
+/* Whether the tag `image` still means the `digest` that the service has. It does if that is unknown, which for a
+ * pulled image is a shortfall (client.h). */
+bool stack_api_is_latest(struct stack_api *api, const char *service, const char *image,
+                         const char *digest);
 /* Like stack_api_digest(), but for deciding whether an existing image can save a build. Returns
  * NULL if a client with other API credentials may have built the image, because its tag then proves
  * nothing about its content. */

@@ -1,6 +1,10 @@
 /* Reads the notes that runtime/container/bundle/fill.c writes into the logs of new tasks. */
 #include "node/client/stack/plan/file_notes.h"
 
+#include <archive.h>
+#include <archive_entry.h>
+#include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/buf.h"
@@ -12,6 +16,7 @@
 
 #define FRAME_HEADER_LEN 8
 #define LOG_START_LEN    (256 * KIB)
+#define COMPARED_LEN_MAX (16 * MIB)
 #define NOTE_START       "shoal: "
 #define NOT_UPDATED      " was not updated by the deploy, because "
 #define DELETED          " was deleted by the deploy, because "
@@ -114,13 +119,28 @@ static const json_t *fill_with(const json_t *fills, const char *file)
     return found;
 }
 
-static void print_note(const char *service, const json_t *fill, const json_t *note)
+/* Returns the note's file as the project names it. */
+static struct path own_path(const json_t *fill, const json_t *note)
 {
     const char *below = paths_below(text_at(note, "File"), text_at(fill, "Target"));
-    const struct path own =
-        path_of("%.1000s%s%.2000s", text_at(fill, "Path"), *below == '\0' ? "" : "/", below);
-    const bool is_whole = at(fill, "Name") != NULL || text_is(fill, "Subpath", "");
-    const char *seen = is_whole ? text_at(note, "File") : "PATH";
+
+    return path_of("%.1000s%s%.2000s", text_at(fill, "Path"), *below == '\0' ? "" : "/", below);
+}
+
+static bool is_whole(const json_t *fill)
+{
+    return at(fill, "Name") != NULL || text_is(fill, "Subpath", "");
+}
+
+static bool is_conflict(const json_t *note)
+{
+    return text_is(note, "Reason", SENT_CHANGED) && !sent_is_journal(text_at(note, "File"));
+}
+
+static void print_note(const char *service, const json_t *fill, const json_t *note)
+{
+    const struct path own = own_path(fill, note);
+    const char *seen = is_whole(fill) ? text_at(note, "File") : "PATH";
 
     if (json_is_true(at(note, "IsDeleted")))
         printable_printf(stdout, "- file %s is not in this revision, and was deleted\n", own.text);
@@ -175,34 +195,109 @@ void file_notes_refer(const json_t *prepared)
     }
 }
 
+/* Whether the project and the service still have different versions of the note's file, and both can be read. */
+static bool is_unsettled(struct stack_api *api, const char *dir, const json_t *task,
+                         const json_t *fill, const json_t *note)
+{
+    const struct path own = own_path(fill, note),
+                      url = path_of("/containers/%.100s/archive?path=%.3900s", text_at(task, "ID"),
+                                    in_url(&(struct invocation){ .client = api->client },
+                                           text_at(note, "File"))
+                                        .text);
+    struct archive *a = archive_read_new();
+    struct archive_entry *entry;
+    struct buf mine, tar;
+    bool differs = false;
+    char *theirs = NULL;
+
+    buf_init(&mine, COMPARED_LEN_MAX);
+    buf_init(&tar, 2 * COMPARED_LEN_MAX);
+    if (a != NULL && task != NULL && is_whole(fill) &&
+        file_read(AT_FDCWD,
+                  own.text[0] == '/' ? own.text : path_of("%.1000s/%.3000s", dir, own.text).text,
+                  &mine) == 0 &&
+        exit_of(client_get(api->client, url.text, 60, &tar)) == EXIT_OK &&
+        archive_read_support_format_tar(a) == ARCHIVE_OK &&
+        archive_read_open_memory(a, tar.ptr, tar.len) == ARCHIVE_OK &&
+        archive_read_next_header(a, &entry) >= ARCHIVE_WARN &&
+        archive_entry_filetype(entry) == AE_IFREG && (theirs = malloc(mine.len + 1)) != NULL)
+        differs = archive_read_data(a, theirs, mine.len + 1) != (la_ssize_t)mine.len ||
+                  !slice_equal(slice_of(theirs, mine.len), buf_slice(&mine));
+    free(theirs);
+    (void)archive_read_free(a);
+    buf_deinit(&mine);
+    buf_deinit(&tar);
+    return differs;
+}
+
+/* The first task that has had these files has compared them. */
+static const json_t *first_with(const json_t *tasks, const json_t *spec, const json_t *fills,
+                                const char *state)
+{
+    const json_t *first = NULL;
+
+    EACH_ITEM (task, tasks) {
+        json_auto_t *like = json_pack("{s:s,s:O}", "Name", text_at(spec, "Name"), "TaskTemplate",
+                                      at(task.value, "Spec")),
+                    *its = fills_of(like);
+
+        if (json_equal(its, fills) &&
+            *text_at(task.value, "Status.ContainerStatus.ContainerID") != '\0' &&
+            (state == NULL || text_is(task.value, "Status.State", state)) &&
+            (first == NULL ||
+             strcmp(text_at(task.value, "CreatedAt"), text_at(first, "CreatedAt")) < 0))
+            first = task.value;
+    }
+    return first;
+}
+
+/* `former` has the IDs of the tasks before this deploy, or is NULL if the deploy has sent the service no other files. */
+static void print_of_service(struct stack_api *api, const struct stack_plan *plan,
+                             const json_t *spec, const json_t *former, bool is_rollback,
+                             json_t *printed)
+{
+    const char *service = text_at(spec, "Name");
+    json_auto_t *fills = fills_of(spec),
+                *tasks = json_array_size(fills) == 0 ? NULL : list_tasks(api, service);
+    const json_t *first = first_with(tasks, spec, fills, NULL);
+
+    EACH_ITEM (task, tasks) {
+        const bool is_read =
+            former == NULL ? task.value == first
+                           : json_object_get(former, text_at(task.value, "ID")) == NULL &&
+                                 *text_at(task.value, "Status.ContainerStatus.ContainerID") != '\0';
+        json_auto_t *notes =
+            is_read ? read_notes(api, service, task.value, json_object_size(former) > 0) : NULL;
+
+        EACH_ITEM (note, notes) {
+            const char *file = text_at(note.value, "File");
+            const json_t *fill = fill_with(fills, file);
+            const struct path key = path_of("%.1000s %.2000s", text_at(fill, "Path"), file);
+
+            if (fill == NULL || json_object_get(printed, key.text) != NULL ||
+                (json_is_true(at(note.value, "IsDeleted")) && !is_rollback) ||
+                (former == NULL &&
+                 !(is_conflict(note.value) && !is_rollback &&
+                   is_unsettled(api, text_at(plan->wanted, "Dir"),
+                                first_with(tasks, spec, fills, "running"), fill, note.value))))
+                continue;
+            (void)json_object_set_new_nocheck(printed, key.text, json_true());
+            print_note(service, fill, note.value);
+            if (is_conflict(note.value))
+                client_note_shortfall(api->client,
+                                      "the cluster lacks an edit of yours; choose a version of "
+                                      "each such file, as the warnings say");
+        }
+    }
+}
+
 void file_notes_print(struct stack_api *api, const struct stack_plan *plan, const json_t *prepared,
                       bool is_rollback)
 {
     json_auto_t *printed = json_object();
 
     (void)fflush(stdout);
-    EACH_FIELD (s, prepared) {
-        json_auto_t *fills = fills_of(stack_get(plan->wanted, "services", s.key)),
-                    *tasks = list_tasks(api, s.key);
-
-        EACH_ITEM (task, tasks) {
-            json_auto_t *notes =
-                json_object_get(s.value, text_at(task.value, "ID")) != NULL ||
-                        *text_at(task.value, "Status.ContainerStatus.ContainerID") == '\0'
-                    ? NULL
-                    : read_notes(api, s.key, task.value, json_object_size(s.value) > 0);
-
-            EACH_ITEM (note, notes) {
-                const char *file = text_at(note.value, "File");
-                const json_t *fill = fill_with(fills, file);
-                const struct path key = path_of("%.1000s %.2000s", text_at(fill, "Path"), file);
-
-                if (fill == NULL || json_object_get(printed, key.text) != NULL ||
-                    (json_is_true(at(note.value, "IsDeleted")) && !is_rollback))
-                    continue;
-                (void)json_object_set_new_nocheck(printed, key.text, json_true());
-                print_note(s.key, fill, note.value);
-            }
-        }
-    }
+    EACH_FIELD (s, at(plan->wanted, "services"))
+        print_of_service(api, plan, s.value, json_object_get(prepared, s.key), is_rollback,
+                         printed);
 }

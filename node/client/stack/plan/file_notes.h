@@ -11,7 +11,8 @@
  * files -> the IDs of its present tasks, as keys. */
 json_t *file_notes_prepare(struct stack_api *api, const struct stack_plan *plan);
 
-/* Prints the notes of the tasks that have started since. A rollback has not named its deletions yet. */
+/* Prints the notes of the tasks that have started since. A rollback has not named its deletions yet.
+ * An edit that was withheld is a shortfall (client.h), also in later deploys, for which `prepared` may be NULL. */
 void file_notes_print(struct stack_api *api, const struct stack_plan *plan, const json_t *prepared,
                       bool is_rollback);
 

@@ -270,19 +270,8 @@ static bool check_references(struct stack_api *api, const struct stack_plan *pla
 
 /* --- Services */
 
-/* Whether the tag `image` still means `digest`. If that is unknown, running tasks are left alone. */
-static bool is_latest(struct stack_api *api, const char *image, const char *digest)
-{
-    json_auto_t *latest = stack_api_digest(api, image);
-    bool is_same = latest == NULL || text_is(latest, "", digest);
-
-    if (latest == NULL)
-        (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
-    return is_same;
-}
-
 /* Gives `task` (or a sidecar) the pinned image of `held`, if it is the one that is wanted. */
-static bool keep_image(struct stack_api *api, const json_t *held, json_t *task)
+static bool keep_image(struct stack_api *api, const char *service, const json_t *held, json_t *task)
 {
     const char *pinned = text_at(held, "ContainerSpec.Image"), *digest = strchr(pinned, '@');
     const char *image = text_at(task, "ContainerSpec.Image"), *demanded = strchr(image, '@');
@@ -291,7 +280,7 @@ static bool keep_image(struct stack_api *api, const json_t *held, json_t *task)
         return false;
     if (demanded != NULL && (digest == NULL || strcmp(digest, demanded) != 0))
         return false;
-    if (demanded == NULL && digest != NULL && !is_latest(api, image, digest + 1))
+    if (demanded == NULL && digest != NULL && !stack_api_is_latest(api, service, image, digest + 1))
         return false;
     spec_put(task, "ContainerSpec.Image", json_string(pinned));
     return true;
@@ -315,12 +304,13 @@ static void keep_images(struct stack_api *api, json_t *held, json_t *spec)
 {
     json_t *sidecars = stack_get_sidecars(spec), *held_sidecars = stack_get_sidecars(held);
 
-    if (keep_image(api, at(held, "TaskTemplate"), spec_at(spec, "TaskTemplate")))
+    if (keep_image(api, text_at(held, "Name"), at(held, "TaskTemplate"),
+                   spec_at(spec, "TaskTemplate")))
         spec_put(spec, PLATFORMS, json_incref(spec_at(held, PLATFORMS)));
     EACH_ITEM (sidecar, sidecars) {
         EACH_ITEM (other, held_sidecars) {
             if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
-                (void)keep_image(api, other.value, sidecar.value);
+                (void)keep_image(api, text_at(held, "Name"), other.value, sidecar.value);
         }
     }
     stack_put_sidecars(spec, sidecars);
@@ -348,6 +338,57 @@ static void inherit_images(struct stack_api *api, const struct stack_plan *plan)
                 keep_images(api, left.value, s.value);
         }
     }
+}
+
+/* Returns the digest with which a service of the stack runs the tag `image`, as an owned string, or NULL. */
+static json_t *digest_in_use(const struct stack_plan *plan, const char *image)
+{
+    EACH_FIELD (s, at(plan->current, "services")) {
+        json_auto_t *containers = stack_containers(s.value);
+
+        EACH_FIELD (c, containers) {
+            const char *pinned = text_at(c.value, "Image");
+
+            if (strchr(pinned, '@') != NULL && stack_is_same_tag(pinned, image))
+                return json_string(strchr(pinned, '@') + 1);
+        }
+    }
+    return NULL;
+}
+
+/* Pins the image of `task` (or of a sidecar) to what the cluster has, if its `pull_policy` spares the registry. */
+static bool spare_registry(struct stack_api *api, const struct stack_plan *plan, json_t *task)
+{
+    const char *image = text_at(task, "ContainerSpec.Image");
+    const json_t *policy = stack_get(plan->wanted, "PullPolicies", image);
+    json_auto_t *digest = NULL;
+
+    if (policy == NULL || strchr(image, '@') != NULL)
+        return true;
+    digest = stack_api_nodes_digest(api, image);
+    digest = digest != NULL ? digest : digest_in_use(plan, image);
+    if (digest == NULL)
+        return !text_is(policy, "", "never") ||
+               stack_report("no node has the image %s, and its `pull_policy` is never; pull, load "
+                            "or build it first",
+                            image);
+    spec_put(task, "ContainerSpec.Image", json_sprintf("%s@%s", image, text_at(digest, "")));
+    return true;
+}
+
+static bool apply_pull_policies(struct stack_api *api, const struct stack_plan *plan)
+{
+    bool is_good = true;
+
+    EACH_FIELD (s, at(plan->wanted, "PullPolicies") == NULL ? NULL : at(plan->wanted, "services")) {
+        json_t *sidecars = stack_get_sidecars(s.value);
+
+        is_good = is_good && spare_registry(api, plan, spec_at(s.value, "TaskTemplate"));
+        EACH_ITEM (sidecar, sidecars)
+            is_good = is_good && spare_registry(api, plan, sidecar.value);
+        stack_put_sidecars(s.value, sidecars);
+    }
+    return is_good;
 }
 
 static bool plan_service(struct stack_api *api, struct stack_plan *plan, const char *name,
@@ -414,7 +455,8 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
     plan->removed = json_object();
     plan->notes = json_array();
     plan->current = stack_api_fetch(api, text_at(plan->wanted, "Name"));
-    is_good = plan->current != NULL && plan_objects(api, plan, "networks");
+    is_good = plan->current != NULL && apply_pull_policies(api, plan) &&
+              plan_objects(api, plan, "networks");
     for (size_t i = 0; i < STACK_DATA_KINDS && is_good; i++)
         is_good = choose_versions(api, plan, &stack_data_kinds[i]) &&
                   plan_objects(api, plan, stack_data_kinds[i].collection);

@@ -26,6 +26,7 @@ static void on_surveyed(void *owner)
 
     IGNORE(survey_warn_of_ports(&q->survey, &warnings)); /* then there are fewer */
     IGNORE(survey_warn_of_docker(&q->survey, &q->uses, clock_wall(), &warnings));
+    IGNORE(survey_check_ports(&q->survey, &r->objection));
     IGNORE(first_uses_check(&q->uses, &q->survey, clock_wall(), &r->objection));
     if (of_stack != NULL)
         of_stack->warning_count = json_array_size(r->warnings) + warnings.count;

@@ -248,7 +248,8 @@ void handle_service_create(struct request *r)
         rc = check_data(r, &spec);
     fields_deinit(&service_spec_type, &spec);
     request_commit(r, rc, MHD_HTTP_CREATED,
-                   json_pack("{s:s,s:o}", "ID", id.text, "Warnings", request_warnings(r)));
+                   json_pack("{s:s,s:o,s:s*}", "ID", id.text, "Warnings", request_warnings(r),
+                             "Unchecked", images_unchecked(r)));
 }
 
 static const struct service *find_service(struct request *r)
@@ -398,8 +399,8 @@ void handle_service_update(struct request *r)
         fields_deinit(&service_spec_type, &spec);
     }
     request_commit(r, rc, MHD_HTTP_OK,
-                   json_pack("{s:o,s:I}", "Warnings", request_warnings(r), "Revision",
-                             (json_int_t)s->spec_version + 1));
+                   json_pack("{s:o,s:s*,s:I}", "Warnings", request_warnings(r), "Unchecked",
+                             images_unchecked(r), "Revision", (json_int_t)s->spec_version + 1));
 }
 
 void handle_service_remove(struct request *r)

@@ -162,7 +162,8 @@ void handle_stack_resolve(struct request *r)
     if (!images_keep_login(r, now, &spec) || !images_pin(r, now, &spec))
         return;
     if (fields_to_json(&service_spec_type, &spec, FIELDS_JSON_PLAIN, &json) == 0)
-        json = json_pack("{s:o,s:o}", "Spec", json, "Warnings", request_warnings(r));
+        json = json_pack("{s:o,s:o,s:s*}", "Spec", json, "Warnings", request_warnings(r),
+                         "Unchecked", images_unchecked(r));
     fields_deinit(&service_spec_type, &spec);
     reply_json(r, MHD_HTTP_OK, json);
 }

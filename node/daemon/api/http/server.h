@@ -134,7 +134,8 @@ struct request {
 
     /* of the handler */
     unsigned attempts;
-    struct errmsg objection; /* of port_warnings.h: a volume would start empty; "": none */
+    struct errmsg
+        objection; /* of port_warnings.h: a port is taken, or a volume would start empty; "": none */
     struct transaction txn;
     struct errmsg err;
     unsigned commit_status;

@@ -313,7 +313,8 @@ void handle_image_tag(struct request *r)
 
 /* --- What a reference means ----------------------------------------------------------------- */
 
-static json_t *distribution_json(const struct request *r, const struct distribution_info *info)
+static json_t *distribution_json(const struct request *r, const char *message,
+                                 const struct distribution_info *info)
 {
     struct json_builder b = { 0 };
     json_t *platforms = json_array();
@@ -338,6 +339,8 @@ static json_t *distribution_json(const struct request *r, const struct distribut
     }
     if (!request_is_over(r) && scoped_distrusts_image(r, r->args[0], info->namer))
         json_put_bool(&b, "BuiltByOther", true);
+    if (!request_is_over(r) && info->is_unchecked)
+        json_put_text(&b, "Unchecked", images_unchecked_text(r->args[0], message).text);
     return json_built(&b);
 }
 
@@ -345,7 +348,7 @@ static void on_distribution(void *owner, int err, const char *message,
                             const struct distribution_info *info)
 {
     reply_result_json(owner, err == -EREMOTEIO ? ERR_UNAVAILABLE : err, message, MHD_HTTP_OK,
-                      err < 0 ? NULL : distribution_json(owner, info));
+                      err < 0 ? NULL : distribution_json(owner, message, info));
 }
 
 /* Clients ask this to fix a service's image to a digest, so that a tag must be looked up again each
@@ -364,8 +367,8 @@ void handle_distribution(struct request *r)
     request_status(r, &st);
     request_hold(r);
     if (b->resolve_image != NULL && st.membership == API_ACTIVE)
-        b->resolve_image(b->ctx, r->args[0], images_digest_in_use(r, r->args[0]), &auth,
-                         on_distribution, r);
+        b->resolve_image(b->ctx, r->args[0], images_digest_in_use(r, r->args[0]),
+                         request_flag(r, "nodesOnly") ? NULL : &auth, on_distribution, r);
     else
         runtime_image_distribution(rt, r->args[0], &auth, on_distribution, r);
     json_decref(held);

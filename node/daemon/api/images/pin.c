@@ -10,10 +10,12 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/text/reference.h"
+#include "base/utf8.h"
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/auth.h"
 #include "node/daemon/api/images/platforms.h"
+#include "node/manager/images/image_sources.h"
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/orchestrator/kept_volumes.h"
 #include "node/manager/orchestrator/update.h"
@@ -33,6 +35,8 @@ struct pin {
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
     char image[256];                  /* the name being resolved, for a warning */
+    bool is_present_pulled;
+    struct errmsg unchecked; /* images_unchecked() */
     /* The index of the next container whose image will be inspected for VOLUME paths. */
     unsigned next_described;
     bool is_described[TASK_CONTAINERS_MAX]; /* `volumes` has all paths of that image */
@@ -62,6 +66,26 @@ static bool note_platforms(struct pin *p, const char *const *platforms)
             (struct platform){ .architecture = names[0], .os = names[1] };
     }
     return true;
+}
+
+struct errmsg images_unchecked_text(const char *image, const char *cause)
+{
+    struct errmsg text;
+
+    errmsg_set(&text, 0,
+               "cannot check whether %.200s has changed, so an earlier image may run: %.500s. To "
+               "do without "
+               "the registry, name a digest, or set `pull_policy: missing` in the Compose file",
+               image, cause);
+    utf8_repair(text.text);
+    return text;
+}
+
+const char *images_unchecked(const struct request *r)
+{
+    const struct pin *p = r->state;
+
+    return p == NULL || p->unchecked.text[0] == '\0' ? NULL : p->unchecked.text;
 }
 
 static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
@@ -100,6 +124,10 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
             warning, sizeof(warning),
             "the image's digest is unknown, so nodes may run different versions of the image: %s",
             why);
+    }
+    if (err != ERR_NOT_FOUND &&
+        ((err < 0 && p->is_present_pulled) || (info != NULL && info->is_unchecked))) {
+        p->unchecked = images_unchecked_text(p->image, why);
     }
     p->next++;
     if (warning[0] == '\0' || request_warn(r, warning))
@@ -311,7 +339,13 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
     if (image != NULL && (rc = scoped_check_image(r, image, IMAGE_TO_RUN)) < 0) {
         why = r->err;
     } else if (image != NULL) {
+        struct errmsg pinned;
+
         note_present(p, now, image);
+        errmsg_set(&pinned, 0, "%s@%s", image, p->present);
+        p->is_present_pulled =
+            p->present[0] != '\0' && image_was_pulled(request_store(r), pinned.text);
+        (void)snprintf(p->image, sizeof(p->image), "%.255s", image);
         resolve(r, spec, image, p->present, on_resolved);
     } else if (rc == 0 && !keeps_tasks) {
         rc = write_pin(p, &sidecars, &spec->task);

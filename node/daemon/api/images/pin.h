@@ -27,4 +27,9 @@ bool images_pin(struct request *r, const struct service *now, struct service_spe
  * docker client resolves a tag itself before an update, without saying for which service. */
 const char *images_digest_in_use(const struct request *r, const char *image);
 
+/* After images_pin(): says which tag of a pulled image its registry has failed to confirm, or returns NULL. An answer has
+ * this text as "Unchecked", and `shoal` then fails. */
+const char *images_unchecked(const struct request *r);
+struct errmsg images_unchecked_text(const char *image, const char *cause);
+
 #endif /* NODE_DAEMON_API_IMAGES_PIN_H */

@@ -113,7 +113,7 @@ static const struct own_route {
       .out.more = "Name Driver Mountpoint CreatedAt Scope Labels:object Options:object" },
     { "DELETE /nodes/{id}/volumes/{name}", "Remove it, and say what that has ended and where its data is set aside", .out.more = "Protection SetAsideAs" },
     { "POST /stacks/resolve", "Add the digests and platforms of its images to a service's spec",
-      .query = "rollback startEmpty X-Registry-Auth", .in.type = &service_spec_type, .out.more = "Spec:object Warnings:array" },
+      .query = "rollback startEmpty X-Registry-Auth", .in.type = &service_spec_type, .out.more = "Spec:object Warnings:array Unchecked" },
     { "POST /stacks/paths", "Which nodes lack these paths",
       .in.more = "Paths:array", .out.more = "Absent:array Lacking:object Silent:array" },
     { "GET /stacks/{id}", "The history and the last deploy of a stack",

@@ -206,7 +206,7 @@ TEST(test_an_update_begins_with_unready_tasks_and_waits_for_readiness)
     assert_string_equal(image_in(&w, &id, 2), "web:2");
     run_all(&w);
     set_unready(&w, &id, 2);
-    world_advance(&w, 2 * SECOND);
+    world_advance(&w, 6 * SECOND);
     (void)world_settle(&w);
     assert_string_equal(image_in(&w, &id, 1), "web:1");
     world_report(&w, world_task(&w, &id, 2), TASK_RUNNING, 0);

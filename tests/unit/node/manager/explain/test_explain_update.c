@@ -44,6 +44,8 @@ TEST(test_an_update_on_its_way)
     assert_int_equal(why.slots.items[1].code, WHY_OUTDATED);
     assert_sentence("queued for update", why.slots.items[1].message);
     fields_deinit(&service_why_type, &why);
+    run_all(&w);
+    world_advance(&w, 6 * SECOND); /* the last old task has waited for that */
     for (int i = 0; i < 8; i++)
         world_agents(&w);
     assert_why(&w, &web, WHY_UPDATE_MONITORED, "monitored");

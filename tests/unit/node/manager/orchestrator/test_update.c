@@ -368,6 +368,8 @@ TEST(test_a_deploy_without_changes_does_not_hurry_an_update)
         world_change(&w, &id, 3, "web:2", NULL);
     assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
     run_all(&w);
+    world_advance(&w, 5 * SECOND);
+    run_all(&w);
     assert_string_equal(world_task(&w, &id, 3)->spec.container->image, "web:2");
     world_deinit(&w);
 }

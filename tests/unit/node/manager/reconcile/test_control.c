@@ -179,6 +179,7 @@ TEST(test_an_update_goes_slot_by_slot)
     assert_int_equal(store_service(w.store, &web)->update_status->state, UPDATE_UPDATING);
     for (size_t done = 0; done < 40 && count_image(&w, &web, "web:2") < 4; done++) {
         assert_true(count_image(&w, &web, "web:1") + count_image(&w, &web, "web:2") >= 3);
+        world_advance(&w, SECOND);
         world_agents(&w);
     }
     assert_int_equal(count_image(&w, &web, "web:2"), 4);

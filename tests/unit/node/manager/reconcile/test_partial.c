@@ -93,7 +93,7 @@ TEST(test_an_update_takes_the_same_steps)
     struct summary sum = change(REPLICAS, "web:2", 300);
 
     assert_int_equal(sum.current, 300);
-    for (int round = 0; round < 6; round++)
+    for (int round = 0; round < 9; round++)
         sum = let_agents_work(SECOND);
     assert_int_equal(sum.update_state, UPDATE_UPDATING);
     sum = let_agents_work(5 * SECOND);

@@ -6,7 +6,7 @@ shoal_library(node_api_http DIR api/http USES base base_sys node_object node_rem
   manager_history runtime_spec manager_scope manager_admission LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO
   PkgConfig::ZSTD)
 shoal_library(node_api_images DIR api/images USES base base_sys runtime_image runtime_dockerfile runtime node_object
-  node_agent node_local node_api_json node_api_http node_peer manager_plan manager_orchestrator)
+  node_agent node_local node_api_json node_api_http node_peer manager_plan manager_orchestrator manager_images)
 shoal_library(node_api_buildkit DIR api/buildkit USES base base_sys runtime_host runtime_dockerfile runtime node_local
   node_api_http node_api_images LIBS buildkit_messages PkgConfig::NGHTTP2)
 shoal_library(node_api_containers DIR api/containers USES base base_sys runtime_spec runtime runtime_volume node_object

@@ -13,6 +13,7 @@
 #include "node/client/cli/commands.h"
 #include "node/client/cli/first_screen.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/shared/options/complete.h"
 #include "node/shared/options/help.h"
 #include "node/shared/options/suggest.h"
@@ -93,11 +94,8 @@ static int run(const struct command *c, int argc, char **argv, struct destinatio
         if (result == EXIT_OK)
             result = c->run(&in);
     }
-    if (client_shortfall(in.client)[0] != '\0') {
-        (void)fflush(stdout);
-        printable_printf(stderr, "shoal: %s\n", client_shortfall(in.client));
-        result = result == EXIT_OK ? EXIT_ERROR : result;
-    }
+    if (shortfall_report() && result == EXIT_OK)
+        result = EXIT_ERROR;
     client_close(in.client);
     args_deinit(&in.args);
     return result;

@@ -129,7 +129,9 @@ FIELDS_STRUCT(catalog_row, CATALOG_ROW_FIELDS);
     /* If data is replaced: each volume's restore, instead of a revision. They end together. */ \
     X(S, 6, LIST_STR, COUNT(SAVED_VOLUMES_MAX), operations, "Operations", OPTIONAL)             \
     /* For a restore: the volumes that it fills. */                                             \
-    X(S, 7, LIST_STR, COUNT(SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL)
+    X(S, 7, LIST_STR, COUNT(SAVED_VOLUMES_MAX), volumes, "Volumes", OPTIONAL)                   \
+    /* For a restore: some task will not get its data of the backup. A warning says which. */   \
+    X(S, 8, BOOL, ANY, is_partial, "Partial", OPTIONAL)
 FIELDS_STRUCT(catalog_answer, CATALOG_ANSWER_FIELDS);
 
 enum catalog_use { CATALOG_LIST, CATALOG_RESTORE };

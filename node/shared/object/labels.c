@@ -308,40 +308,75 @@ static bool value_warning(const char *key, const char *value, unsigned places, s
     return true;
 }
 
-int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out)
+/* Leaves out the keys that differ by more than `edits_max` from each label of Shoal. */
+static int collect(const struct str_map *labels, unsigned places, size_t edits_max,
+                   struct str_list *out)
 {
     struct errmsg warning;
     int rc = 0;
 
     for (size_t i = 0; i < labels->count && out->count < LABEL_WARNINGS_MAX && rc == 0; i++)
-        if (label_warning(labels->items[i].key, places, &warning) ||
+        if ((label_warning(labels->items[i].key, places, &warning) &&
+             distance(labels->items[i].key, label_nearest(labels->items[i].key, places)) <=
+                 edits_max) ||
             value_warning(labels->items[i].key, labels->items[i].value, places, &warning))
             rc = str_list_append(out, warning.text);
     return rc;
 }
 
-static int warn_of_container(const struct task_container *c, unsigned place, struct str_list *out)
+int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out)
 {
-    int rc = labels_warn(&c->labels, place, out);
+    return collect(labels, places, SIZE_MAX, out);
+}
+
+static int warn_of_container(const struct task_container *c, unsigned place, size_t edits_max,
+                             struct str_list *out)
+{
+    int rc = collect(&c->labels, place, edits_max, out);
 
     for (size_t i = 0; i < c->mounts.count && rc == 0; i++)
         if (c->mounts.items[i].volume_options != NULL)
-            rc = labels_warn(&c->mounts.items[i].volume_options->labels, LABEL_ON_MOUNT, out);
+            rc =
+                collect(&c->mounts.items[i].volume_options->labels, LABEL_ON_MOUNT, edits_max, out);
+    return rc;
+}
+
+static int collect_of_service(const struct service_spec *spec, size_t edits_max,
+                              struct str_list *out)
+{
+    bool is_proxy = strcmp(str_or_empty(spec->name), HTTPS_PROXY) == 0;
+    int rc =
+        collect(&spec->labels, LABEL_ON_SERVICE | (is_proxy ? LABEL_ON_PROXY : 0), edits_max, out);
+    struct sidecar_list sidecars;
+
+    if (rc < 0 || spec->task.container == NULL)
+        return rc;
+    rc = warn_of_container(spec->task.container, LABEL_ON_CONTAINER, edits_max, out);
+    IGNORE(sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" })); /* then there are none */
+    for (size_t i = 0; i < sidecars.count && rc == 0; i++)
+        rc = warn_of_container(&sidecars.items[i].container, LABEL_ON_SIDECAR, edits_max, out);
+    sidecars_clear(&sidecars);
     return rc;
 }
 
 int labels_warn_of_service(const struct service_spec *spec, struct str_list *out)
 {
-    bool is_proxy = strcmp(str_or_empty(spec->name), HTTPS_PROXY) == 0;
-    int rc = labels_warn(&spec->labels, LABEL_ON_SERVICE | (is_proxy ? LABEL_ON_PROXY : 0), out);
-    struct sidecar_list sidecars;
+    return collect_of_service(spec, SIZE_MAX, out);
+}
 
-    if (rc < 0 || spec->task.container == NULL)
-        return rc;
-    rc = warn_of_container(spec->task.container, LABEL_ON_CONTAINER, out);
-    IGNORE(sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" })); /* then there are none */
-    for (size_t i = 0; i < sidecars.count && rc == 0; i++)
-        rc = warn_of_container(&sidecars.items[i].container, LABEL_ON_SIDECAR, out);
-    sidecars_clear(&sidecars);
+int labels_check_new(const struct service_spec *now, const struct service_spec *spec,
+                     struct errmsg *why)
+{
+    struct str_list known = { 0 }, found = { 0 };
+    int rc = collect_of_service(spec, 2, &found);
+
+    if (rc == 0 && now != NULL)
+        rc = collect_of_service(now, 2, &known);
+    for (size_t i = 0; rc == 0 && i < found.count; i++)
+        if (!str_list_has(&known, found.items[i]))
+            rc = errmsg_set(why, ERR_INVALID, "service %s: %s", str_or_empty(spec->name),
+                            found.items[i]);
+    str_list_clear(&known);
+    str_list_clear(&found);
     return rc;
 }

@@ -221,6 +221,9 @@ bool label_warning(const char *key, unsigned places, struct errmsg *out);
 #define LABEL_WARNINGS_MAX 32
 NODISCARD int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out);
 NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str_list *out);
+/* Refuses such a label if it is misplaced or looks like a typo, unless `now`, which may be NULL, has it too.  ERR_INVALID */
+NODISCARD int labels_check_new(const struct service_spec *now, const struct service_spec *spec,
+                               struct errmsg *why);
 
 /* --- The table. It comes last, so that a new row leaves the cached objects of most sources valid. */
 

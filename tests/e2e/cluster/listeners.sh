@@ -100,7 +100,7 @@ leads_to program 2 22
 leads_to program 2 24
 
 say "-- the label takes the ports, and they go back without it"
-expect_success 'warning: .*use --container-label' shoal 1 service update -d --label-add shoal.take-ports=true app_git
+expect_error 'use --container-label' shoal 1 service update -d --label-add shoal.take-ports=true app_git
 stack true
 expect_exit 0 docker_on 1 stack deploy --resolve-image never -c "$WORK/compose.yml" app
 leads_to service 2 22

@@ -18,15 +18,16 @@ expect_error 'no date matches' shoal 1 service create --schedule '0 0 30 2 *' we
 expect_error 'needs the mode' shoal 1 service create --schedule @daily --mode global web:1
 expect_error 'unknown setting' shoal 1 service create --label shoal.schedule.zone=UTC web:1
 
-# A label without effect is accepted with one warning.
+# A service's label that is mistyped or misplaced is refused. Another label without effect is accepted with one warning.
 warns() { # PATTERN ARGUMENT..
     expect_exit 0 shoal 1 "${@:2}"
     [ "$(grep -c "warning: .*$1" <<<"$ERR")" = 1 ] || unexpected "did not warn once: $1"
 }
-warns 'shoal.shedule .* nearest is shoal.schedule$' service create -d --replicas 0 --name typo -l shoal.shedule=@daily web:1
-warns 'shoal.schedule has no effect here' service update -d --container-label-add shoal.schedule=@daily typo
+expect_error 'shoal.shedule .* nearest is shoal.schedule$' shoal 1 service create -d --name typo -l shoal.shedule=@daily web:1
+warns 'shoal.my-own-note has no effect' service create -d --replicas 0 --name typo -l shoal.my-own-note=1 web:1
+expect_error 'shoal.schedule has no effect here' shoal 1 service update -d --container-label-add shoal.schedule=@daily typo
 printf 'services:\n  job: {image: "web:1", labels: {shoal.schedule: "@daily"}, deploy: {replicas: 0}}\n' >"$WORK/typo.yaml"
-warns 'typos_job: label shoal.schedule .* inside `deploy`' stack deploy -c "$WORK/typo.yaml" typos
+expect_error 'typos_job: label shoal.schedule .* inside `deploy`' shoal 1 stack deploy -c "$WORK/typo.yaml" typos
 warns 'shoal.rebalance has no effect here' node update --label-add shoal.rebalance=false self
 warns 'shoal.volume.cache has no effect here' volume create --label shoal.volume.cache=true typo
 warns 'shoal.allow has no effect here' network create --label shoal.a=1 --label shoal.allow=web typo
@@ -41,7 +42,7 @@ jq -n '{image: "web:1", deploy: {replicas: 0, labels: [range(32) | "shoal.x\(.)=
     {services: {a: $s, b: $s, c: $s, d: $s, e: $s}}' >"$WORK/many.yaml"
 expect_exit 0 shoal 1 stack deploy -c "$WORK/many.yaml" many
 [ "$(grep -c 'has no effect.*also for many_b and 2 more' <<<"$ERR")" = 32 ] || unexpected "did not warn 32 times of 4 services"
-expect_exit 0 shoal 1 service rm typo typos_job nets_a many_{a..e}
+expect_exit 0 shoal 1 service rm typo nets_a many_{a..e}
 
 for zone in Mars/Olympus Europe ../zoneinfo/UTC; do
     expect_error 'must be a time zone' shoal 1 service create --schedule @daily --schedule-timezone $zone web:1

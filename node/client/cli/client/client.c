@@ -56,7 +56,6 @@ struct client {
     char socket[API_URL_MAX];
     struct client_remote remote;
     const char *header, *advice;
-    char shortfall[1024];
     unsigned moves; /* by client_point_at() */
     client_chooser choose;
     void (*announce)(void);
@@ -108,17 +107,6 @@ void client_close(struct client *c)
     curl_easy_cleanup(c->curl);
     curl_slist_free_all(c->headers);
     free(c);
-}
-
-void client_note_shortfall(struct client *c, const char *text)
-{
-    if (c->shortfall[0] == '\0')
-        (void)snprintf(c->shortfall, sizeof(c->shortfall), "%s", text);
-}
-
-const char *client_shortfall(const struct client *c)
-{
-    return c == NULL ? "" : c->shortfall;
 }
 
 int client_point_at(struct client *c, const char *socket)

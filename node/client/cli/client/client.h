@@ -43,10 +43,6 @@ bool client_lacks_manager(const struct client *c);
 void client_before_change(struct client *c, void (*announce)(void));
 void client_announce_change(struct client *c); /* now, for a change that is no request */
 
-/* Records that the command cannot do all that it was asked to. It goes on, and then fails with the first such text. */
-void client_note_shortfall(struct client *c, const char *text); /* "" notes nothing */
-const char *client_shortfall(const struct client *c);           /* "": none; accepts NULL */
-
 /* One more header line for the following requests of client_call, client_try and client_upload. Borrows; NULL: none. */
 void client_set_header(struct client *c, const char *line);
 

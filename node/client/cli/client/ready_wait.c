@@ -7,6 +7,7 @@
 #include "base/sys/file.h"
 #include "node/client/cli/client/answers.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/shortfall.h"
 
 #define SILENT_NS (3 * NS_PER_S)
 
@@ -94,8 +95,7 @@ static int look(struct waiter *w)
     if (r == READY_NOW)
         return EXIT_OK;
     if (!readiness_is_awaited(r, waited)) {
-        client_note_shortfall(
-            w->client, path_of("the data is in place, but service %.100s is not ready: %.600s; "
+        shortfall_note(path_of("the data is in place, but service %.100s is not ready: %.600s; "
                                "`shoal service why %.100s` follows it",
                                a->service, cause, a->service)
                            .text);
@@ -108,11 +108,10 @@ static int look(struct waiter *w)
     return WAIT_AGAIN;
 }
 
-static void note_unknown(struct invocation *in)
+static void note_unknown(void)
 {
-    client_note_shortfall(in->client,
-                          "the data is in place, but it is not known whether the tasks are "
-                          "ready; see `shoal service ls`");
+    shortfall_note("the data is in place, but it is not known whether the tasks are "
+                   "ready; see `shoal service ls`");
 }
 
 /* False: the managers have not answered. */
@@ -127,7 +126,7 @@ void ready_await_updated(struct invocation *in, const char *service)
 {
     if (!await_service(
             (struct awaited){ in, service, READY_WITH_PRESENT_SPEC, .began = clock_mono() }))
-        note_unknown(in);
+        note_unknown();
 }
 
 /* A mount's name may be a template, so the claims tell more. But a volume that a restore has just
@@ -163,7 +162,7 @@ void ready_await_users(struct invocation *in, const struct str_list *volumes)
                 (struct awaited){ in, spec->name, READY_WITH_ANY_SPEC, .began = began });
     }
     if (!is_known)
-        note_unknown(in);
+        note_unknown();
     fields_deinit(&service_rows_type, &all);
     fields_deinit(&volume_rows_type, &claims);
 }

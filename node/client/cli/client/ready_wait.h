@@ -1,6 +1,6 @@
 /* node/client/cli/client/ready_wait.h - Ends a rewind or a restore when the tasks are ready again.
  *
- * A service that does not become ready is a shortfall (client.h), so the command still says what it has done. */
+ * A service that does not become ready is a shortfall (shortfall.h), so the command still says what it has done. */
 #ifndef NODE_CLIENT_CLI_CLIENT_READY_WAIT_H
 #define NODE_CLIENT_CLI_CLIENT_READY_WAIT_H
 

@@ -10,6 +10,7 @@
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/client/cli/services/service_forward.h"
 #include "node/client/cli/services/service_history.h"
 #include "node/client/cli/services/service_listing.h"
@@ -78,7 +79,7 @@ static int run_create(struct invocation *in)
         result = exit_of(call(in, "POST", spec, &answer, "/services/create"));
     if (result == EXIT_OK) {
         print_warnings(answer);
-        client_note_shortfall(in->client, text_at(answer, "Unchecked"));
+        shortfall_note(text_at(answer, "Unchecked"));
         printable_printf(stdout, "%s\n", text_at(answer, "ID"));
         result = service_progress_wait(in, text_at(answer, "ID"), 1);
     }
@@ -95,7 +96,7 @@ static int change(struct invocation *in, const json_t *service, const json_t *bo
              action, (long long)number_at(service, "Version.Index"), query);
 
     print_warnings(answer);
-    client_note_shortfall(in->client, text_at(answer, "Unchecked"));
+    shortfall_note(text_at(answer, "Unchecked"));
     if (exit_of(status) != EXIT_OK)
         return EXIT_ERROR;
     printable_printf(stdout, "%s\n", text_at(service, "Spec.Name"));

@@ -13,6 +13,7 @@
 #include "node/client/cli/cluster/bare_machine.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/spec/moment.h"
 #include "node/client/cli/stacks/rewind.h"
@@ -54,8 +55,8 @@ static const struct option_def restore_options[] = {
               "existing data is set aside, and the services stay as they are" },
     { .name = "partial",
       .kind = OPTION_FLAG,
-      .help = "with --replace: leave hosts' folders and the volumes that each node has of its own "
-              "as they are" },
+      .help = "succeed although some of the backup's data does not reach its tasks, such as a "
+              "host's folder with --replace" },
     { .name = "skip-damaged", .kind = OPTION_FLAG, .help = SKIP_DAMAGED_HELP },
     { .name = "as",
       .placeholder = "NAME",
@@ -173,8 +174,6 @@ static bool read_restore(const struct args *a, struct catalog_request *r)
     if (r->replaces && args_given(a, "as"))
         return stack_report("--replace cannot be combined with --as");
     r->is_partial = args_flag(a, "partial");
-    if (r->is_partial && !r->replaces)
-        return stack_report("--partial needs --replace");
     r->skips_damaged = args_flag(a, "skip-damaged");
     r->keeps_egress = args_flag(a, "egress");
     r->keeps_schedules = args_flag(a, "schedules");
@@ -321,6 +320,9 @@ static int follow(struct invocation *in, const struct catalog_answer *a)
     (void)fflush(stdout);
     for (size_t i = 0; i < a->warnings.count; i++)
         (void)stack_report("warning: %s", a->warnings.items[i]);
+    if (a->is_partial && !args_flag(&in->args, "partial"))
+        shortfall_note("some tasks do not get their data of the backup; the warnings say which, "
+                       "and --partial accepts that");
     status = (a->operations.count > 0 ? follow_volumes : follow_deploy)(in, a);
     for (size_t i = 0; args_flag(&in->args, "skip-damaged") && i < a->volumes.count; i++)
         skipped_print(in, a->volumes.items[i]);

@@ -11,6 +11,7 @@
 #include "base/text/cluster_registry.h"
 #include "node/client/cli/client/upload_watch.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/client/stack/build/checkout.h"
 #include "node/client/stack/build/path_changes.h"
 #include "node/client/stack/build/path_images.h"
@@ -340,6 +341,7 @@ static bool send_uncompared(const struct sending *s, const char *why)
         "warning: no change of %s is sent, because this manager cannot list the files "
         "that were sent before: %s. Use another manager, or `shoal cp`",
         s->path, why);
+    shortfall_note("the cluster may lack an edit of yours; see the warning above");
     return true;
 }
 

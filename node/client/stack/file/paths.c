@@ -25,6 +25,7 @@
 #include <strings.h>
 
 #include "base/hash.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/client/stack/file/paths_impl.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/image_volumes.h"
@@ -449,12 +450,13 @@ static bool is_comparable(const json_t *root, const struct path_facts *facts)
             path, facts->kind == PATH_MISSING ? "missing" : "empty");
     if (text_is(root, "Use", "read-only"))
         return true;
-    if (was_file != (facts->kind == PATH_FILE))
-        return stack_report(
-            "warning: %s is not sent to the cluster, because it was a %s at the first deploy and "
-            "is no longer one. To send it, rename it and update the Compose file",
-            path, was_file ? "file" : "folder");
-    return true;
+    if (was_file == (facts->kind == PATH_FILE))
+        return true;
+    shortfall_note("the cluster may lack an edit of yours; see the warning above");
+    return stack_report(
+        "warning: %s is not sent to the cluster, because it was a %s at the first deploy and "
+        "is no longer one. To send it, rename it and update the Compose file",
+        path, was_file ? "file" : "folder");
 }
 
 static enum sent_caution caution_for(const json_t *bind, const json_t *root, const char *setting)

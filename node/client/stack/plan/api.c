@@ -9,6 +9,7 @@
 #include "base/sys/clock.h"
 #include "node/client/cli/client/docker_login.h"
 #include "node/client/cli/client/wait.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/client/stack/plan/diff.h"
 #include "node/shared/object/asked_paths.h"
 
@@ -266,7 +267,7 @@ bool stack_api_is_latest(struct stack_api *api, const char *service, const char 
                 *tried = found != NULL ? NULL : rehearse(api, service, image);
     const char *unchecked = text_at(found != NULL ? found : tried, "Unchecked");
 
-    client_note_shortfall(api->client, unchecked);
+    shortfall_note(unchecked);
     if (found == NULL && *unchecked == '\0')
         (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
     return found == NULL || text_is(found, "Descriptor.digest", digest);
@@ -305,7 +306,7 @@ int stack_api_post(struct stack_api *api, const char *collection, const char *na
     client_set_header(api->client, NULL);
     EACH_ITEM (warning, at(answer, "Warnings"))
         (void)stack_report("warning: %s: %s", text_at(spec, "Name"), text_at(warning.value, ""));
-    client_note_shortfall(api->client, text_at(answer, "Unchecked"));
+    shortfall_note(text_at(answer, "Unchecked"));
     if (out != NULL)
         *out = json_incref(answer);
     return status;

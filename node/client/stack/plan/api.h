@@ -62,7 +62,7 @@ json_t *stack_api_digest(struct stack_api *api, const char *image);
 /* The same, but no registry is asked. */
 json_t *stack_api_nodes_digest(struct stack_api *api, const char *image);
 /* Whether the tag `image` still means the `digest` that the service has. It does if that is unknown, which for a
- * pulled image is a shortfall (client.h). */
+ * pulled image is a shortfall (shortfall.h). */
 bool stack_api_is_latest(struct stack_api *api, const char *service, const char *image,
                          const char *digest);
 /* Like stack_api_digest(), but for deciding whether an existing image can save a build. Returns

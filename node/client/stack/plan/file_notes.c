@@ -11,6 +11,7 @@
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/client/stack/file/paths.h"
 #include "runtime/spec/sent_compare.h"
 
@@ -230,22 +231,32 @@ static bool is_unsettled(struct stack_api *api, const char *dir, const json_t *t
     return differs;
 }
 
-/* The first task that has had these files has compared them. */
-static const json_t *first_with(const json_t *tasks, const json_t *spec, const json_t *fills,
-                                const char *state)
+static bool has_fills(const json_t *task, const json_t *fills)
+{
+    json_auto_t *like = json_pack("{s:s,s:O}", "Name", "", "TaskTemplate", at(task, "Spec")),
+                *its = fills_of(like);
+
+    return json_equal(its, fills);
+}
+
+/* Returns the first task that has started since the service got `fills`, and so has compared those files. With
+ * `state`, it returns the first in that state. */
+static const json_t *first_with(const json_t *tasks, const json_t *fills, const char *state)
 {
     const json_t *first = NULL;
+    const char *since = "";
 
     EACH_ITEM (task, tasks) {
-        json_auto_t *like = json_pack("{s:s,s:O}", "Name", text_at(spec, "Name"), "TaskTemplate",
-                                      at(task.value, "Spec")),
-                    *its = fills_of(like);
+        if (strcmp(text_at(task.value, "CreatedAt"), since) > 0 && !has_fills(task.value, fills))
+            since = text_at(task.value, "CreatedAt");
+    }
+    EACH_ITEM (task, tasks) {
+        const char *made = text_at(task.value, "CreatedAt");
 
-        if (json_equal(its, fills) &&
+        if (strcmp(made, since) > 0 &&
             *text_at(task.value, "Status.ContainerStatus.ContainerID") != '\0' &&
             (state == NULL || text_is(task.value, "Status.State", state)) &&
-            (first == NULL ||
-             strcmp(text_at(task.value, "CreatedAt"), text_at(first, "CreatedAt")) < 0))
+            (first == NULL || strcmp(made, text_at(first, "CreatedAt")) < 0))
             first = task.value;
     }
     return first;
@@ -259,7 +270,7 @@ static void print_of_service(struct stack_api *api, const struct stack_plan *pla
     const char *service = text_at(spec, "Name");
     json_auto_t *fills = fills_of(spec),
                 *tasks = json_array_size(fills) == 0 ? NULL : list_tasks(api, service);
-    const json_t *first = first_with(tasks, spec, fills, NULL);
+    const json_t *first = first_with(tasks, fills, NULL);
 
     EACH_ITEM (task, tasks) {
         const bool is_read =
@@ -279,14 +290,13 @@ static void print_of_service(struct stack_api *api, const struct stack_plan *pla
                 (former == NULL &&
                  !(is_conflict(note.value) && !is_rollback &&
                    is_unsettled(api, text_at(plan->wanted, "Dir"),
-                                first_with(tasks, spec, fills, "running"), fill, note.value))))
+                                first_with(tasks, fills, "running"), fill, note.value))))
                 continue;
             (void)json_object_set_new_nocheck(printed, key.text, json_true());
             print_note(service, fill, note.value);
             if (is_conflict(note.value))
-                client_note_shortfall(api->client,
-                                      "the cluster lacks an edit of yours; choose a version of "
-                                      "each such file, as the warnings say");
+                shortfall_note("the cluster lacks an edit of yours; choose a version of "
+                               "each such file, as the warnings say");
         }
     }
 }

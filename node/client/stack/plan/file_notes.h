@@ -12,7 +12,7 @@
 json_t *file_notes_prepare(struct stack_api *api, const struct stack_plan *plan);
 
 /* Prints the notes of the tasks that have started since. A rollback has not named its deletions yet.
- * An edit that was withheld is a shortfall (client.h), also in later deploys, for which `prepared` may be NULL. */
+ * An edit that was withheld is a shortfall (shortfall.h), also in later deploys, for which `prepared` may be NULL. */
 void file_notes_print(struct stack_api *api, const struct stack_plan *plan, const json_t *prepared,
                       bool is_rollback);
 

@@ -156,12 +156,11 @@ static void on_described(void *owner, UNUSED int err, UNUSED const char *why,
         len += strlen(paths->items[count]) + 1;
     }
     p->is_described[p->next_described++] = paths != NULL && count == paths->count;
-    (void)snprintf(
-        warning, sizeof(warning),
-        "cannot find out which volumes the image %s declares. Shoal cannot create a volume for a "
-        "VOLUME path that is new in this image, so data at such a path will be lost when a task is "
-        "replaced. Check that the image can be pulled, and then run `shoal stack deploy`",
-        p->image);
+    (void)snprintf(warning, sizeof(warning),
+                   "cannot find out which volumes the image %s declares. Data at a "
+                   "VOLUME path that is new in this image will stay on its node, without a second "
+                   "copy. Check that the image can be pulled, and then run `shoal stack deploy`",
+                   p->image);
     if (!p->is_compose || (paths != NULL && count == paths->count) || request_warn(r, warning))
         request_ready(r);
     request_release(r);

@@ -243,6 +243,7 @@ static int warn_of_unclaimed(const struct store *s, struct restore *r,
 
     if (holds_backups && str_list_append(&r->manifest->outdated, part->name) < 0)
         return -ENOMEM;
+    r->answer->is_partial = r->answer->is_partial || use_of(r->manifest, part).writes;
     errmsg_set(&text, 0,
                "volume %s exists, and stays as it is; to get the backup's data, remove the "
                "stack and that volume, and restore again%s",
@@ -381,6 +382,11 @@ static int warn_of_copies(const struct store *s, struct restore *r)
 
         if (saved_volumes_have(all, str_or_empty(v->installed_as)))
             continue;
+        if (str_is_empty(v->copy_of) && !v->is_share &&
+            (str_is_empty(v->folder)
+                 ? v->is_per_node && !id_is_none(&v->home) && !is_mounted_at_home(s, r->manifest, v)
+                 : v->services.count == 0))
+            r->answer->is_partial = true;
         if (!str_is_empty(source) && v->services.count > 0)
             errmsg_set(&text, 0,
                        "%s of %s%s is restored as the volume %s, which its services mount in its "

@@ -267,6 +267,16 @@ static bool is_on_any_node(const struct store *s, const char *name)
     return false;
 }
 
+static bool has_files_anywhere(const struct store *s, const char *name)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (node_copy(n, name) != NULL && node_copy(n, name)->size > 0)
+            return true;
+    return false;
+}
+
 /* `v` is NULL, or a claim that does not tie this task. */
 static void look_at_copies(struct search *f, const struct wanted_volume *w, const struct volume *v,
                            uint64_t slot)
@@ -284,6 +294,8 @@ static void look_at_copies(struct search *f, const struct wanted_volume *w, cons
         return;
     use->is_per_node = w->is_shared;
     use->is_elsewhere = source == NULL && is_on_any_node(f->p.store, w->name);
+    use->has_data_elsewhere =
+        source == NULL && !w->is_shared && has_files_anywhere(f->p.store, w->name);
     /* Whoever unbinds a volume has chosen to do without its data. */
     use->may_be_empty = w->is_cache || (v != NULL && v->state == VOLUME_UNBOUND);
     if (volumes_each_mount(&f->next.spec.task, match_external, use) < 0)
@@ -502,6 +514,13 @@ static int check_use(const struct first_use *use, bool is_of_service, const stru
                                                 : "deploy with `--start-empty",
                                   use->name);
     }
+    if (use->has_data_elsewhere && !use->is_external && !is_of_service)
+        return errmsg_set(why, ERR_INVALID,
+                          "volume %s would start empty, because its data is on a node on which its "
+                          "service may not run; "
+                          "see `shoal volume ls --cluster`, and let the service run there. To do "
+                          "without that data, deploy with `--start-empty %s`",
+                          use->name, use->name);
     if (!use->is_external || is_of_service)
         return 0;
     return errmsg_set(why, ERR_INVALID,

@@ -20,7 +20,8 @@
       OPTIONAL) /* the node on which a user has put the data there */                             \
     X(S, 6, BOOL, ANY, is_external, NULL, OPTIONAL)  /* the stack does not define it */           \
     X(S, 7, BOOL, ANY, is_elsewhere, NULL, OPTIONAL) /* a node has it, but not for this task */   \
-    X(S, 8, BOOL, ANY, may_be_empty, NULL, OPTIONAL)
+    X(S, 8, BOOL, ANY, may_be_empty, NULL, OPTIONAL)                                              \
+    X(S, 9, BOOL, ANY, has_data_elsewhere, NULL, OPTIONAL) /* and that one has files */
 FIELDS_STRUCT(first_use, FIRST_USE_FIELDS);
 
 #define FIRST_USES_FIELDS(X, S)                                                   \

@@ -115,7 +115,7 @@ TEST(test_without_clients_a_task_stops_at_once)
 /* Rows arrive in order: a node that no longer routes to the second task routes to the new first one. */
 TEST(test_an_update_stops_nothing_before_nodes_route_to_the_new_task)
 {
-    const struct update_config update = { .parallelism = 1, .monitor = &(int64_t){ MS } };
+    const struct update_config update = { .parallelism = 1 };
     struct world w;
     struct id web;
 
@@ -126,7 +126,7 @@ TEST(test_an_update_stops_nothing_before_nodes_route_to_the_new_task)
     confirm(&w); /* the old task stops */
     for (int i = 0; i < 5; i++)
         world_agents(&w);
-    world_advance(&w, MS);
+    world_advance(&w, 5 * SECOND); /* the monitor time of the new task */
     (void)world_settle(&w);
     assert_int_equal(world_count(&w, &web, TASK_RUNNING), 2);
     assert_int_equal(count_leaving(&w, &web), 1);

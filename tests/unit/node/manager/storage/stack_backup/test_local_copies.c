@@ -151,6 +151,7 @@ TEST(test_a_restore_leaves_a_volume_that_is_there_and_claims_none_of_a_global_se
             list_volume(&site.w, &site.w.nodes[0], &(struct node_volume){ .name = unconst("m") });
         site.fetched = 0;
         assert_int_equal(site_restore((struct catalog_request){ 0 }), 0);
+        assert_int_equal(site.answer.is_partial, exists);
         site_run(30);
         assert_int_equal(stack_last(site_stack())->state, OUTCOME_DONE);
         assert_int_equal(site.fetched, 4 - exists);

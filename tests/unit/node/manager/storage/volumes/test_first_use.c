@@ -214,6 +214,9 @@ TEST(test_a_volume_that_is_expected_to_have_data_does_not_start_empty_unasked)
         { "it is a share", SMALL(h1) ".has_options", "" },
         { "the task cannot get there", SMALL(h1) ON_H2,
           "the external volume v1 is on no node on which its service may run;" },
+        { "nor to the stack's own", OWN SMALL(h1) ON_H2,
+          "volume v1 would start empty, because its data is on a node on which its service may not "
+          "run;" },
         { "each slot has its own", "s2.mounts.0.source=d{{.Task.Slot}}", "" },
     };
     static const struct sketch_case beside_docker[] = {

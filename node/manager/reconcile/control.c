@@ -301,7 +301,8 @@ static void mark_change(struct control *c, const struct store_change *change)
         mark_dirty(c, &any->id);
         if (change->after == NULL)
             work_queue_add_blocked(&c->services);
-        c->volumes_dirty = c->volumes_dirty || has_new_spec(change); /* for slot_claims_follow() */
+        /* For slot_claims_follow(). A rollback creates a service that has volumes already. */
+        c->volumes_dirty = c->volumes_dirty || change->before == NULL || has_new_spec(change);
         if (isolates(change->before) != isolates(change->after))
             c->all_dirty = true;
         break;

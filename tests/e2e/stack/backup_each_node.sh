@@ -42,6 +42,20 @@ check_stack() { # HOST STACK
     for i in 1 2; do expect_prints "$i"$'\n'"$i" shoal "$1" exec "$2_member.$i" cat /rows/slot /own/slot; done
 }
 
+say "-- replicas that are scaled away keep their directories, also in a backup"
+for i in 1 2; do expect_match_within 30 "shop_member\.$i:shop_rows .* held" shoal 1 volume ls --cluster; done
+expect_exit 0 shoal 1 service scale shop_member=0
+expect_absent 'no longer saved' shoal 1 stack backup shop
+expect_exit 0 shoal 1 stack restore --as idle shop
+for stack in shop idle; do
+    expect_exit 0 shoal 1 service scale "${stack}_member=1"
+    expect_prints $'1\n1' shoal 1 exec "${stack}_member.1" cat /rows/slot /own/slot
+    expect_exit 0 shoal 1 service scale "${stack}_member=2"
+    check_stack 1 $stack
+done
+expect_exit 0 shoal 1 stack rm idle
+expect_exit 0 shoal 1 stack backup shop
+
 say "-- a replacement"
 expect_error 'the backup has .* of node h[12], and --replace reaches only .*--partial' shoal 1 stack restore --replace shop
 expect_absent diverged shoal 1 volume ls

@@ -89,11 +89,13 @@ home=$(node_of shop_db)
 former=$(shoal "$home" ps | grep -Eo 'shop_db\.1\.[a-z0-9]+')
 stack_file web
 expect_exit 0 shoal 1 stack deploy --prune -c "$WORK/shop.yaml" shop
+create --name busy --replicas 3 --constraint "node.hostname==h$home" web:1 # the scheduler would choose another node
 expect_exit 0 shoal 1 stack rollback shop
 [[ $ERR != *'new volumes'* ]] || unexpected 'warned of new volumes'
 expect_absent "$former" shoal "$home" ps
 expect_prints row in_task shop_db.1 'cat /data/rows'
 expect_exit 0 shoal 1 stack rm shop
+expect_exit 0 shoal 1 service rm busy
 
 say "-- a drain waits for a replica's directory of a volume that all replicas mount"
 create --name pair --replicas 2 --constraint node.role==worker --mount type=volume,source=uploads,target=/up web:1

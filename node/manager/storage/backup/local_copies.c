@@ -10,6 +10,7 @@
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/backup/stack_parts.h"
 #include "node/manager/storage/claims/owner.h"
+#include "node/manager/storage/claims/slot_claims.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/image_volumes.h"
@@ -43,7 +44,7 @@ static bool is_name(struct slice item, const char *stack, const char *name)
             slice_equal(item, slice_of_str(name + len + 1)));
 }
 
-bool backup_names(const struct service_spec *spec, const char *key, const char *source)
+static bool lists(const struct service_spec *spec, const char *key, const char *source)
 {
     for (struct slice list = slice_of_str(str_map_get(&spec->labels, key)); list.len > 0;)
         if (is_name(slice_cut(&list, ','), stack_of(spec), str_or_empty(source)) &&
@@ -59,8 +60,26 @@ bool backup_excludes_path(const struct service_spec *settings, const char *servi
 
     errmsg_set(&one, 0, "%s:%s", service, path);
     errmsg_set(&all, 0, "%s:*", service);
-    return backup_names(settings, LABEL_BACKUP_EXCLUDE, one.text) ||
-           backup_names(settings, LABEL_BACKUP_EXCLUDE, all.text);
+    return lists(settings, LABEL_BACKUP_EXCLUDE, one.text) ||
+           lists(settings, LABEL_BACKUP_EXCLUDE, all.text);
+}
+
+/* A volume to which Shoal has given a name is still one without a name to its user. */
+bool backup_names(const struct service_spec *spec, const char *key, const char *source)
+{
+    const struct task_container *c = spec->task.container;
+
+    for (size_t i = 0; c != NULL && strcmp(key, LABEL_BACKUP_EXCLUDE) == 0 && i < c->mounts.count;
+         i++) {
+        const char *given = str_or_empty(c->mounts.items[i].source);
+        const size_t len = strcspn(given, "{");
+
+        if (image_volumes_is_name(given) && strncmp(given, str_or_empty(source), len) == 0 &&
+            (source[len] == '\0' || given[len] != '\0') &&
+            backup_excludes_path(spec, spec->name, c->mounts.items[i].target))
+            return true;
+    }
+    return lists(spec, key, source);
 }
 
 bool mount_is_folder(const struct plan *p, const struct mount *m)
@@ -163,7 +182,8 @@ static struct local_copy named_copy(struct search *q, const struct mount *m, con
                                 .volume = name,
                                 .node = n,
                                 .is_per_node =
-                                    w != NULL ? w->is_shared : mount_is_per_node(q->p, q->s, m) };
+                                    (w != NULL ? w->is_shared : mount_is_per_node(q->p, q->s, m)) ||
+                                    slot_claims_next(q->p->store, q->s, name, &n->id, 1) != 0 };
 }
 
 /* Whether a task could mount the copy. Only a claim makes the other volumes of its name leftovers.
@@ -256,11 +276,12 @@ static void add_folder_on(struct search *q, const struct mount *m, const char *f
             .is_share = place == DATA_ON_SHARE,
             .is_only_read =
                 place == DATA_NOWHERE && !backup_names(spec, LABEL_BACKUP_INCLUDE, m->source),
-            .is_per_node = service_is_global(spec) || service_replicas(spec) > 1,
+            .is_per_node = service_is_global(spec) || service_replicas(spec) > 1 ||
+                           slot_claims_next(q->p->store, q->s, m->source, NULL, 1) != 0,
             .is_in_use = t != NULL });
 }
 
-/* Without a running task, the data may be on each node that has files at the path. */
+/* Without a running task, the data may be on each node that has files at the path. A slot that was scaled away has a claim. */
 static void add_folder(struct search *q, const struct mount *m)
 {
     bool is_in_use = false;
@@ -277,14 +298,16 @@ static void add_folder(struct search *q, const struct mount *m)
             add_folder_on(q, m, expand(q->p, m->source, t, n), NULL, n, t);
         is_in_use = is_in_use || n != NULL;
     }
-    if (is_in_use || !source_of_mount(m, &source) || source.kind != SOURCE_IS_BIND ||
+    if (!source_of_mount(m, &source) || source.kind != SOURCE_IS_BIND ||
         MAX(strlen(source.name), strlen(m->source)) > VOLUME_NAME_LEN_MAX)
         return;
     STORE_EACH (&it, q->p->store, OBJECT_NODE, struct node, n) {
         const struct source_report *found = source_on(n, source.name);
 
         if (found != NULL && found->state > SOURCE_EMPTY &&
-            schedule_allows(q->s->spec.task.placement, n))
+            (is_in_use ? slot_claims_next(q->p->store, q->s, source.name, &n->id,
+                                          service_replicas(&q->s->spec)) != 0
+                       : schedule_allows(q->s->spec.task.placement, n)))
             add_folder_on(q, m, keep_text(q->p, m->source), source.name, n, NULL);
     }
 }
@@ -409,7 +432,6 @@ static void add_idle_slots(struct search *q)
     const char *service = q->s->spec.name;
     struct str_list names = { 0 };
     struct store_iter it;
-    uint64_t slot;
     int rc = 0;
 
     if (service_is_global(&q->s->spec))
@@ -421,12 +443,8 @@ static void add_idle_slots(struct search *q)
             add_idle_slot(q, 0, n, &names);
             str_list_clear(&names);
         }
-    for (const struct volume *v =
-             object_volume(store_first_named(q->p->store, OBJECT_VOLUME, service, &it));
-         rc == 0 && v != NULL && strncmp(v->name, service, strlen(service)) == 0;
-         v = object_volume(store_next(&it)))
-        if (slot_claims_service(q->p->store, v->name, &slot) != NULL)
-            rc = str_list_append(&names, v->name);
+    if (rc == 0 && store_service(q->p->store, &q->s->id) != NULL)
+        rc = slot_claims_list(q->p->store, store_service(q->p->store, &q->s->id), &names);
     for (size_t i = 0; rc == 0 && i < names.count; i++) {
         const struct node *n =
             store_node(q->p->store, &volume_named(q->p, names.items[i])->node_id);

@@ -266,19 +266,31 @@ static bool is_first_of_service(const struct plan *p, const struct saved_volume_
     return true;
 }
 
+static int add_slot(struct saved_volume *part, const struct service *s, uint64_t slot)
+{
+    struct errmsg name;
+
+    errmsg_set(&name, 0, "%s.%" PRIu64, s->spec.name, slot);
+    return slot == 0 || part->slots.count == PART_SERVICES_MAX ||
+                   str_list_has(&part->slots, name.text)
+               ? 0
+               : str_list_append(&part->slots, name.text);
+}
+
+/* A slot without a task has a claim, and a task gets one only some seconds after its first file. */
 static int add_slots(const struct plan *p, struct saved_volume *part, const struct local_copy *c)
 {
     struct store_iter it;
-    struct errmsg slot;
+    int rc = 0;
 
-    STORE_EACH_OF_SERVICE (&it, p->store, &c->service->id, t) {
-        errmsg_set(&slot, 0, "%s.%" PRIu64, c->service->spec.name, t->slot);
-        if (c->is_per_node && t->slot != 0 && task_is_live(t) &&
-            id_equal(&t->node_id, &part->node_id) && part->slots.count < PART_SERVICES_MAX &&
-            !str_list_has(&part->slots, slot.text) && str_list_append(&part->slots, slot.text) < 0)
-            return -ENOMEM;
-    }
-    return 0;
+    for (uint64_t slot = 0;
+         rc == 0 && c->is_per_node &&
+         (slot = slot_claims_next(p->store, c->service, c->volume, &part->node_id, slot)) != 0;)
+        rc = add_slot(part, c->service, slot);
+    STORE_EACH_OF_SERVICE (&it, p->store, &c->service->id, t)
+        if (rc == 0 && c->is_per_node && task_is_live(t) && id_equal(&t->node_id, &part->node_id))
+            rc = add_slot(part, c->service, t->slot);
+    return rc;
 }
 
 /* Records that a restore gives the part to the copy's service, and puts it into one group with the volumes that

@@ -75,6 +75,25 @@ int slot_claims_list(const struct store *store, const struct service *s, struct 
     return rc;
 }
 
+uint64_t slot_claims_next(const struct store *store, const struct service *s, const char *path,
+                          const struct id *node, uint64_t after)
+{
+    struct store_iter it;
+    uint64_t least = 0;
+
+    for (const struct volume *v =
+             object_volume(store_first_named(store, OBJECT_VOLUME, s->spec.name, &it));
+         v != nullptr && begins_with(v->name, s->spec.name); v = object_volume(store_next(&it))) {
+        const uint64_t slot = slot_of_name(v->name, &(struct slot_name){});
+
+        if (slot > after && (least == 0 || slot < least) && v->state != VOLUME_UNBOUND &&
+            (node == nullptr || id_equal(node, &v->node_id)) &&
+            strcmp(v->name, slot_folder_name(s->spec.name, slot, path).text) == 0)
+            least = slot;
+    }
+    return least;
+}
+
 /* --- What a spec mounts */
 
 struct mounted {
@@ -108,8 +127,7 @@ static int add_container(const struct service *s, const struct task_container *c
 static int add_own_directories(struct plan *p, const struct service *s, uint64_t slot,
                                const struct node *n, struct mounted *out)
 {
-    const struct wanted_volumes named =
-        service_replicas(&s->spec) > 1 ? volumes_of_slot(p, s, slot) : (struct wanted_volumes){};
+    const struct wanted_volumes named = volumes_of_slot(p, s, slot);
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < named.count; i++) {

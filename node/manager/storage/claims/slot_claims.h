@@ -38,6 +38,10 @@ const struct service *slot_claims_service(const struct store *s, const char *nam
 NODISCARD int slot_claims_list(const struct store *store, const struct service *s,
                                struct str_list *out);
 
+/* Returns the lowest slot above `after` that has a claim on the folder `path`, or 0. `node` may be nullptr for any. */
+uint64_t slot_claims_next(const struct store *store, const struct service *s, const char *path,
+                          const struct id *node, uint64_t after);
+
 /* Appends the task's data to `all`, which has its named volumes. */
 void slot_claims_add(struct plan *p, const struct service *s, const struct task *t,
                      struct wanted_volumes *all);

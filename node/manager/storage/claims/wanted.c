@@ -111,6 +111,16 @@ const struct wanted_volume *wanted_find(const struct wanted_volumes *all, const 
     return i < all->count ? &all->items[i] : NULL;
 }
 
+/* Replicas that were scaled away still have their directories. The first slot then keeps its own, unless the volume has
+ * a claim from the service's time with one replica. */
+static bool has_other_slots(const struct plan *p, const struct service *s, uint64_t slot,
+                            const char *name)
+{
+    return !has_one_slot(s) || (!service_is_job(&s->spec) &&
+                                (slot > 1 || (plan_find_name(p, OBJECT_VOLUME, name) == NULL &&
+                                              slot_claims_next(p->store, s, name, NULL, 1) != 0)));
+}
+
 static void add_mount(struct plan *p, const struct service *s, const struct task *t,
                       const struct mount *m, struct wanted_volumes *out)
 {
@@ -136,7 +146,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
         .mirror_size = mount_mirror_size(m),
         .is_cache = mount_is_cache(&s->spec, m),
         .is_read_only = m->read_only,
-        .is_of_replicas = !has_one_slot(s) &&
+        .is_of_replicas = has_other_slots(p, s, t->slot, name.text) &&
                           strcmp(name.text, expand(p, m->source, t, t->slot + 1, 'a').text) == 0,
     };
 }

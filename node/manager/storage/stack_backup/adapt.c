@@ -231,8 +231,8 @@ static int rename_volumes(const struct stack_clone *names, const struct saved_vo
 }
 
 /* A clone runs one of the replicas that mount one name. That is wrong if each node gets its own directory back. */
-static void keep_replicas(const struct saved_volume_list *all, const struct service_spec *spec,
-                          struct service_spec *clone)
+static int keep_replicas(const struct saved_volume_list *all, const struct service_spec *spec,
+                         struct service_spec *clone, struct str_list *warnings)
 {
     struct errmsg prefix;
 
@@ -242,6 +242,11 @@ static void keep_replicas(const struct saved_volume_list *all, const struct serv
             for (size_t i = 0; i < v->slots.count; i++)
                 if (strncmp(v->slots.items[i], prefix.text, strlen(prefix.text)) == 0)
                     *clone->mode.replicated->replicas = service_replicas(spec);
+    errmsg_set(&prefix, 0,
+               "service %s runs only one replica, because its replicas mount the same volume",
+               clone->name);
+    return service_replicas(clone) < service_replicas(spec) ? str_list_append(warnings, prefix.text)
+                                                            : 0;
 }
 
 int adapt_to_copy(struct restore *r, struct errmsg *why)
@@ -261,7 +266,8 @@ int adapt_to_copy(struct restore *r, struct errmsg *why)
         for (size_t k = 0; k < clone.services.count; k++)
             if (strcmp(clone.services.items[k].name,
                        stack_clone_name(&names, m->services.items[i].name).text) == 0)
-                keep_replicas(&m->volumes, m->services.items[i].spec, clone.services.items[k].spec);
+                rc = keep_replicas(&m->volumes, m->services.items[i].spec,
+                                   clone.services.items[k].spec, &r->answer->warnings);
     if (rc == 0)
         rc = fields_copy(&stack_manifest_type,
                          &(struct stack_manifest){ .stack = m->stack,

@@ -444,6 +444,25 @@ TEST(test_a_replica_stays_with_the_directory_of_a_volume_that_all_replicas_mount
     world_deinit(&w);
 }
 
+TEST(test_replicas_that_were_scaled_away_return_to_their_directories)
+{
+    struct world w;
+    struct id web;
+    size_t nodes[2];
+
+    world_init(&w, 3);
+    web = create(&w, "web", UPLOADS, "," SCALE(2));
+    for (size_t i = 0; i < 2; i++)
+        list_size(&w, nodes[i] = node_of(&w, &web, i + 1), "up", 9 + i);
+    change(&w, &web, SCALE(0));
+    change(&w, &web, SCALE(1));
+    assert_null(claim_of(&w, "up"));
+    assert_int_equal(node_of(&w, &web, 1), nodes[0]);
+    change(&w, &web, SCALE(2));
+    assert_int_equal(node_of(&w, &web, 2), nodes[1]);
+    world_deinit(&w);
+}
+
 TEST(test_services_of_a_compose_project_that_share_a_folder_run_on_one_node)
 {
     static const struct {
@@ -496,6 +515,7 @@ int main(void)
         cmocka_unit_test(test_one_of_several_replicas_leaves_a_lost_node_but_waits_for_a_reboot),
         cmocka_unit_test(
             test_a_replica_stays_with_the_directory_of_a_volume_that_all_replicas_mount),
+        cmocka_unit_test(test_replicas_that_were_scaled_away_return_to_their_directories),
         cmocka_unit_test(test_services_of_a_compose_project_that_share_a_folder_run_on_one_node),
     };
 

@@ -287,6 +287,7 @@ TEST(test_a_backup_has_each_writable_mount_or_fails_unless_a_user_has_named_it)
         { EXCLUDE("x,/srv/a/"), ONE, BIND("/srv/a"), "", 1, false },
         { EXCLUDE("/srv,/d"), ONE, BIND("/srv/a"), "/srv/a", 0, false },
         { EXCLUDE("m"), ONE, NAMED("s_m"), "", 1, false },
+        { EXCLUDE("s_c:/d"), ONE, NAMED("s_c-d_volume"), "", 1, false },
         { MARKS("/srv/a=share"), ONE, BIND("/srv/a"), "", 1, true },
         { MARKS("/srv/a=share") INCLUDE("/srv/a"), "'Global':{}", BIND("/srv/a"), "/srv/a", 0,
           false },

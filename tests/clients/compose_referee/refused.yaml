@@ -41,7 +41,6 @@ services:
         target: /host
         bind:
           recursive: disabled # named
-          selinux: Z # named
   other:
     image: app:1
     provider: {type: a} # named

@@ -51,4 +51,10 @@ say "-- a loaded image needs no registry"
 load_image 1 "$REGISTRY/web:latest" "$(image 3)"
 for word in e f; do expect_exit 0 deploy "$REGISTRY/web" $word; done
 expect_running 3 f
+
+say "-- a network keeps its settings, and the deploy says so with its status"
+deploy_network() { shoal 1 stack deploy -c - nets <<<"{services: {a: {image: '$REGISTRY/web', deploy: {replicas: 0}}}, networks: {default: {$1}}}"; }
+expect_exit 0 deploy_network ''
+expect_error 'keeps its setting Attachable' deploy_network 'attachable: true'
+expect_success 'keeps its setting Labels' deploy_network 'labels: {a: b}'
 say "a deploy succeeds only if it knows that its images are current"

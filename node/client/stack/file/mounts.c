@@ -24,13 +24,13 @@ static const struct spec_row size_row = { "size", OPTION_BYTES, "TmpfsOptions.Si
 static const struct spec_row mode_row = { "mode", OPTION_MODE, "TmpfsOptions.Mode" };
 
 /* Whether the option asks for what the mount is anyway, or is only a hint. An empty one comes from a
- * variable, and `z` lets other containers share the files. */
+ * variable, and `z` and `Z` only give access under SELinux, whose labels containers do not have. */
 static bool changes_nothing(const char *option, bool is_tmpfs)
 {
     char word[OPTION_NAME_MAX];
 
     (void)snprintf(word, sizeof(word), ",%s,", option);
-    return strstr(",,z,cached,delegated,consistent,noatime,relatime,", word) != NULL ||
+    return strstr(",,z,Z,cached,delegated,consistent,noatime,relatime,", word) != NULL ||
            strstr(is_tmpfs ? ",noexec,nosuid,nodev,size=50%,uid=0,gid=0," : ",exec,suid,dev,",
                   word) != NULL;
 }

@@ -229,7 +229,7 @@ static bool refuse_unsupported(struct stack_reader *r, const struct compose_valu
         { " userns_mode ", " host ", "tasks have no user namespace; set `user` instead" },
         { " cgroup ipc pid uts ", " private shareable ",
           "each task has namespaces of its own, and only a standalone container can have others" },
-        { " selinux ", " z ", "containers have no SELinux labels" },
+        { " selinux ", " z Z ", "containers have no SELinux labels" },
         { " recursive ", " enabled ", "a bind includes the mounts below its source" },
         { " post_start pre_stop ", "",
           "no hooks are run; let the entrypoint do their work, at its start or on `stop_signal`" },

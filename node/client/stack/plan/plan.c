@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/shortfall.h"
 #include "node/client/stack/plan/diff.h"
 #include "node/client/stack/plan/kept.h"
 #include "node/client/stack/plan/renames.h"
@@ -210,11 +211,13 @@ static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const c
             if (strcmp(setting.key, "Internal") == 0 &&
                 plan_internal(plan, m.key, json_is_true(setting.value)))
                 continue;
-            if (strcmp(setting.key, "Data") != 0 &&
-                !is_subset(setting.value, at(held, setting.key)))
-                (void)stack_report("warning: %.*s %s exists and keeps its setting %s; to change "
-                                   "it, use another `name`",
-                                   SINGULAR(collection), m.key, setting.key);
+            if (strcmp(setting.key, "Data") == 0 || is_subset(setting.value, at(held, setting.key)))
+                continue;
+            (void)stack_report("warning: %.*s %s exists and keeps its setting %s; to change "
+                               "it, use another `name`",
+                               SINGULAR(collection), m.key, setting.key);
+            if (strcmp(setting.key, "Labels") != 0)
+                shortfall_note("a setting of the file is not applied; see the warning above");
         }
     }
     return true;

@@ -208,12 +208,16 @@ NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_re
 NODISCARD int protect_with_spec(struct admit *a, const struct service_spec *spec);
 NODISCARD int protect_begin(struct admit *a, struct stack *st);
 /* Asks the stack's volumes to record a point, a state that they can later be rewound to. Returns 1
- * if any of them keeps points. */
-NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark);
+ * if any of them keeps points. The mark `replaced` is withdrawn, unless it is NULL. */
+NODISCARD int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark,
+                                 const struct point_mark *replaced);
+/* Returns the mark that protect_mark_point() requested if all volumes have saved their points and
+ * one of them was late, and otherwise NULL. The result borrows from the store. */
+const struct point_mark *protect_late_mark(const struct store *s, const struct stack *st);
 /* Checks whether the volumes have saved the rewind point that protect_mark_point() requested.
  * Returns 1 while a node's confirmation is awaited.
- * Volumes that failed to save the point are added to `without_point` in the stack's last
- * revision. */
+ * Volumes that failed to save the point in time are then added to `without_point` in the stack's
+ * last revision. */
 NODISCARD int protect_await_point(const struct store *s, struct stack *st);
 /* How long the stack's volumes need before they can save a point; 0: no longer than usual. */
 int64_t protect_point_lead(const struct store *s, const char *stack);

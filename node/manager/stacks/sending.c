@@ -15,12 +15,9 @@
 /* How long a deploy waits for another service to release a port that a new spec needs. After this
  * time the spec is submitted anyway, and may be refused. */
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S)
-/* Before a deploy changes services, it asks the nodes to save a rewind point at a time T. This
- * margin applies on both sides of T:
- *   - T is at least this far in the future, so that the request reaches the nodes in time.
- *   - The deploy waits at least this long after T, because not every holder confirms
- *     that it has saved the point. */
-#define POINT_LEAD_NS (750 * (int64_t)NS_PER_MS)
+/* A deploy waits at least this long after the time of its rewind point, because not every holder
+ * confirms that it has saved the point. */
+#define AFTER_POINT_NS (750 * (int64_t)NS_PER_MS)
 /* Determines how many service specs a deploy may put into one Raft log entry:
  * 1 + steps / STEPS_PER_SPEC. Large deploys need this batching, because every entry repeats the
  * list of all steps. With one spec per entry, N services would take N entries of size O(N). */
@@ -222,6 +219,37 @@ static bool waits_for_port(struct run *r, struct stack_step *s, const struct ser
     return r->a->wall - MAX(s->progressed_at, r->listens_since) < HANDOVER_NS;
 }
 
+/* How far ahead a point is requested: the first time, and after each time that it was late. The
+ * lead grows, because a slow network would make each attempt late. */
+static const int64_t POINT_LEADS[] = { MARK_LEAD_NS, 2 * (int64_t)NS_PER_S,
+                                       10 * (int64_t)NS_PER_S };
+
+static wall_ns next_point_time(const struct run *r)
+{
+    return mark_time_from(r->a->wall + MAX(POINT_LEADS[r->st.deploy.point_repeats],
+                                           protect_point_lead(r->a->store, r->st.name)));
+}
+
+/* The application has kept writing between the points of a late mark, so they do not fit together.
+ * No spec was sent meanwhile, and a new mark can take that mark's place. */
+static int repeat_point(struct run *r, const struct point_mark *late)
+{
+    struct stack_revision *last = history_last(&r->st);
+    struct stack_deploy *d = &r->st.deploy;
+    int rc;
+
+    d->point_repeats++;
+    d->point_at = next_point_time(r);
+    last->point_at = last->point_at == late->time ? d->point_at : last->point_at;
+    rc = protect_mark_point(r->a, r->st.name,
+                            &(struct point_mark){ .time = d->point_at,
+                                                  .cause = late->cause,
+                                                  .name = late->name,
+                                                  .revision = late->revision },
+                            late);
+    return rc < 0 ? rc : 1;
+}
+
 /* Asks the stack's volumes to save a rewind point before the deploy submits its first spec. Asks
  * again before each job, because a job may be a database migration. An automatic rollback asks for
  * no points. Returns 1 if step `s` has to wait until the point is saved. */
@@ -229,24 +257,29 @@ static int await_point(struct run *r, struct stack_step *s)
 {
     struct stack_revision *last = history_last(&r->st);
     struct stack_deploy *d = &r->st.deploy;
+    const struct point_mark *late;
     wall_ns at;
     int rc;
 
-    if (d->point_at != 0 && r->a->wall < d->point_at + POINT_LEAD_NS)
+    if (d->point_at != 0 && r->a->wall < d->point_at + AFTER_POINT_NS)
         return 1;
+    if (d->point_at != 0 && !d->is_undoing && d->point_repeats < ARRAY_LEN(POINT_LEADS) - 1 &&
+        (late = protect_late_mark(r->a->store, &r->st)) != NULL)
+        return repeat_point(r, late);
     if (d->point_at != 0 && (rc = protect_await_point(r->a->store, &r->st)) != 0)
         return rc;
     d->point_at = 0;
+    d->point_repeats = 0;
     if (s->has_point || d->is_undoing || (last->point_at != 0 && !s->is_job))
         return 0;
-    at = mark_time_from(r->a->wall +
-                        MAX(POINT_LEAD_NS, protect_point_lead(r->a->store, r->st.name)));
+    at = next_point_time(r);
     rc = protect_mark_point(
         r->a, r->st.name,
         &(struct point_mark){ .time = at,
                               .cause = last->point_at == 0 ? MARK_DEPLOY : MARK_JOB,
                               .name = last->point_at == 0 ? r->st.name : s->name,
-                              .revision = last->number });
+                              .revision = last->number },
+        NULL);
     if (rc <= 0)
         return rc;
     s->has_point = true;

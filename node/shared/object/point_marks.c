@@ -70,6 +70,13 @@ int marks_ask(struct volume_points *p, const struct point_mark *mark)
     return marks_add(p, mark);
 }
 
+void marks_withdraw(struct volume_points *p, const struct point_mark *mark)
+{
+    for (size_t i = p->marks.count; i-- > 0;)
+        if (p->marks.items[i].time == mark->time && p->marks.items[i].cause == mark->cause)
+            remove_mark(&p->marks, i);
+}
+
 const struct point_mark *marks_find(const struct volume_points *p, wall_ns time)
 {
     for (size_t i = p->marks.count; i-- > 0;)
@@ -137,8 +144,11 @@ bool marks_are_awaited(const struct volume_points *p)
 
 /* Records the outcome of the request for a rewind point. `holder_time` is the point's timestamp, or
  * 0 if none was saved. Also clears the request, so that a restarted or new holder does not carry it
- * out again. */
-static void settle(struct volume_points *p, wall_ns holder_time)
+ * out again.
+ *
+ * A holder whose clock is ahead also reports a later time. Its point is not late if the report
+ * arrives by the time of the mark. */
+static void settle(struct volume_points *p, wall_ns holder_time, wall_ns now)
 {
     for (size_t i = 0; i < p->marks.count; i++) {
         struct point_mark *mark = &p->marks.items[i];
@@ -147,6 +157,7 @@ static void settle(struct volume_points *p, wall_ns holder_time)
             continue;
         mark->state = holder_time == 0 ? MARK_MISSED : MARK_TAKEN;
         mark->holder_time = holder_time == mark->time ? 0 : holder_time;
+        mark->is_late = holder_time > mark->time && now > mark->time;
     }
     p->mark_at = 0;
 }
@@ -161,10 +172,10 @@ void marks_follow_holder(struct volume_points *p, const struct points_status *s,
         p->mark_at = 0;
     p->confirms_marks = s->confirms_marks;
     if (p->mark_at != 0 && s->mark_served == p->mark_at)
-        settle(p, s->mark_time);
+        settle(p, s->mark_time, now);
 }
 
 void marks_give_up(struct volume_points *p)
 {
-    settle(p, 0);
+    settle(p, 0, 0);
 }

@@ -3,7 +3,10 @@
  *
  * The managers request a point for time A, by their clock. The volume's holder saves it at time B,
  * by its own clock. If the two differ, the mark stores both. A user who asks for exactly A then
- * gets the point saved at B. */
+ * gets the point saved at B.
+ *
+ * A holder that hears of the request only after A, or that takes the volume over after A, saves a
+ * later state than the other holders do. Its mark is then called late. */
 #ifndef NODE_SHARED_OBJECT_POINT_MARKS_H
 #define NODE_SHARED_OBJECT_POINT_MARKS_H
 
@@ -11,6 +14,8 @@
 
 /* How long the managers wait for a volume's holder to confirm a requested point. */
 #define MARK_WAIT_NS (60 * (int64_t)NS_PER_S)
+/* How far ahead a point is requested at least, so that the request reaches the holders in time. */
+#define MARK_LEAD_NS (750 * (int64_t)NS_PER_MS)
 
 /* The answer to GET /volumes/NAME/points/marks. */
 #define POINT_MARKS_FIELDS(X, S) \
@@ -31,6 +36,9 @@ NODISCARD int marks_add(struct volume_points *p, const struct point_mark *mark);
 /* Requests a rewind point at `mark->time` from the node that holds the volume. Also appends
  * `mark` to `p->marks`, to record the reason. Returns 0 or -ENOMEM. */
 NODISCARD int marks_ask(struct volume_points *p, const struct point_mark *mark);
+
+/* Removes the mark with the time and cause of `mark`, if there is one. Its point stays. */
+void marks_withdraw(struct volume_points *p, const struct point_mark *mark);
 
 const struct point_mark *marks_find(const struct volume_points *p, wall_ns time);
 

@@ -164,6 +164,7 @@ FIELDS_STRUCT(stack_data, STACK_DATA_FIELDS);
     X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)                        \
     X(S, 6, U64, ANY, least_to_protect, NULL, OPTIONAL) /* a new low is progress */              \
     X(S, 8, TIME, ANY, point_at, NULL, OPTIONAL)        /* no spec is sent before this point */  \
+    X(S, 10, U32, ANY, point_repeats, NULL, OPTIONAL)   /* how often that point was late */      \
     X(S, 9, STR, LEN(OBJECT_NAME_LEN_MAX), failed_service, NULL, OPTIONAL) /* if it is undone */ \
     X(S, 60, STRUCT, stack_data, data, "Data", OPTIONAL)                                         \
     X(S, 7, TIME, ANY, protection_progressed_at, NULL, OPTIONAL)

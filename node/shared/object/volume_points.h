@@ -97,22 +97,24 @@ FIELDS_ENUM(mark_cause, MARK_CAUSE_LIST);
     E(MARK_MISSED, 2, "missed") /* the holder had no room, or did not answer in time */
 FIELDS_ENUM(mark_state, MARK_STATE_LIST);
 
-#define POINT_MARK_FIELDS(X, S)                                               \
-    /* The time for which the point was requested, by the managers' clock. */ \
-    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                  \
-    /* The point's time by the holder's clock. If it is 0, use `time`. */     \
-    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                   \
-    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                         \
-    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                         \
-    /* The name of the stack or job for which the point was requested. */     \
-    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)            \
-    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */      \
-    X(S, 7, TIME, ANY, target, "Target", OPTIONAL)    /* of the rewind */     \
-    /* The volume's data is being replaced, or was until that time. */        \
-    X(S, 8, BOOL, ANY, is_replacing, "Replacing", OPTIONAL)                   \
-    X(S, 9, TIME, ANY, replaced_at, "ReplacedAt", OPTIONAL)                   \
-    /* The replacement is of another volume of the stack. */                  \
-    X(S, 10, BOOL, ANY, is_for_other, "ForOtherVolume", OPTIONAL)
+#define POINT_MARK_FIELDS(X, S)                                                              \
+    /* The time for which the point was requested, by the managers' clock. */                \
+    X(S, 1, TIME, ANY, time, "Time", ALWAYS)                                                 \
+    /* The point's time by the holder's clock. If it is 0, use `time`. */                    \
+    X(S, 2, TIME, ANY, holder_time, "HolderTime", OPTIONAL)                                  \
+    X(S, 3, ENUM, mark_cause, cause, "Cause", ALWAYS)                                        \
+    X(S, 4, ENUM, mark_state, state, "State", ALWAYS)                                        \
+    /* The name of the stack or job for which the point was requested. */                    \
+    X(S, 5, STR, LEN(POINT_MARK_NAME_MAX), name, "Name", OPTIONAL)                           \
+    X(S, 6, U64, ANY, revision, "Revision", OPTIONAL) /* of the stack */                     \
+    X(S, 7, TIME, ANY, target, "Target", OPTIONAL)    /* of the rewind */                    \
+    /* The volume's data is being replaced, or was until that time. */                       \
+    X(S, 8, BOOL, ANY, is_replacing, "Replacing", OPTIONAL)                                  \
+    X(S, 9, TIME, ANY, replaced_at, "ReplacedAt", OPTIONAL)                                  \
+    /* The replacement is of another volume of the stack. */                                 \
+    X(S, 10, BOOL, ANY, is_for_other, "ForOtherVolume", OPTIONAL)                            \
+    /* The point may have writes from after `time`, which the other volumes' points lack. */ \
+    X(S, 11, BOOL, ANY, is_late, "Late", OPTIONAL)
 FIELDS_STRUCT(point_mark, POINT_MARK_FIELDS);
 
 #define VOLUME_POINTS_FIELDS(X, S)                                                                 \

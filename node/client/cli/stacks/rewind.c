@@ -296,6 +296,12 @@ static bool choose(struct rewind_plan *plan, const struct pasts *all, wall_ns as
     if (choice.lacking != NULL)
         return report_lost_mark(targets->items[choice.lacking - all->items].volume, choice.lacking,
                                 asked);
+    if (choice.late != NULL)
+        return stack_report(
+            "volume %s saved its point of %s late, so its data does not fit that of "
+            "the other volumes. Choose a time that `shoal stack points` lists, or "
+            "rewind each volume with `shoal volume rewind`",
+            targets->items[choice.late - all->items].volume, moment_show(asked).text);
     if (choice.time == 0)
         return report_no_point(targets, all, asked);
     for (size_t i = 0; i < targets->count; i++)

@@ -71,6 +71,39 @@ static const struct volume_past *find_lacking(const struct view *view, wall_ns m
     return NULL;
 }
 
+static bool is_own_rewind(const struct point_mark *mark)
+{
+    return mark != NULL && mark->cause == MARK_REWIND && !mark->is_for_other;
+}
+
+/* Returns whether the tasks of `v` may have changed it between its point of the mark and `time`.
+ * No task sees the writes of a rewind before the rewind has ended. */
+static bool has_changed_before(const struct volume_past *v, wall_ns mark_time, wall_ns time)
+{
+    const struct point_mark *own = marks_find(&v->points, mark_time);
+    const struct point_span *s = span_for(v, mark_time);
+
+    return s != NULL && s->until != 0 &&
+           MAX(s->until, is_own_rewind(own) ? own->replaced_at : 0) < time;
+}
+
+/* Returns a volume whose point of the mark may have writes that followed writes which the point of
+ * another volume lacks. */
+static const struct volume_past *find_late(const struct view *view, wall_ns mark_time)
+{
+    EACH_ITEM (v, view) {
+        const struct point_mark *own = marks_find(&v->points, mark_time);
+        const struct point_span *s = span_for(v, mark_time);
+
+        if (own == NULL || !own->is_late || s == NULL)
+            continue;
+        EACH_ITEM (other, view)
+            if (has_changed_before(other, mark_time, s->since))
+                return v;
+    }
+    return NULL;
+}
+
 /* Returns whether a point begins after the mark, up to `time`. The result of a rewind does not
  * count: its data is that of an earlier point. */
 static bool is_followed(const struct view *view, const struct point_mark *mark, wall_ns time)
@@ -121,11 +154,6 @@ static wall_ns last_covered(const struct point_spans *all, wall_ns time)
             last = MAX(last, MIN(time, s->until != 0 ? s->until : MAX(all->now, s->since)));
     }
     return last;
-}
-
-static bool is_own_rewind(const struct point_mark *mark)
-{
-    return mark != NULL && mark->cause == MARK_REWIND && !mark->is_for_other;
 }
 
 /* At `time`, one volume has yet to be written by the rewind `mark`. If another was written already,
@@ -185,15 +213,16 @@ struct point_choice pasts_choose(const struct pasts *all, wall_ns asked)
 
     if (mark != NULL) {
         choice.lacking = find_lacking(&view, mark->time);
-        choice.time = choice.lacking == NULL ? mark->time : 0;
+        choice.late = choice.lacking == NULL ? find_late(&view, mark->time) : NULL;
+        choice.time = choice.lacking == NULL && choice.late == NULL ? mark->time : 0;
         return choice;
     }
     choice.replacement = find_replacement(&view, asked);
     choice.time = last_common_time(&view, asked);
-    /* The points of a mark need not have a time in common, for example after a failover. */
+    /* The points of a mark need not have a time in common, because the holders' clocks may differ. */
     for (mark = last_mark(&view, asked); mark != NULL && mark->time > choice.time;
          mark = last_mark(&view, mark->time - 1))
-        if (find_lacking(&view, mark->time) == NULL)
+        if (find_lacking(&view, mark->time) == NULL && find_late(&view, mark->time) == NULL)
             choice.time = mark->time;
     return choice;
 }

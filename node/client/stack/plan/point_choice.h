@@ -2,7 +2,8 @@
  * for, and what that moment is called. Every command that reads or lists points asks here. Pure.
  *
  * A moment is either of these:
- *   - The time of a mark, if each volume has its point of that mark.
+ *   - The time of a mark, if each volume has its point of that mark. If one of those points was
+ *     late, the points must also have a time in common.
  *   - A time that a point of each volume covers, if no volume's data was being replaced then. */
 #ifndef NODE_CLIENT_STACK_PLAN_POINT_CHOICE_H
 #define NODE_CLIENT_STACK_PLAN_POINT_CHOICE_H
@@ -24,7 +25,9 @@ struct point_choice {
     wall_ns time; /* for a request; 0: there is no such moment */
     /* The time names a mark, and this volume lacks its point. No other moment stands in for it. */
     const struct volume_past *lacking;
-    /* The replacement that was under way at the time. Both pointers borrow. */
+    /* The time names a mark, and this volume saved its point when another had changed already. */
+    const struct volume_past *late;
+    /* The replacement that was under way at the time. All pointers borrow. */
     const struct point_mark *replacement;
 };
 

@@ -407,7 +407,8 @@ int64_t protect_point_lead(const struct store *s, const char *stack)
     return 0;
 }
 
-int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark)
+int protect_mark_point(struct admit *a, const char *stack, const struct point_mark *mark,
+                       const struct point_mark *replaced)
 {
     bool has_points = false;
     struct store_iter it;
@@ -419,6 +420,8 @@ int protect_mark_point(struct admit *a, const char *stack, const struct point_ma
         if (!volume_is_mirrored(v) || !points_are_kept(&v->mirror->points) ||
             !serves_stack(a->store, v, stack) || (edited = plan_edit_volume(&p, &v->id)) == NULL)
             continue;
+        if (replaced != NULL)
+            marks_withdraw(&edited->mirror->points, replaced);
         if (marks_ask(&edited->mirror->points, mark) < 0)
             p.err = -ENOMEM;
         has_points = true;
@@ -426,9 +429,29 @@ int protect_mark_point(struct admit *a, const char *stack, const struct point_ma
     return admit_plan_end(a, &p, has_points);
 }
 
-static const struct point_mark *mark_of_deploy(const struct volume *v, const struct stack *st)
+static const struct point_mark *mark_of_deploy(const struct store *s, const struct volume *v,
+                                               const struct stack *st)
 {
-    return volume_is_mirrored(v) ? marks_find(&v->mirror->points, st->deploy.point_at) : NULL;
+    return volume_is_mirrored(v) && serves_stack(s, v, st->name)
+               ? marks_find(&v->mirror->points, st->deploy.point_at)
+               : NULL;
+}
+
+const struct point_mark *protect_late_mark(const struct store *s, const struct stack *st)
+{
+    const struct point_mark *late = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        const struct point_mark *mark = mark_of_deploy(s, v, st);
+
+        if (mark == NULL)
+            continue;
+        if (mark_is_awaited(&v->mirror->points, mark) || mark->state == MARK_MISSED)
+            return NULL;
+        late = mark->is_late ? mark : late;
+    }
+    return late;
 }
 
 static int note_missed(struct str_list *names, const char *volume)
@@ -442,20 +465,21 @@ static int note_missed(struct str_list *names, const char *volume)
 int protect_await_point(const struct store *s, struct stack *st)
 {
     struct store_iter it;
-    int rc = 0;
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
-        const struct point_mark *mark = mark_of_deploy(v, st);
+        const struct point_mark *mark = mark_of_deploy(s, v, st);
 
-        if (mark == NULL || !serves_stack(s, v, st->name))
-            continue;
-        if (mark_is_awaited(&v->mirror->points, mark))
-            rc = 1;
-        else if (mark->state == MARK_MISSED &&
-                 note_missed(&history_last(st)->without_point, v->name) < 0)
+        if (mark != NULL && mark_is_awaited(&v->mirror->points, mark))
+            return 1;
+    }
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        const struct point_mark *mark = mark_of_deploy(s, v, st);
+
+        if (mark != NULL && (mark->state == MARK_MISSED || mark->is_late) &&
+            note_missed(&history_last(st)->without_point, v->name) < 0)
             return -ENOMEM;
     }
-    return rc;
+    return 0;
 }
 
 /* Whether the deploy has sent the spec of a service that asks for a copy of `v`. */

@@ -92,9 +92,10 @@ static struct point_mark *find_replacing(const struct volume_points *points)
 static void begin_replacing(struct plan *p, struct volume *v)
 {
     struct volume_points *points = &v->mirror->points;
+    const wall_ns earliest = p->now.wall + (is_installing(v) ? 0 : MARK_LEAD_NS);
     /* Nothing waits for a holder that does not confirm, so its point must not lie ahead. */
-    struct point_mark mark = { .time = points->confirms_marks ? mark_time_from(p->now.wall)
-                                                              : p->now.wall,
+    struct point_mark mark = { .time =
+                                   points->confirms_marks ? mark_time_from(earliest) : p->now.wall,
                                .cause = MARK_RESTORE,
                                .name = volume_is_adopting(v) ? v->move->source : NULL,
                                .target = volume_is_adopting(v) ? 0 : v->backup.job->taken_at,

@@ -17,6 +17,7 @@ static wall_ns take_time(char **at)
 /* A story has words, with times in seconds. A bar begins the next volume.
  *   10-20   10-   10-20*   10-20:5    a point; a current one; a marked one; one before 5 changed bytes
  *   d10  d10=12  d10!                 the mark of a deploy; whose point has another time; that was missed
+ *   d10=12L                           that of a deploy, whose point was late
  *   w10=8>14   w10=8  o10             that of a rewind and its end; as 0.15.0 has it; of another volume's
  *   r10>14  r10>                      that of a restore; of one that goes on
  *   c10                               when the volume was created */
@@ -52,6 +53,8 @@ static struct pasts tell(const char *story)
             at += *at == '!';
             if (*at == '=' && at++)
                 m->holder_time = take_time(&at);
+            m->is_late = *at == 'L';
+            at += m->is_late;
             if (*at == '>' && at++) {
                 m->is_replacing = *at == ' ' || *at == '\0';
                 m->replaced_at = m->is_replacing ? 0 : take_time(&at);
@@ -114,8 +117,17 @@ TEST(test_a_time_stands_for_a_moment_that_all_volumes_had)
         { "or has lost", "1-11 d10=30", 10000, "lacking 0" },
         { "also by its name", "1-11 d9.5 | 1-2", 10000, "lacking 1" },
         { "a later time passes it", "1-11 d10 | 1-2", 11000, "2 2" },
-        { "after a failover", "1-2 10-11 d10 | 1-2 25-26 d10=25", 10000, "10 10" },
+        { "a holder whose clock is ahead", "1-2 10-11 d10 | 1-2 25-26 d10=25", 10000, "10 10" },
         { "which a later time finds too", "1-2 10-11 d10 | 1-2 25-26 d10=25", 30000, "10 10" },
+        { "a late point", "1-2 10-11 d10 | 1-2 25-26 d10=25L", 10000, "late 1" },
+        { "which a later time passes", "1-2 10-11 d10 | 1-2 25-26 d10=25L", 30000, "2 2" },
+        { "two late points", "13-14 d10=13L | 11-12 d10=11L", 10000, "late 0" },
+        { "that have a time in common", "12-14 d10=12L | 11-12 d10=11L", 10000, "10 10" },
+        { "a late point beside an idle volume", "10- d10 | 25-26 d10=25L", 10000, "10 10" },
+        { "or alone", "25-26 d10=25L", 10000, "10 10" },
+        { "during another's rewind", "8-10.5 11- w10=8>20 | 12-13 o10=12L", 10000, "10 10" },
+        { "after that rewind", "8-10.5 11- w10=8>20 | 22-23 o10=22L", 10000, "late 1" },
+        { "before another's restore", "5-11 r10>71 | 12-13 d10=12L", 10000, "late 1" },
 
         { "a name is the second before", "60-60.2 | 60-60.3", 70000, "60.2 60" },
         { "or after", "60.1-60.2", 70000, "60.2 61" },
@@ -135,6 +147,8 @@ TEST(test_a_time_stands_for_a_moment_that_all_volumes_had)
 
         if (c.lacking != NULL)
             (void)snprintf(text, sizeof(text), "lacking %td", c.lacking - all.items);
+        if (c.late != NULL)
+            (void)snprintf(text, sizeof(text), "late %td", c.late - all.items);
         if (c.time != 0)
             (void)snprintf(text, sizeof(text), "%g %g", seconds(c.time),
                            seconds(pasts_name(&all, c.time)));

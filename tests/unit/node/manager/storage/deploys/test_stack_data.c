@@ -615,9 +615,47 @@ static void expect_deployed(size_t without_point)
     assert_int_equal(stack_last(stack("blog"))->without_point.count, without_point);
 }
 
+/* Confirms the point of `asked` with a later time, and returns the time of the point that replaces it. */
+static wall_ns confirm_late(wall_ns asked)
+{
+    confirm(asked, asked + 1);
+    for (int i = 0; i < 20 && stack_last(stack("blog"))->point_at == asked; i++)
+        stack_run(1);
+    assert_true(stack_last(stack("blog"))->point_at > asked);
+    assert_int_equal(points()->mark_at, stack_last(stack("blog"))->point_at);
+    assert_null(marks_find(points(), asked));
+    assert_int_equal(service("blog_db")->spec.task.force_update, 0);
+    return points()->mark_at;
+}
+
+TEST(test_a_deploy_replaces_a_point_that_was_late)
+{
+    const wall_ns again = confirm_late(deploy_unconfirmed());
+
+    confirm(again, again);
+    expect_deployed(0);
+    assert_int_equal(stack_last(stack("blog"))->point_at, again);
+    assert_int_equal(marks_find(points(), again)->cause, MARK_DEPLOY);
+    assert_int_equal(marks_find(points(), again)->revision, stack_last(stack("blog"))->number);
+}
+
+TEST(test_a_deploy_names_a_volume_whose_points_are_always_late)
+{
+    wall_ns asked = deploy_unconfirmed();
+
+    for (int i = 0; i < 2; i++) {
+        asked = confirm_late(asked);
+        stack_run(20);
+    }
+    confirm(asked, asked + 1);
+    expect_deployed(1);
+    assert_true(marks_find(points(), asked)->is_late);
+}
+
 TEST(test_a_deploy_waits_for_its_point_and_requests_get_the_holders_time_of_it)
 {
-    const wall_ns asked = deploy_unconfirmed(), own = asked + 3600 * SECOND;
+    /* A holder whose clock is ahead is not late if it answers before the time of the mark. */
+    const wall_ns asked = confirm_late(deploy_unconfirmed()), own = asked + 3600 * SECOND;
     struct rewind_target target = { unconst("blog_data"), asked };
 
     confirm(asked, own);
@@ -662,6 +700,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             test_a_rollback_can_also_be_cancelled_while_its_rewind_writes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_pin_ends_with_its_stack, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_deploy_replaces_a_point_that_was_late, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_deploy_names_a_volume_whose_points_are_always_late,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_clone_has_the_spec_of_its_time_and_starts_on_its_copy, set_up, tear_down),
         cmocka_unit_test_setup_teardown(

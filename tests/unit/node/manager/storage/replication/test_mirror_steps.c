@@ -529,7 +529,9 @@ TEST(test_a_rewind_goes_from_step_to_step)
 #define USES(s, v, stack) " " #s ".spec.labels[" STACK_LABEL "]=" stack " " #v ".services.0=" #s " "
 #define OF_STACKS \
     " v1.confirms_marks" SECOND(v2) SECOND(v3) USES(s1, v1, "a") USES(s2, v2, "a") USES(s3, v3, "b")
-#define GETS(v, cause) " " #v ".mark_at=+0s " #v ".marks.0.time=+0s .cause=" cause " "
+#define GETS_AT(v, time, cause) \
+    " " #v ".mark_at=" time " " #v ".marks.0.time=" time " .cause=" cause " "
+#define GETS(v, cause) GETS_AT(v, "+1s", cause) /* far enough ahead for the holder to hear of it */
 #define ADOPTS         MOVE "v1.move.source=old v1.move.copy.phase=stopping "
 #define REPLACES(v)    GETS(v, "restore") ".is_replacing "
 #define HAS_POINT(v)   " " #v ".mark_at= " #v ".marks.0.state=taken "
@@ -554,7 +556,8 @@ TEST(test_a_replacement_is_marked_on_all_volumes_of_the_stack)
         { "its end is recorded", REPLACES(v1) HAS_POINT(v1),
           "v1.marks.0.is_replacing= .replaced_at=+0s" },
         { "a rewind of one volume", STEP("marking") ".is_done .undo_point=-2m",
-          ENTERS("writing") "v1.is_mirror_mixed" GETS(v2, "rewind") ".is_for_other .target=-1h" },
+          ENTERS("writing") "v1.is_mirror_mixed" GETS_AT(v2, "+0s",
+                                                         "rewind") ".is_for_other .target=-1h" },
     };
     static const struct sketch_case waits[] = {
         { "before the mark", "", "waits" },

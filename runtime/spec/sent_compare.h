@@ -20,6 +20,7 @@
 #define SENT_RULES_ENTRY "rules"
 #define SENT_LACKED      "the project lacks it" /* ends the reason why a file was not deleted */
 #define SENT_CHANGED     "the application has changed it" /* the reason of a conflict */
+#define SENT_DELETED     "the application has deleted it"
 #define SENT_START_LEN   4096 /* the bytes that sent_is_binary() wants */
 
 /* Stored in images, so the numbers never change. Each level includes the doubts of those before it. */

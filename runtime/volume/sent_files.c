@@ -208,7 +208,7 @@ static const char *why_withheld(const struct level *l, const char *name)
         return NULL;
     if (sent_names_have(l->names, name) || sent_names_is_gone(l->to, name) ||
         (!l->names->record.is_complete && was_in_version(l, name)))
-        return "the application has deleted it";
+        return SENT_DELETED;
     if (!l->names->record.is_complete && !w->knows_before && !w->is_pristine)
         return "the application may have deleted it: the volume does not record what was sent";
     if (is_foreign_journal(l, name))

@@ -102,7 +102,9 @@ static bool is_demanded(const struct service *now, const struct service_spec *sp
     for (size_t i = 0;
          now != NULL && now->spec.endpoint != NULL && i < now->spec.endpoint->ports.count; i++)
         if (now->spec.endpoint->ports.items[i].published_port == p->published_port &&
-            now->spec.endpoint->ports.items[i].protocol == p->protocol)
+            now->spec.endpoint->ports.items[i].protocol == p->protocol &&
+            strcmp(host_access_port_address(&now->spec.task, &now->spec.endpoint->ports.items[i]),
+                   host_access_port_address(&spec->task, p)) == 0)
             return false;
     return p->published_port != 0 && c != NULL && str_map_get(&c->labels, LABEL_TAKE_PORTS) == NULL;
 }
@@ -207,6 +209,14 @@ static int warn(const struct survey *survey, size_t probe, const struct port_con
     return str_list_append(out, warning);
 }
 
+/* An installer in a standalone container may hand its port in host mode over to the service that it has created. */
+static bool is_refused(const struct port_range *r, const struct port_conflict *c)
+{
+    return r->is_demanded && strcmp(str_or_empty(r->service), str_or_empty(c->service)) == 0 &&
+           (r->first.publish_mode != PUBLISH_HOST ||
+            strcmp(str_or_empty(c->program), PORT_PROGRAM_CONTAINER) != 0);
+}
+
 int survey_check_ports(const struct survey *survey, struct errmsg *why)
 {
     char text[PORT_CONFLICT_TEXT_MAX];
@@ -218,9 +228,7 @@ int survey_check_ports(const struct survey *survey, struct errmsg *why)
             const struct port_conflict *c = &p->report.ports.items[k];
 
             for (size_t r = 0; r < p->wants_ports->ranges.count && !port_conflict_is_served(c); r++)
-                if (p->wants_ports->ranges.items[r].is_demanded &&
-                    strcmp(str_or_empty(p->wants_ports->ranges.items[r].service),
-                           str_or_empty(c->service)) == 0)
+                if (is_refused(&p->wants_ports->ranges.items[r], c))
                     return errmsg_set(
                         why, ERR_INVALID,
                         "service %s would get no connections on node %.256s, where %s. Publish "

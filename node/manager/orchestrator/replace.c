@@ -26,13 +26,13 @@
 
 #include "node/manager/orchestrator/handover.h"
 #include "node/manager/orchestrator/leases.h"
+#include "node/manager/orchestrator/owed_ports.h"
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/storage.h"
-#include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
 
 #define SHUTDOWN_WAIT_NS (INT64_C(5) * 1000000000)
@@ -169,29 +169,6 @@ static enum task_sharing sharing_for(enum replace_cause cause)
     return cause == REPLACE_UPDATE ? TASK_SHARING_BESIDE : TASK_SHARING_ALONE;
 }
 
-/* A task owes the ports that `old` has served or still owed, as far as it publishes them. An earlier spec owes nothing
- * that a later one has added. Of a service with a primary, only the primary may listen. */
-static void pass_on_ports(struct plan *p, const struct service *s, const struct task *old,
-                          struct task *t)
-{
-    const bool goes_back =
-        s->update_status != NULL && s->update_status->state == UPDATE_ROLLBACK_STARTED;
-
-    for (size_t i = 0; i < t->ports.count && !primary_check_is_used(&t->spec); i++) {
-        const uint64_t port = t->ports.items[i].target_port;
-        uint64_t *owed;
-
-        if (t->ports.items[i].protocol != PORT_TCP || port_numbers_have(&t->owed_ports, port) ||
-            !(port_numbers_have(&old->owed_ports, port) ||
-              (!goes_back && port_numbers_have(&old->status.listened, port))))
-            continue;
-        if ((owed = LIST_ADD(&t->owed_ports)) == NULL)
-            p->err = -ENOMEM;
-        else
-            *owed = port;
-    }
-}
-
 /* Creates a task that follows `old`, and makes it the slot's live task. Returns NULL if memory runs out. */
 static struct task *add_successor(struct plan *p, const struct service *s, struct slot *slot,
                                   struct id old, enum task_state desired, struct restart when)
@@ -200,7 +177,7 @@ static struct task *add_successor(struct plan *p, const struct service *s, struc
 
     if (t == NULL)
         return NULL;
-    pass_on_ports(p, s, plan_get_task(p, &old), t);
+    owed_ports_pass_on(p, s, plan_get_task(p, &old), t);
     slot->live = t->id;
     slot->live_is_dead = false;
     slot->count++;

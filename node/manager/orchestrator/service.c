@@ -12,6 +12,7 @@
 #include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/one_off.h"
 #include "node/manager/orchestrator/outcome.h"
+#include "node/manager/orchestrator/owed_ports.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/orchestrator/slot_facts.h"
@@ -152,8 +153,8 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
             continue;
         if (!plan_step(p))
             return;
-        (void)service_new_task(p, s, &(struct slot){ .number = slot }, TASK_READY, 0,
-                               0); /* p->err says if it failed */
+        owed_ports_begin(
+            p, s, service_new_task(p, s, &(struct slot){ .number = slot }, TASK_READY, 0, 0));
         count--;
     }
 }

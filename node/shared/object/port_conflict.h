@@ -10,6 +10,7 @@
 
 #define PORT_RELEASE_MINUTES   5 /* without a listener; a restart or a boot takes less */
 #define PORT_PROGRAM_LEN_MAX   31
+#define PORT_PROGRAM_CONTAINER "a standalone container" /* as overlaynet/listeners.h names it */
 #define PORT_CONFLICTS_MAX     32
 #define PORT_RANGES_MAX        256
 #define PORT_CONFLICT_TEXT_MAX 384

@@ -126,7 +126,8 @@ FIELDS_STRUCT(stack_saving, STACK_SAVING_FIELDS);
     /* settings have no schedule for trials. */                                                    \
     X(S, 9, TIME, ANY, next_at, "NextAt", OPTIONAL)                                                \
     /* As stack_backups.volumes, for the backup of the last trial. */                              \
-    X(S, 10, LIST_STR, COUNT(SAVED_VOLUMES_MAX + 1), volumes, NULL, OPTIONAL)
+    X(S, 10, LIST_STR, COUNT(SAVED_VOLUMES_MAX + 1), volumes, NULL, OPTIONAL)                      \
+    X(S, 11, TIME, ANY, taken_at, NULL, OPTIONAL) /* of that backup */
 FIELDS_STRUCT(stack_trial, STACK_TRIAL_FIELDS);
 
 #define STACK_BACKUPS_FIELDS(X, S)                                                                 \

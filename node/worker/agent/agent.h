@@ -81,7 +81,8 @@ enum agent_event_kind {
     AGENT_NOT_READY,
     AGENT_PRIMARY,
     AGENT_NOT_PRIMARY,
-    AGENT_LISTENS
+    AGENT_LISTENS,
+    AGENT_DEAF
 };
 
 struct agent_event {
@@ -92,7 +93,7 @@ struct agent_event {
     int64_t exit_code;  /* 128 + signal when killed by one */
     bool oom_killed;
     bool is_lost;  /* it left no exit status: the host or its monitor went down */
-    uint64_t port; /* on which it listens */
+    uint64_t port; /* on which it listens; for AGENT_DEAF, the first that it owes in vain, or 0 */
 };
 
 /* A container that the runtime has, from before. */

@@ -2,8 +2,8 @@
  *
  * A task without a health check that publishes TCP ports is running once it listens on them: before
  * that, its address would refuse connections. Any of its containers may be the one that listens, so
- * the watch follows the start of the last one. It goes on while a port is deaf, because the task may owe
- * that port, and its successor owes each port on which the task has listened. */
+ * the watch follows the start of the last one. It continues while a port is deaf, because the task's successor
+ * owes each port on which the task has listened. For a task that owes ports, it never ends. */
 #include <stdlib.h>
 
 #include "base/sys/clock.h"
@@ -59,12 +59,13 @@ static void tell(struct agent_driver *d, const struct listen_wait *w, enum agent
     agent_event(d->agent, &e, now, clock_wall()); /* no matter if it has exited */
 }
 
-/* Reports the ports on which the task listens, and returns whether none is deaf. */
+/* Reports the ports on which the task listens, and returns whether none is deaf or the kernel cannot tell. */
 static bool listens(struct agent_driver *d, const struct listen_wait *w, const struct task *task,
                     mono_ns now)
 {
     uint64_t numbers[OVERLAY_PORTS_MAX];
     struct u64_list ports = { numbers, 0 };
+    uint64_t deaf = 0;
     size_t published;
 
     for (size_t i = 0; i < task->ports.count && ports.count < ARRAY_LEN(numbers); i++)
@@ -78,6 +79,10 @@ static bool listens(struct agent_driver *d, const struct listen_wait *w, const s
     }
     for (size_t i = 0; i < ports.count; i++)
         tell(d, w, AGENT_LISTENS, numbers[i], now);
+    for (size_t i = task->owed_ports.count; i-- > 0;)
+        deaf =
+            port_numbers_have(&ports, task->owed_ports.items[i]) ? deaf : task->owed_ports.items[i];
+    tell(d, w, AGENT_DEAF, deaf, now);
     return ports.count == published;
 }
 
@@ -85,16 +90,16 @@ static bool listens(struct agent_driver *d, const struct listen_wait *w, const s
 static bool check(struct agent_driver *d, struct listen_wait *w, mono_ns now)
 {
     const struct task *task = agent_driver_task(d, w->task_id.text);
-    const bool is_over =
-        task == NULL || task_state_is_terminal(task->status.state) || listens(d, w, task, now);
+    const bool has_ended = task == NULL || task_state_is_terminal(task->status.state);
+    const bool is_settled = has_ended || listens(d, w, task, now);
 
-    if (w->is_awaited && (is_over || now >= w->since + LISTEN_WAIT_NS)) {
+    if (w->is_awaited && (is_settled || now >= w->since + LISTEN_WAIT_NS)) {
         tell(d, w, AGENT_HEALTHY, 0, now);
         w->is_awaited = false;
     }
-    if (is_over)
+    if (has_ended || (is_settled && task->owed_ports.count == 0))
         return true;
-    w->check_at = now + MIN(MAX(LISTEN_POLL_NS, (now - w->since) / 4),
+    w->check_at = now + MIN(MAX(is_settled ? OWED_POLL_NS : LISTEN_POLL_NS, (now - w->since) / 4),
                             task->status.state < TASK_RUNNING ? OWED_POLL_NS : IDLE_POLL_NS);
     if (w->is_awaited)
         w->check_at = MIN(w->check_at, w->since + LISTEN_WAIT_NS);

@@ -437,7 +437,7 @@ static int add_attachment(const struct agent_driver *d, const struct task *task,
     return 0;
 }
 
-/* As in Docker, one network that is not internal suffices. A published port is no such network. */
+/* As in Docker, one network that is not internal suffices. A published port is no such network, and neither is a host name. */
 static bool has_egress(const struct agent_driver *d, const struct task *task)
 {
     bool is_confined = false;
@@ -448,7 +448,9 @@ static bool has_egress(const struct agent_driver *d, const struct task *task)
         if (row == NULL || row->network->spec.internal ||
             allow_confines(&task->spec, row->network->spec.name))
             is_confined = true;
-        else if (!row->network->spec.ingress)
+        else if (!row->network->spec.ingress &&
+                 (strcmp(row->network->spec.name, HTTPS_PROXY) != 0 ||
+                  strcmp(str_or_empty(task->service_name), HTTPS_PROXY) == 0))
             return true;
     }
     return !is_confined;

@@ -469,6 +469,9 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
     case AGENT_LISTENS:
         status_note_port(tr, e->port);
         break;
+    case AGENT_DEAF:
+        tr->deaf_port = e->port;
+        break;
     }
     status_update(tr, wall);
 }

@@ -243,7 +243,9 @@ static bool reports_deaf_port(struct runner *tr)
     char text[TEXT_MAX];
 
     for (size_t i = 0; tr->task != NULL && i < tr->task->owed_ports.count; i++) {
-        if (port_numbers_have(&tr->status.listened, tr->task->owed_ports.items[i]))
+        if (tr->deaf_port != tr->task->owed_ports.items[i] &&
+            (tr->status.state == TASK_RUNNING ||
+             port_numbers_have(&tr->status.listened, tr->task->owed_ports.items[i])))
             continue;
         (void)snprintf(
             text, sizeof(text),
@@ -308,7 +310,7 @@ void status_update(struct runner *tr, wall_ns wall)
     } else if (tr->status.state == TASK_STARTING) {
         report_start(tr, wall);
     } else if (tr->status.state == TASK_RUNNING && tr->readiness == RUNNER_READY &&
-               tr->status.cause != TASK_CAUSE_UNKNOWN) {
+               (tr->stopping || !reports_deaf_port(tr)) && tr->status.cause != TASK_CAUSE_UNKNOWN) {
         set_details(tr, TASK_CAUSE_UNKNOWN, "started", NULL);
     }
 }

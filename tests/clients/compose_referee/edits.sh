@@ -37,7 +37,7 @@ deploy_and_compare() {
     expect_exit 0 compose_edits up -d --pull never
     run_command shoal 1 stack deploy
     warnings=$ERR
-    [ "$CODE" = "$(grep -cm 1 'updated in the cluster, because the application has changed it' <<<"$warnings")" ] ||
+    [ "$CODE" = "$(grep -cm 1 'the cluster, because the application has \(changed\|deleted\) it' <<<"$warnings")" ] ||
         unexpected "must fail if and only if it withholds an edit"
     files_seen on_server >"$WORK/docker.txt"
     files_seen on_cluster >"$WORK/shoal.txt"

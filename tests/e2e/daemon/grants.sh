@@ -118,5 +118,8 @@ say "-- a backup has the grants, and a node outside the cluster has none"
 expect_exit 0 shoal 1 leave --force
 expect_error 'has no grant' by bob 1 ps
 expect_exit 0 shoal 1 restore --yes --advertise-addr "$(address 1)" "$WORK/backup" <key
+expect_match_within 30 '^proxy +discover.*suspended' shoal 1 access ls
+expect_error 'has no grant' by bob 1 access ls
+expect_exit 0 shoal 1 access resume bob
 expect_match_within 30 '^proxy +discover' by bob 1 access ls
 say "grants work"

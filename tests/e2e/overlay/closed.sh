@@ -57,9 +57,10 @@ YAML
 }
 
 row_later() {
-    setsid ip netns exec "$CLUSTER-client" busybox httpd -f -p 8000 -h "$WORK" &
+    setsid ip netns exec "$CLUSTER-client" busybox httpd -f -p 8000 -h "$WORK/" & # the clean-up ends what names that directory
     echo hello >index.html
     write() { printf 'services:\n  db: {%s, networks: [back]%s}\nnetworks: {back: {internal: %s}}\n' "$SERVER" "${2:-}" "$1" >app.yml; }
+    has_proxy() { shoal 1 service inspect shoal-https >/dev/null 2>&1; }
     is_internal() { object_has app_back .Internal; }
     write false
     expect_exit 0 deploy app
@@ -81,6 +82,12 @@ row_later() {
     expect_exit 0 is_internal
     expect_prints 'no changes' deploy app
 
+    has_proxy || expect_exit 0 shoal 1 https enable --acme off --image web:1
+    write true ', x-shoal: {https: {hosts: [db.example.test]}}'
+    expect_exit 0 deploy app
+    expect_within 60 gets shoal-https app_db:80
+    expect_exit 7 gets app_db "$OUTSIDE:8000"
+
     write false
     expect_exit 0 deploy app
     expect_exit 0 gets app_db "$OUTSIDE:8000"
@@ -96,7 +103,7 @@ print("listening")
 while True:
     query, sender = s.recvfrom(2000)
     print(query[12:])
-    s.sendto(query[:2] + b"\x81\x83" + query[4:], sender)' "$OUTSIDE" >queries &
+    s.sendto(query[:2] + b"\x81\x83" + query[4:], sender)' "$OUTSIDE" "$WORK/" >queries &
     expect_within 30 grep -q listening queries
     cat >names.yml <<YAML
 services:

@@ -35,6 +35,22 @@ expect_success '^no changes' deploy "$REGISTRY/web" a missing
 expect_exit 0 deploy "$REGISTRY/web" a daily
 expect_running 2 a
 
+say "-- a deploy without a login uses the one that the service has"
+jq -n --arg r "$REGISTRY" '{auths: {($r): {auth: ("ann:word" | @base64)}}}' >"$WORK/config.json"
+deploy_private() { # OPTION..
+    DOCKER_CONFIG=$WORK shoal 1 stack deploy "$@" -c - private <<<"services: {a: {image: '$REGISTRY/followed:p', deploy: {replicas: 0}}}"
+}
+set_tag p "$(image 1)"
+expect_exit 0 deploy_private --with-registry-auth
+expect_prints 'no changes' deploy_private
+set_tag p "$(image 2)"
+expect_exit 0 deploy_private
+expect_success "@$(cat "$LAYOUT/tags/p")" shoal 1 service inspect private_a
+
+say "-- the registry no longer has the tag"
+mv "$LAYOUT/tags/latest" "$WORK/tag"
+expect_error 'cannot check whether' deploy "$REGISTRY/web" a
+
 say "-- the registry is away"
 kill "$REGISTRY_PID"
 wait "$REGISTRY_PID" || true

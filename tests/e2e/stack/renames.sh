@@ -45,7 +45,7 @@ expect_error 'copy of a task, and would write to shop_rows' shoal 1 container ru
 expect_exit 0 shoal 1 container run --label "$label" -v shop_rows:/d:ro web:1 echo
 expect_exit 0 shoal 1 container run -v shop_rows:/d web:1 echo
 
-say "-- a renamed service needs no registry"
+say "-- a renamed service starts without its registry"
 start_registry
 set_tag 1 "$(add_image "$ARCH" "$(shell_layer)")"
 deploy_pulled() { # SERVICE
@@ -58,5 +58,6 @@ YAML
 expect_exit 0 deploy_pulled db
 kill "$REGISTRY_PID"
 wait "$REGISTRY_PID" || true
-expect_success 'far_postgres takes the place of far_db' deploy_pulled postgres
+expect_error 'cannot check whether' deploy_pulled postgres
+expect_match '^far_postgres: ready'
 expect_success '@sha256:' shoal 1 service inspect far_postgres

@@ -33,6 +33,21 @@ for slot in 1 2; do
 done
 expect_match_within 30 '^five$' answers
 
+say "-- a port that falls deaf later, or leads to a wrong target, gets no traffic either"
+expect_exit 0 update 'httpd -f -p 80 -h /tmp & until [ -e /tmp/go ]; do sleep 0.1; done; kill \$!; exec sleep 1d' --replicas 1
+expect_match_within 60 'has converged' shoal 1 service why web
+expect_exit 0 shoal 1 exec web sh -c 'echo >/tmp/go'
+expect_deaf
+expect_exit 0 shoal 1 service update --args "sh -c \"$(serve six 80)\"" web
+expect_exit 0 shoal 1 service update -d --publish-rm 80 --publish-add 8080:90 web
+expect_match_within 30 'does not listen on port 90' shoal 1 service why web
+expect_exit 0 shoal 1 service rollback web
+
+say "-- a version that has worked returns, although a later one has listened on a further port"
+expect_exit 0 shoal 1 service update --args "sh -c \"httpd -p 81 -h /tmp; $(serve seven 80)\"" web
+expect_exit 0 shoal 1 service update --args "sh -c \"$(serve six 80)\"" web
+expect_match_within 30 '^six$' answers
+
 say "-- the port can be given up"
 expect_exit 0 shoal 1 service update --publish-rm 80 --args 'sleep 1d' web
 say "a deaf version is not ready"

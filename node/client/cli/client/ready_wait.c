@@ -9,7 +9,8 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/output/shortfall.h"
 
-#define SILENT_NS (3 * NS_PER_S)
+#define SILENT_NS  (3 * NS_PER_S)
+#define MONITOR_NS (5 * NS_PER_S)
 
 /* --- The policy */
 
@@ -75,7 +76,8 @@ struct awaited {
     struct invocation *in;
     const char *service;
     enum ready_aim aim;
-    mono_ns began; /* the wait for the first service, since all start at the same time */
+    mono_ns began;           /* the wait for the first service, since all start at the same time */
+    mono_ns monitored_until; /* 0: it may take its time. Otherwise it must be ready until then. */
     bool is_announced;
 };
 
@@ -93,8 +95,8 @@ static int look(struct waiter *w)
         return status == 404 ? EXIT_OK : EXIT_ERROR; /* 404: the service was removed */
     r = readiness_of(why, a->aim, &cause);
     if (r == READY_NOW)
-        return EXIT_OK;
-    if (!readiness_is_awaited(r, waited)) {
+        return clock_mono() < a->monitored_until ? WAIT_AGAIN : EXIT_OK;
+    if (a->monitored_until != 0 || !readiness_is_awaited(r, waited)) {
         shortfall_note(path_of("the data is in place, but service %.100s is not ready: %.600s; "
                                "`shoal service why %.100s` follows it",
                                a->service, cause, a->service)
@@ -146,6 +148,16 @@ static bool is_user(const struct service_spec *spec, const struct volume_rows *c
     return false;
 }
 
+/* As in a deploy, a service without a health check must outlive its monitor time. */
+static mono_ns monitor_of(const struct service_spec *spec)
+{
+    const struct task_container *c = spec->task.container;
+
+    if (spec->update != NULL && spec->update->monitor != NULL && *spec->update->monitor != 0)
+        return MIN((mono_ns)*spec->update->monitor, READY_BLOCKED_PATIENCE_NS);
+    return c != NULL && c->health != NULL && c->health->test.count > 1 ? 0 : MONITOR_NS;
+}
+
 void ready_await_users(struct invocation *in, const struct str_list *volumes)
 {
     const mono_ns began = clock_mono();
@@ -154,12 +166,17 @@ void ready_await_users(struct invocation *in, const struct str_list *volumes)
     struct service_rows all;
     bool is_known = answer_read(&service_rows_type, services, &all) && get_volume_rows(in, &claims);
 
-    for (size_t i = 0; is_known && i < all.list.count; i++) {
-        const struct service_spec *spec = &all.list.items[i].spec;
+    for (int is_monitoring = 0; is_monitoring < 2; is_monitoring++) {
+        const mono_ns now = clock_mono();
 
-        if (!service_is_job(spec) && is_user(spec, &claims, volumes))
-            is_known = await_service(
-                (struct awaited){ in, spec->name, READY_WITH_ANY_SPEC, .began = began });
+        for (size_t i = 0; is_known && i < all.list.count; i++) {
+            const struct service_spec *spec = &all.list.items[i].spec;
+
+            if (!service_is_job(spec) && is_user(spec, &claims, volumes))
+                is_known = await_service((struct awaited){
+                    in, spec->name, READY_WITH_ANY_SPEC, .began = began,
+                    .monitored_until = is_monitoring ? now + monitor_of(spec) : 0 });
+        }
     }
     if (!is_known)
         note_unknown();

@@ -265,12 +265,18 @@ bool stack_api_is_latest(struct stack_api *api, const char *service, const char 
 {
     json_auto_t *found = stack_api_describe(api, image),
                 *tried = found != NULL ? NULL : rehearse(api, service, image);
-    const char *unchecked = text_at(found != NULL ? found : tried, "Unchecked");
+    const char *unchecked = text_at(found != NULL ? found : tried, "Unchecked"),
+               *pinned = strchr(text_at(tried, "Spec." STACK_CONTAINER ".Image"), '@');
 
     shortfall_note(unchecked);
-    if (found == NULL && *unchecked == '\0')
+    if (found != NULL)
+        return text_is(found, "Descriptor.digest", digest);
+    /* The managers may succeed with the login that the service has stored. */
+    if (pinned != NULL && json_array_size(at(tried, "Warnings")) == 0)
+        return strcmp(pinned + 1, digest) == 0;
+    if (*unchecked == '\0')
         (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
-    return found == NULL || text_is(found, "Descriptor.digest", digest);
+    return true;
 }
 
 static bool would_be_pinned(const struct stack_api *api, const char *service, const char *image)

@@ -138,6 +138,16 @@ static bool is_conflict(const json_t *note)
     return text_is(note, "Reason", SENT_CHANGED) && !sent_is_journal(text_at(note, "File"));
 }
 
+/* Whether the application has changed or deleted a file that the user has changed or deleted too. */
+static bool is_withheld(const json_t *note)
+{
+    const char *reason = text_at(note, "Reason");
+
+    return (strncmp(reason, SENT_CHANGED, strlen(SENT_CHANGED)) == 0 ||
+            strcmp(reason, SENT_DELETED) == 0) &&
+           !json_is_true(at(note, "IsDeleted")) && !sent_is_journal(text_at(note, "File"));
+}
+
 static void print_note(const char *service, const json_t *fill, const json_t *note)
 {
     const struct path own = own_path(fill, note);
@@ -294,7 +304,7 @@ static void print_of_service(struct stack_api *api, const struct stack_plan *pla
                 continue;
             (void)json_object_set_new_nocheck(printed, key.text, json_true());
             print_note(service, fill, note.value);
-            if (is_conflict(note.value))
+            if (is_withheld(note.value))
                 shortfall_note("the cluster lacks an edit of yours; choose a version of "
                                "each such file, as the warnings say");
         }

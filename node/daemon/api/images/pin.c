@@ -125,10 +125,8 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
             "the image's digest is unknown, so nodes may run different versions of the image: %s",
             why);
     }
-    if (err != ERR_NOT_FOUND &&
-        ((err < 0 && p->is_present_pulled) || (info != NULL && info->is_unchecked))) {
+    if ((err < 0 && p->is_present_pulled) || (info != NULL && info->is_unchecked))
         p->unchecked = images_unchecked_text(p->image, why);
-    }
     p->next++;
     if (warning[0] == '\0' || request_warn(r, warning))
         request_ready(r);

@@ -81,7 +81,8 @@ int saving_end(struct backup_pass *b, const char *error, const char *snapshot, b
         str_list_clear(&all->volumes);
         rc = str_list_append(&all->volumes, b->st.name);
         for (size_t i = 0; i < all->saving.volumes.count && rc == 0; i++)
-            rc = str_list_append(&all->volumes, all->saving.volumes.items[i].name);
+            rc = str_list_append(&all->volumes, str_or(all->saving.volumes.items[i].anonymous,
+                                                       all->saving.volumes.items[i].name));
         if (rc == 0)
             rc = str_set(&all->snapshot, snapshot);
         /* Backups are tested by trial restores. If the last test failed, test the new backup at

@@ -148,6 +148,7 @@ int stack_trial_end(struct backup_pass *b, const char *error)
     /* If a backup has ended during the trial, only the volumes of the previous trial count as tried. */
     if (strcmp(str_or_empty(t->snapshot), str_or_empty(b->st.backups.snapshot)) == 0 ||
         t->volumes.count == 0) {
+        t->taken_at = b->st.backups.good_at;
         str_list_clear(&t->volumes);
         for (size_t i = 0; i < b->st.backups.volumes.count; i++)
             if (str_list_append(&t->volumes, b->st.backups.volumes.items[i]) < 0)

@@ -180,7 +180,8 @@ const struct service *survival_user_of(struct plan *p, const struct volume *v, s
 static bool was_tried(const struct stack_trial *t, const struct volume *v)
 {
     if (volume_is_of_slot(v))
-        return v->created_at < t->ended_at;
+        return v->created_at < (t->taken_at != 0 ? t->taken_at : t->ended_at) ||
+               str_list_has(&t->volumes, v->name);
     if (t->volumes.count == 0)
         return v->created_at < t->ended_at && v->backup.good_at != 0;
     return str_list_has(&(struct str_list){ t->volumes.items + 1, t->volumes.count - 1 }, v->name);

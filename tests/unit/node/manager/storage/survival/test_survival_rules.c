@@ -600,6 +600,20 @@ TEST(test_a_trial_proves_only_the_volumes_that_its_backup_had)
     }
 }
 
+TEST(test_the_trial_of_an_old_backup_does_not_prove_a_new_anonymous_volume)
+{
+    for (size_t is_new = 0; is_new < 2; is_new++) {
+        struct survival all =
+            rehearse(SAVED " a1.backups.settings.repository=/r .password=p "
+                           "a1.backups.trial.ended_at=9 .taken_at=4 v1.name=s1.1.x7k2m9qa-d "
+                           "s1.mounts.0.source=s1.1.x7k2m9qa-d",
+                     is_new ? "v1.created_at=5" : "v1.created_at=3");
+
+        assert_int_equal(all.stacks.items[0].total_loss.unproved.count, is_new);
+        fields_deinit(&survival_type, &all);
+    }
+}
+
 TEST(test_the_nodes_are_listed_by_name_even_without_a_stack)
 {
     struct survival all = rehearse("z1 h1.hostname=b h2.hostname=a", "");
@@ -623,6 +637,7 @@ int main(void)
         cmocka_unit_test(test_a_replacement_is_judged_on_each_node_that_it_may_try),
         cmocka_unit_test(test_a_stack_shows_its_backup_and_each_volume_its_past),
         cmocka_unit_test(test_a_trial_proves_only_the_volumes_that_its_backup_had),
+        cmocka_unit_test(test_the_trial_of_an_old_backup_does_not_prove_a_new_anonymous_volume),
         cmocka_unit_test(test_the_nodes_are_listed_by_name_even_without_a_stack),
     };
 

@@ -100,7 +100,8 @@ say "-- a volume that fills its disk gets ENOSPC, leaves the node some space, an
 expect_within 60 in_db 'rm -f /db/promised /db/flood /db/photo'
 find_copies
 tasks=$(containers "$holder")
-fallocate -l 120M "$WORK/$mirror/state/ballast" # so that the mirror's disk is full first
+# The mirror's disk is to be full first. It may have up to 100 MiB more than the holder's, which its first copy had taken.
+fallocate -l 220M "$WORK/$mirror/state/ballast"
 expect_error 'No space left' write flood 2000
 [ "$(disk_free "$holder")" -ge 10 ] || fail "h$holder has $(disk_free "$holder") MiB left"
 expect_match_within 30 'volume blog_db .*soon cannot grow' shoal 1 doctor

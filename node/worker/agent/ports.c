@@ -296,8 +296,8 @@ static bool check_port(struct port_entry *e, const struct overlay_listeners *fou
     const char *program;
     enum port_use use = judge(e, found, own, &program);
 
-    e->is_elsewhere = use == PORT_LEFT && !ip_is_none(&e->addr) && !ip_is_loopback(&e->addr) &&
-                      !host_has(found, &e->addr, NULL);
+    e->is_elsewhere = use == PORT_LEFT && !ip_is_unspecified(&e->addr) &&
+                      !ip_is_loopback(&e->addr) && !host_has(found, &e->addr, NULL);
     if (e->is_judged && (use == e->use || (is_served_beside_program(e) && use != PORT_SERVED))) {
         e->has_stopped = false;
         return false;

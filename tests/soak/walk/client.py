@@ -49,9 +49,10 @@ class Client:
     def _write(self, number):
         began = time.time()
         try:
-            release, uploads, *_warnings, rows = self.ask(f"add={number}", limit=5).splitlines()
+            release, uploads, *rest = self.ask(f"add={number}", limit=5).splitlines()
         except Unanswered:
             return
+        rows = next(line for line in rest if line[:1].isdigit())  # a server that stops says so, before or after the rows
         contents = {"uploads": map(int, uploads.split()), "rows": map(int, rows.split())}
         self.history.add(number, began, time.time(), release, contents)
 

@@ -18,8 +18,9 @@ void status_resume_preparing(struct runner *tr); /* takes back status_waiting() 
 void status_fail(struct runner *tr, unsigned number, enum task_cause cause, const char *err);
 void status_shut_down(struct runner *tr);
 
-/* Keeps the beginning of a readiness check's output, as one line of printable text. */
 void status_note_port(struct runner *tr, uint64_t port); /* the task listens on it */
+
+/* Keeps the beginning of a readiness check's output, as one line of printable text. */
 void status_note_output(struct runner *tr, const char *output);
 
 /* Keeps the first output that explains a failure. `source` says where it is from; `output` may be NULL. */

@@ -228,8 +228,7 @@ static int check_label(const struct store *s, const struct service_spec *spec, c
 int unmatched_check_marks(const struct store *s, const struct service_spec *spec,
                           struct str_list *warnings, struct errmsg *why)
 {
-    const struct service *now =
-        object_service(store_find_name(s, OBJECT_SERVICE, str_or_empty(spec->name)));
+    const struct service *now = live_of(s, spec);
     const int rc = labels_check_new(now == nullptr ? nullptr : &now->spec, spec, why);
 
     if (rc < 0)

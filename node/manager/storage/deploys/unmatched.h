@@ -2,8 +2,8 @@
  *
  * A new entry is refused if it certainly matches nothing. It gets a warning if it can only mean a VOLUME of an image
  * that no task has run. An entry that the service has already never blocks a change. */
-#ifndef NODE_MANAGER_EXPLAIN_UNMATCHED_H
-#define NODE_MANAGER_EXPLAIN_UNMATCHED_H
+#ifndef NODE_MANAGER_STORAGE_DEPLOYS_UNMATCHED_H
+#define NODE_MANAGER_STORAGE_DEPLOYS_UNMATCHED_H
 
 #include "node/shared/object/stack.h"
 #include "node/shared/store/store.h"
@@ -17,4 +17,4 @@ NODISCARD int unmatched_check_backups(const struct store *s,
                                       const struct stack_service_list *services,
                                       struct str_list *warnings, struct errmsg *why);
 
-#endif /* NODE_MANAGER_EXPLAIN_UNMATCHED_H */
+#endif /* NODE_MANAGER_STORAGE_DEPLOYS_UNMATCHED_H */

@@ -1,4 +1,4 @@
-/* Passes the ports on which a task has listened on to its successor. */
+/* Passes the ports on which a task listens on to its successor. */
 #include "node/manager/orchestrator/owed_ports.h"
 
 #include <errno.h>
@@ -38,17 +38,38 @@ static bool goes_back(struct plan *p, const struct service *s)
     return is_known;
 }
 
+static bool runs_the_same(const struct task *old, const struct task *t)
+{
+    struct task_spec then = old->spec;
+
+    then.force_update = t->spec.force_update;
+    return !update_specs_differ(&then, &t->spec);
+}
+
+/* A program may open its later ports only on demand, as a debugger or an FTP server does. It would
+ * never get that demand while it waits for them, so its restart owes only its first port. */
+static struct u64_list ports_to_keep(const struct task *old, const struct task *t)
+{
+    const struct u64_list *open = &old->status.listened;
+
+    if (open->count == 0)
+        return old->owed_ports;
+    return (struct u64_list){ open->items, runs_the_same(old, t) ? 1 : open->count };
+}
+
 /* A published number that now leads to another target must still answer. */
-static bool was_served(const struct task *old, const struct port *port)
+static bool is_owed(const struct task *old, const struct u64_list *kept, const struct port *port)
 {
     for (size_t i = 0; i < old->ports.count; i++) {
         const struct port *had = &old->ports.items[i];
+        const bool is_moved = had->published_port != 0 &&
+                              had->published_port == port->published_port &&
+                              had->target_port != port->target_port;
 
-        if (had->protocol == PORT_TCP &&
-            (had->target_port == port->target_port ||
-             (had->published_port != 0 && had->published_port == port->published_port)) &&
-            (port_numbers_have(&old->owed_ports, had->target_port) ||
-             port_numbers_have(&old->status.listened, had->target_port)))
+        if (had->protocol != PORT_TCP || (!is_moved && had->target_port != port->target_port))
+            continue;
+        if (port_numbers_have(kept, had->target_port) ||
+            (is_moved && port_numbers_have(&old->status.listened, had->target_port)))
             return true;
     }
     return false;
@@ -57,8 +78,9 @@ static bool was_served(const struct task *old, const struct port *port)
 void owed_ports_pass_on(struct plan *p, const struct service *s, const struct task *old,
                         struct task *t)
 {
-    if (old->owed_ports.count + old->status.listened.count == 0 ||
-        primary_check_is_used(&t->spec) ||
+    const struct u64_list kept = ports_to_keep(old, t);
+
+    if (kept.count == 0 || primary_check_is_used(&t->spec) ||
         (old->spec_version != t->spec_version && update_is_dirty(s, old, nullptr) &&
          goes_back(p, s)))
         return;
@@ -67,7 +89,7 @@ void owed_ports_pass_on(struct plan *p, const struct service *s, const struct ta
         uint64_t *owed;
 
         if (port->protocol != PORT_TCP || port_numbers_have(&t->owed_ports, port->target_port) ||
-            !was_served(old, port))
+            !is_owed(old, &kept, port))
             continue;
         if ((owed = LIST_ADD(&t->owed_ports)) == nullptr)
             p->err = -ENOMEM;

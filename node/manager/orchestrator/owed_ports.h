@@ -1,6 +1,6 @@
 /* node/manager/orchestrator/owed_ports.h - Decides on which published ports a new task must listen to be ready. Pure.
  *
- * A task owes the TCP ports that its predecessor has served or still owed. It owes none if its spec has worked before
+ * A task owes the TCP ports that its predecessor served last or still owed. It owes none if its spec has worked before
  * and returns, as in a rollback, or if the service has a primary, which may be the only task that listens. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_OWED_PORTS_H
 #define NODE_MANAGER_ORCHESTRATOR_OWED_PORTS_H

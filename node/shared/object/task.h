@@ -81,7 +81,7 @@ FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
     X(S, 11, STR, LEN(OBJECT_TEXT_LEN_MAX), cause_path, NULL, DIAGNOSTIC(OPTIONAL))                \
     X(S, 12, U64, ANY, lease, NULL, OPTIONAL) /* the number of the lease that its node enforces */ \
     X(S, 13, BOOL, ANY, has_lease_ended, NULL, OPTIONAL)                                           \
-    /* The published TCP ports on which it has listened at some time, by their targets. */         \
+    /* The targets of its open published TCP ports, oldest first; none while it is deaf. */        \
     X(S, 14, LIST_U64, COUNT(OBJECT_LIST_MAX), listened, NULL, OPTIONAL)                           \
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);

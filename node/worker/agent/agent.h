@@ -81,8 +81,7 @@ enum agent_event_kind {
     AGENT_NOT_READY,
     AGENT_PRIMARY,
     AGENT_NOT_PRIMARY,
-    AGENT_LISTENS,
-    AGENT_DEAF
+    AGENT_LISTENS
 };
 
 struct agent_event {
@@ -92,8 +91,8 @@ struct agent_event {
     const char *output; /* of the check, or the last lines before an exit; may be NULL */
     int64_t exit_code;  /* 128 + signal when killed by one */
     bool oom_killed;
-    bool is_lost;  /* it left no exit status: the host or its monitor went down */
-    uint64_t port; /* on which it listens; for AGENT_DEAF, the first that it owes in vain, or 0 */
+    bool is_lost;          /* it left no exit status: the host or its monitor went down */
+    struct u64_list ports; /* of AGENT_LISTENS: all published TCP ports on which it listens now */
 };
 
 /* A container that the runtime has, from before. */

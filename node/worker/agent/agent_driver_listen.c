@@ -2,8 +2,8 @@
  *
  * A task without a health check that publishes TCP ports is running once it listens on them: before
  * that, its address would refuse connections. Any of its containers may be the one that listens, so
- * the watch follows the start of the last one. It continues while a port is deaf, because the task's successor
- * owes each port on which the task has listened. For a task that owes ports, it never ends. */
+ * the watch follows the start of the last one. It continues until the task ends, because the task's
+ * successor owes the ports on which the task listened last. */
 #include <stdlib.h>
 
 #include "base/sys/clock.h"
@@ -50,10 +50,10 @@ bool listen_await(struct agent_driver *d, const struct task *task, unsigned numb
 }
 
 static void tell(struct agent_driver *d, const struct listen_wait *w, enum agent_event_kind kind,
-                 uint64_t port, mono_ns now)
+                 struct u64_list ports, mono_ns now)
 {
     const struct agent_event e = {
-        .kind = kind, .task_id = w->task_id, .container = w->container, .port = port
+        .kind = kind, .task_id = w->task_id, .container = w->container, .ports = ports
     };
 
     agent_event(d->agent, &e, now, clock_wall()); /* no matter if it has exited */
@@ -65,7 +65,6 @@ static bool listens(struct agent_driver *d, const struct listen_wait *w, const s
 {
     uint64_t numbers[OVERLAY_PORTS_MAX];
     struct u64_list ports = { numbers, 0 };
-    uint64_t deaf = 0;
     size_t published;
 
     for (size_t i = 0; i < task->ports.count && ports.count < ARRAY_LEN(numbers); i++)
@@ -73,16 +72,12 @@ static bool listens(struct agent_driver *d, const struct listen_wait *w, const s
             numbers[ports.count++] = task->ports.items[i].target_port;
     published = ports.count;
     if (!runtime_container_listens(d->cfg.runtime, task->id.text, &ports)) {
-        for (size_t i = 0; now >= w->since + LISTEN_WAIT_NS && i < task->owed_ports.count; i++)
-            tell(d, w, AGENT_LISTENS, task->owed_ports.items[i], now);
-        return now >= w->since + LISTEN_WAIT_NS;
+        if (now < w->since + LISTEN_WAIT_NS)
+            return false;
+        tell(d, w, AGENT_LISTENS, task->owed_ports, now);
+        return true;
     }
-    for (size_t i = 0; i < ports.count; i++)
-        tell(d, w, AGENT_LISTENS, numbers[i], now);
-    for (size_t i = task->owed_ports.count; i-- > 0;)
-        deaf =
-            port_numbers_have(&ports, task->owed_ports.items[i]) ? deaf : task->owed_ports.items[i];
-    tell(d, w, AGENT_DEAF, deaf, now);
+    tell(d, w, AGENT_LISTENS, ports, now);
     return ports.count == published;
 }
 
@@ -94,10 +89,10 @@ static bool check(struct agent_driver *d, struct listen_wait *w, mono_ns now)
     const bool is_settled = has_ended || listens(d, w, task, now);
 
     if (w->is_awaited && (is_settled || now >= w->since + LISTEN_WAIT_NS)) {
-        tell(d, w, AGENT_HEALTHY, 0, now);
+        tell(d, w, AGENT_HEALTHY, (struct u64_list){}, now);
         w->is_awaited = false;
     }
-    if (has_ended || (is_settled && task->owed_ports.count == 0))
+    if (has_ended)
         return true;
     w->check_at = now + MIN(MAX(is_settled ? OWED_POLL_NS : LISTEN_POLL_NS, (now - w->since) / 4),
                             task->status.state < TASK_RUNNING ? OWED_POLL_NS : IDLE_POLL_NS);

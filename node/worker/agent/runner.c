@@ -467,10 +467,7 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
         status_changed(tr);
         break;
     case AGENT_LISTENS:
-        status_note_port(tr, e->port);
-        break;
-    case AGENT_DEAF:
-        tr->deaf_port = e->port;
+        status_note_ports(tr, &e->ports);
         break;
     }
     status_update(tr, wall);

@@ -93,7 +93,7 @@ struct runner {
 
     enum runner_readiness readiness;
     char readiness_output[RUNNER_OUTPUT_MAX + 1];
-    uint64_t deaf_port;          /* of AGENT_DEAF */
+    uint64_t deaf_port;          /* the first owed port that was deaf at the last look, or 0 */
     bool knows_role, is_primary; /* by a primary check since this daemon started */
 
     struct runner_outcome outcome;

@@ -226,36 +226,57 @@ void status_note_last_words(struct runner *tr, const char *source, const char *o
     status_set_text(tr, &tr->status.last_words, text);
 }
 
-void status_note_port(struct runner *tr, uint64_t port)
+/* A program that has served may exchange one port for another, as many do after their first setup. */
+static uint64_t first_deaf_port(const struct runner *tr, const struct u64_list *open)
 {
+    const struct u64_list *owed = &tr->task->owed_ports;
+
+    if (tr->status.state == TASK_RUNNING && open->count >= owed->count)
+        return 0;
+    for (size_t i = 0; i < owed->count; i++)
+        if (!port_numbers_have(open, owed->items[i]))
+            return owed->items[i];
+    return 0;
+}
+
+void status_note_ports(struct runner *tr, const struct u64_list *open)
+{
+    struct u64_list *known = &tr->status.listened;
+    const size_t before = known->count;
+    size_t kept = 0;
     uint64_t *added;
 
-    if (port_numbers_have(&tr->status.listened, port) || task_state_is_terminal(tr->status.state) ||
-        (added = LIST_ADD(&tr->status.listened)) == NULL)
+    if (tr->task == nullptr || task_state_is_terminal(tr->status.state))
         return;
-    *added = port;
-    if (tr->status.state == TASK_RUNNING) /* an earlier change is reported with that state */
+    tr->deaf_port = first_deaf_port(tr, open);
+    for (size_t i = 0; i < before && tr->deaf_port == 0; i++)
+        if (port_numbers_have(open, known->items[i]))
+            known->items[kept++] = known->items[i];
+    known->count = kept;
+    for (size_t i = 0; i < open->count && tr->deaf_port == 0; i++)
+        if (!port_numbers_have(known, open->items[i]) && (added = LIST_ADD(known)) != nullptr)
+            *added = open->items[i];
+    /* An earlier change is reported with that state. */
+    if (tr->status.state == TASK_RUNNING && (kept != before || kept != known->count))
         status_changed(tr);
 }
 
 static bool reports_deaf_port(struct runner *tr)
 {
+    uint64_t port = tr->deaf_port;
     char text[TEXT_MAX];
 
-    for (size_t i = 0; tr->task != NULL && i < tr->task->owed_ports.count; i++) {
-        if (tr->deaf_port != tr->task->owed_ports.items[i] &&
-            (tr->status.state == TASK_RUNNING ||
-             port_numbers_have(&tr->status.listened, tr->task->owed_ports.items[i])))
-            continue;
-        (void)snprintf(
-            text, sizeof(text),
-            "its program does not listen on port %" PRIu64
-            ", as its predecessor did; make it listen on 0.0.0.0, or stop publishing that port",
-            tr->task->owed_ports.items[i]);
-        set_details(tr, TASK_CAUSE_READINESS, "not ready", text);
-        return true;
-    }
-    return false;
+    if (port == 0 && tr->task != nullptr && tr->status.listened.count == 0)
+        port = first_deaf_port(tr, &tr->status.listened); /* before the first look */
+    if (port == 0)
+        return false;
+    (void)snprintf(
+        text, sizeof(text),
+        "its program does not listen on port %" PRIu64
+        ", as its predecessor did; make it listen on 0.0.0.0, or stop publishing that port",
+        port);
+    set_details(tr, TASK_CAUSE_READINESS, "not ready", text);
+    return true;
 }
 
 static void report_start(struct runner *tr, wall_ns wall)

@@ -18,7 +18,7 @@ void status_resume_preparing(struct runner *tr); /* takes back status_waiting() 
 void status_fail(struct runner *tr, unsigned number, enum task_cause cause, const char *err);
 void status_shut_down(struct runner *tr);
 
-void status_note_port(struct runner *tr, uint64_t port); /* the task listens on it */
+void status_note_ports(struct runner *tr, const struct u64_list *open); /* see AGENT_LISTENS */
 
 /* Keeps the beginning of a readiness check's output, as one line of printable text. */
 void status_note_output(struct runner *tr, const char *output);

@@ -50,4 +50,12 @@ expect_match_within 30 '^six$' answers
 
 say "-- the port can be given up"
 expect_exit 0 shoal 1 service update --publish-rm 80 --args 'sleep 1d' web
+
+say "-- after a crash, a program serves again without the port that it opened only once"
+expect_exit 0 shoal 1 service create --name setup -p 8090:80 -p 8091:81 --stop-signal KILL --update-monitor 100ms \
+    --restart-delay 0s --constraint node.hostname==h1 --mount source=state,target=/state web:1 sh -c \
+    'httpd -p 80 -h /state; if [ -e /state/crash ]; then echo again >/state/index.html; exec sleep 1d; fi
+    httpd -p 81 -h /state; until [ -e /state/crash ]; do sleep 0.1; done; exit 1'
+expect_exit 0 shoal 1 exec -d setup sh -c 'echo >/state/crash'
+expect_match_within 30 '^again$' ask 2 8090
 say "a deaf version is not ready"

@@ -131,6 +131,10 @@ ip -n "$CLUSTER-2" route add 10.98.0.0/24 dev eth0
 expect_success 'held by h2' shoal 1 address create routed 10.98.0.50
 expect_success '^published ' run web:1 wget -qO- "$(address 2):8080"
 expect_exit 0 shoal 1 service update --force client
+expect_exit 0 shoal 1 service update -d --args "sh -c 'httpd -p 127.0.0.1:80; exec sleep 1d'" client
+expect_match_within 30 ' 0100007F:0050 ' shoal 1 exec client cat /proc/net/tcp
+expect_match_within 30 'does not listen on port 80' shoal 1 service why client # loopback does not count
+expect_exit 0 shoal 1 service rollback client
 
 say "-- a share moves aside under a running task when its volume becomes local"
 on_share() { # SERVICE MOUNT_OPTIONS
@@ -145,6 +149,10 @@ expect_exit 0 in_service local '[ ! -e /share/file ]'
 expect_exit 0 on_share beside ,volume-opt=type=tmpfs,volume-opt=device=tmpfs
 expect_prints shared in_service beside 'cat /share/file'
 expect_exit 0 shoal 1 service rm former local beside
+
+say "-- a volume's protective options hold in the container"
+expect_exit 0 shoal 1 volume create -o type=tmpfs -o device=tmpfs -o o=noexec,nosuid,nodev guarded
+expect_success ' /guarded tmpfs rw,nosuid,nodev,noexec' run -v guarded:/guarded web:1 cat /proc/mounts
 
 say "-- the files of a project: the mount of an image, and trusted attributes in a volume"
 mkdir -p "$WORK/project/conf"

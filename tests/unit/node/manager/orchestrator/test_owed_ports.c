@@ -1,0 +1,86 @@
+/* The ports on which a task must listen, because its predecessor did. */
+#include <stdlib.h>
+
+#include "node/manager/orchestrator/owed_ports.h"
+#include "tests/support/unit.h"
+
+enum difference { RESTART, FORCED_UPDATE, NEW_IMAGE, NEW_TARGET };
+
+/* Both tasks publish the ports 80 and 81, and NEW_TARGET moves the latter to 91. Each list ends with 0. */
+struct example {
+    enum difference change;
+    uint64_t owed_before[3], listened[3], owed_after[3];
+};
+
+static struct u64_list list_of(uint64_t *numbers)
+{
+    struct u64_list list = { numbers, 0 };
+
+    while (numbers[list.count] != 0)
+        list.count++;
+    return list;
+}
+
+static void check(struct example e)
+{
+    char first[] = "web:1", second[] = "web:2";
+    struct task_container containers[] = { { .image = first },
+                                           { .image = e.change == NEW_IMAGE ? second : first } };
+    struct port before[] = {
+        { .protocol = PORT_TCP, .published_port = 8080, .target_port = 80 },
+        { .protocol = PORT_TCP, .published_port = 8081, .target_port = 81 },
+    };
+    struct port after[] = { before[0], before[1] };
+    const struct task old = { .spec.container = &containers[0],
+                              .ports = { before, 2 },
+                              .owed_ports = list_of(e.owed_before),
+                              .status.listened = list_of(e.listened) };
+    struct task next = { .spec = { .container = &containers[1],
+                                   .force_update = e.change == FORCED_UPDATE },
+                         .ports = { after, 2 } };
+
+    if (e.change == NEW_TARGET)
+        after[1].target_port = 91;
+    owed_ports_pass_on(&(struct plan){}, &(struct service){}, &old, &next);
+    assert_int_equal(next.owed_ports.count, list_of(e.owed_after).count);
+    for (size_t i = 0; i < next.owed_ports.count; i++)
+        assert_int_equal(next.owed_ports.items[i], e.owed_after[i]);
+    free(next.owed_ports.items);
+}
+
+TEST(test_a_new_version_owes_the_ports_that_are_open)
+{
+    check((struct example){ NEW_IMAGE, .listened = { 81, 80 }, .owed_after = { 80, 81 } });
+    check((struct example){ NEW_IMAGE, { 81 }, .listened = { 80 }, .owed_after = { 80 } });
+    check((struct example){ .change = NEW_IMAGE });
+}
+
+TEST(test_the_same_version_owes_only_the_port_that_was_opened_first)
+{
+    check((struct example){ RESTART, .listened = { 81, 80 }, .owed_after = { 81 } });
+    check((struct example){ FORCED_UPDATE, .listened = { 80, 81 }, .owed_after = { 80 } });
+}
+
+TEST(test_a_published_port_that_answered_is_owed_at_its_new_target)
+{
+    check((struct example){ NEW_TARGET, .listened = { 80, 81 }, .owed_after = { 80, 91 } });
+    check((struct example){ NEW_TARGET, .listened = { 80 }, .owed_after = { 80 } });
+}
+
+TEST(test_a_deaf_task_passes_all_that_it_owes_on)
+{
+    check((struct example){ RESTART, { 80, 81 }, .owed_after = { 80, 81 } });
+    check((struct example){ NEW_IMAGE, { 80, 81 }, .owed_after = { 80, 81 } });
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_new_version_owes_the_ports_that_are_open),
+        cmocka_unit_test(test_the_same_version_owes_only_the_port_that_was_opened_first),
+        cmocka_unit_test(test_a_published_port_that_answered_is_owed_at_its_new_target),
+        cmocka_unit_test(test_a_deaf_task_passes_all_that_it_owes_on),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

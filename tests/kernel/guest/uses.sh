@@ -131,9 +131,9 @@ ip -n "$CLUSTER-2" route add 10.98.0.0/24 dev eth0
 expect_success 'held by h2' shoal 1 address create routed 10.98.0.50
 expect_success '^published ' run web:1 wget -qO- "$(address 2):8080"
 expect_exit 0 shoal 1 service update --force client
-expect_exit 0 shoal 1 service update -d --args "sh -c 'httpd -p 127.0.0.1:80; exec sleep 1d'" client
-expect_match_within 30 ' 0100007F:0050 ' shoal 1 exec client cat /proc/net/tcp
-expect_match_within 30 'does not listen on port 80' shoal 1 service why client # loopback does not count
+expect_exit 0 shoal 1 service update --args "sh -c 'httpd -p 81; exec httpd -f -p 80'" client
+expect_exit 0 shoal 1 service update -d --args "sh -c 'httpd -p 127.0.0.1:81; exec httpd -f -p 80'" client
+expect_match_within 30 'does not listen on port 81' shoal 1 service why client # it has seen port 80, and loopback does not count
 expect_exit 0 shoal 1 service rollback client
 
 say "-- a share moves aside under a running task when its volume becomes local"

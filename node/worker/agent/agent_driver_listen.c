@@ -68,7 +68,8 @@ static bool listens(struct agent_driver *d, const struct listen_wait *w, const s
     size_t published;
 
     for (size_t i = 0; i < task->ports.count && ports.count < ARRAY_LEN(numbers); i++)
-        if (task->ports.items[i].protocol == PORT_TCP)
+        if (task->ports.items[i].protocol == PORT_TCP &&
+            !port_numbers_have(&ports, task->ports.items[i].target_port))
             numbers[ports.count++] = task->ports.items[i].target_port;
     published = ports.count;
     if (!runtime_container_listens(d->cfg.runtime, task->id.text, &ports)) {

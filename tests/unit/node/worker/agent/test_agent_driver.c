@@ -91,11 +91,13 @@ static bool was_checked(struct driver_world *w)
 TEST(test_a_task_with_a_published_port_is_running_once_it_listens)
 {
     struct assign f = { 0 };
+    struct task *t = frame_task(&f, 1, TASK_RUNNING);
     struct driver_world w;
 
     driver_world_open(&w);
     start(&w);
-    publish(frame_task(&f, 1, TASK_RUNNING), PORT_TCP);
+    publish(t, PORT_TCP);
+    publish(t, PORT_TCP); /* the target counts once */
     driver_world_assign(&w, &f);
     driver_world_until(&w, was_checked);
     assert_true(fake_running);

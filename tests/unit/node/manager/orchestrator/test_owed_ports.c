@@ -3,6 +3,8 @@
 
 #include "node/manager/orchestrator/owed_ports.h"
 #include "tests/support/unit.h"
+#include "tests/unit/node/manager/support_change.h"
+#include "tests/unit/node/manager/support_policy.h"
 
 enum difference { RESTART, FORCED_UPDATE, NEW_IMAGE, NEW_TARGET };
 
@@ -73,6 +75,37 @@ TEST(test_a_deaf_task_passes_all_that_it_owes_on)
     check((struct example){ NEW_IMAGE, { 80, 81 }, .owed_after = { 80, 81 } });
 }
 
+#define REPLICAS(count) "'Mode':{'Replicated':{'Replicas':" #count "}}"
+#define IMAGE(name)     "'TaskTemplate':{'ContainerSpec':{'Image':'" name "'}}"
+
+static void report_port_80(struct world *w, const struct task *t)
+{
+    struct reported row = { .task_id = t->id, .status = t->status }; /* borrows */
+    const struct report report = { .sequence = 1, .tasks = { .items = &row, .count = 1 } };
+
+    row.status.listened = (struct u64_list){ (uint64_t[]){ 80 }, 1 };
+    assert_int_equal(control_reported(w->control, &t->node_id, &report, w->now), 0);
+    (void)world_settle(w);
+}
+
+TEST(test_a_new_slot_owes_ports_only_if_its_change_brings_a_new_version)
+{
+    for (size_t is_new = 0; is_new < 2; is_new++) {
+        struct world w;
+        struct id web;
+
+        world_init(&w, 1);
+        assert_int_equal(
+            create_from(&w, REPLICAS(1) ",'EndpointSpec':{'Ports':[{'TargetPort':80}]}", &web), 0);
+        change_run(&w, 10);
+        report_port_80(&w, world_task(&w, &web, 1));
+        assert_int_equal(
+            update_from(&w, &web, is_new ? REPLICAS(2) "," IMAGE("web:2") : REPLICAS(2)), 0);
+        assert_int_equal(world_task(&w, &web, 2)->owed_ports.count, is_new);
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -80,6 +113,7 @@ int main(void)
         cmocka_unit_test(test_the_same_version_owes_only_the_port_that_was_opened_first),
         cmocka_unit_test(test_a_published_port_that_answered_is_owed_at_its_new_target),
         cmocka_unit_test(test_a_deaf_task_passes_all_that_it_owes_on),
+        cmocka_unit_test(test_a_new_slot_owes_ports_only_if_its_change_brings_a_new_version),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -73,4 +73,9 @@ deploy_network() { shoal 1 stack deploy -c - nets <<<"{services: {a: {image: '$R
 expect_exit 0 deploy_network ''
 expect_error 'keeps its setting Attachable' deploy_network 'attachable: true'
 expect_success 'keeps its setting Labels' deploy_network 'labels: {a: b}'
+
+say "-- a deploy names each thing that it could not do"
+expect_error 'cannot check whether' shoal 1 stack deploy -c - private \
+    <<<"{services: {a: {image: '$REGISTRY/followed:p', deploy: {replicas: 0}}}, networks: {default: {attachable: true}}}"
+expect_match 'a setting of the file is not applied'
 say "a deploy succeeds only if it knows that its images are current"

@@ -2,10 +2,10 @@
 #ifndef NODE_CLIENT_CLI_OUTPUT_SHORTFALL_H
 #define NODE_CLIENT_CLI_OUTPUT_SHORTFALL_H
 
-/* Only the first text is kept. "" notes nothing. */
+/* A text is kept once. "" notes nothing. */
 void shortfall_note(const char *text);
 
-/* Prints that text, and returns whether there was one. */
+/* Prints the texts, and returns whether there were any. */
 bool shortfall_report(void);
 
 #endif /* NODE_CLIENT_CLI_OUTPUT_SHORTFALL_H */

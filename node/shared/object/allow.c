@@ -135,7 +135,7 @@ bool allow_confines(const struct task_spec *spec, const char *network)
 
 const char *allow_option_problem(const char *key, const char *value)
 {
-    const bool is_on = strchr("1tT", value[0]) != NULL;
+    const bool is_on = strspn(value, "1tT") > 0;
 
     if (!take_text(&key, "com.docker.network.bridge."))
         return NULL;

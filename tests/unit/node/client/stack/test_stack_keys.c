@@ -552,6 +552,7 @@ TEST(test_a_key_that_protects_or_changes_the_result_is_never_ignored)
         { BRIDGE("enable_icc: 'false'"), REFUSED("shoal.allow") },
         { BRIDGE("host_binding_ipv4: 127.0.0.1"), REFUSED("give each port its address") },
         { BRIDGE("enable_ip_masquerade: 0"), REFUSED("make the network internal") },
+        { BRIDGE("enable_icc: ''"), REFUSED("shoal.allow") },
         { BRIDGE("enable_icc: 'true'"), IS_QUIET },
     };
 

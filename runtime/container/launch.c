@@ -162,7 +162,7 @@ static int check_awaited(const struct container *c, struct errmsg *f)
 
         if (!kept_volume_path(spec->volume_prefix, name, path))
             (void)snprintf(path, sizeof(path), "OLD-PATH");
-        if (!mounts_volume(c, name) && (expects_all || paths_are_listed(expected, path)))
+        if (!mounts_volume(c, name) && (expects_all || name_is_listed(expected, path)))
             return errmsg_set(
                 f, ERR_INVALID,
                 "the image no longer declares the VOLUME %.100s, whose data is in %.200s; mount "

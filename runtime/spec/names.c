@@ -91,10 +91,10 @@ bool paths_overlap(const char *a, const char *b)
     return paths_below(a, b) != NULL || paths_below(b, a) != NULL;
 }
 
-bool paths_are_listed(const char *list, const char *path)
+bool name_is_listed(const char *list, const char *name)
 {
     for (struct slice rest = slice_of_str(list); rest.len > 0;)
-        if (slice_equal(slice_cut(&rest, ','), slice_of_str(path)))
+        if (slice_equal(slice_cut(&rest, ','), slice_of_str(name)))
             return true;
     return false;
 }

@@ -41,8 +41,8 @@ bool paths_overlap(const char *a, const char *b);
 #define LABEL_MOUNTS "shoal.mounts"
 /* The label with the paths that an image must declare, if the managers could not inspect it. */
 #define LABEL_EXPECTED_VOLUMES "shoal.expected-volumes"
-/* Whether `list`, which has commas between its paths and may be NULL, has that path. */
-bool paths_are_listed(const char *list, const char *path);
+/* Whether `list`, which has commas between its items and may be NULL, has that name or path. */
+bool name_is_listed(const char *list, const char *name);
 
 /* The name of the volume that successive containers with one `volume_prefix` have at a path, if they mount no named
  * volume there. It is the prefix, and the path with "-" for each slash, and with other signs in hexadecimal. */

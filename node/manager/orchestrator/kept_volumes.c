@@ -84,8 +84,8 @@ static void expect_path(struct update *q, const char *path)
 
     if (len == 0 && (is_new || before != nullptr))
         (void)snprintf(q->expected, sizeof(q->expected), "none");
-    if (!q->may_start_empty && (is_new || paths_are_listed(before, path)) &&
-        !paths_are_listed(q->expected, path))
+    if (!q->may_start_empty && (is_new || name_is_listed(before, path)) &&
+        !name_is_listed(q->expected, path))
         (void)snprintf(q->expected + len, sizeof(q->expected) - len, "%s%s", len > 0 ? "," : "",
                        path);
 }

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "node/shared/object/stack.h"
+#include "runtime/spec/names.h"
 
 #define SEPARATORS ", \t\n"
 #define NAME_LETTERS \
@@ -114,23 +115,10 @@ bool allow_isolates(const struct str_map *labels)
     return label_is_true(labels, LABEL_HTTPS_ISOLATE);
 }
 
-bool allow_lists_network(const char *list, const char *name)
-{
-    for (const char *at = str_or_empty(list); *at != '\0'; at += strspn(at, SEPARATORS)) {
-        const size_t len = strcspn(at, SEPARATORS);
-
-        if (slice_equal(slice_of(at, len), slice_of_str(name)))
-            return true;
-        at += len;
-    }
-    return false;
-}
-
 bool allow_confines(const struct task_spec *spec, const char *network)
 {
     return spec->container != NULL &&
-           allow_lists_network(str_map_get(&spec->container->labels, LABEL_STACK_INTERNAL),
-                               network);
+           name_is_listed(str_map_get(&spec->container->labels, LABEL_STACK_INTERNAL), network);
 }
 
 const char *allow_option_problem(const char *key, const char *value)

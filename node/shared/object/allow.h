@@ -37,8 +37,6 @@ const char *allow_mode_text(enum allow_mode mode);
 /* Takes the labels of the HTTPS proxy. It isolates unless its label says otherwise. */
 bool allow_isolates(const struct str_map *labels);
 
-/* Whether a value of LABEL_STACK_INTERNAL, which may be NULL, has the name. */
-bool allow_lists_network(const char *list, const char *name);
 /* Whether the network gives the task no way out, even if the network is not internal yet. */
 bool allow_confines(const struct task_spec *spec, const char *network);
 /* Takes an option of an overlay network. If it is one by which a bridge network restricts its traffic,

@@ -10,7 +10,7 @@
 #include "node/client/stack/plan/renames.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
-#include "node/shared/object/allow.h"
+#include "runtime/spec/names.h"
 
 #define PLATFORMS "TaskTemplate.Placement.Platforms"
 #define FORCE     "TaskTemplate.ForceUpdate"
@@ -181,7 +181,7 @@ static bool plan_internal(const struct stack_plan *plan, const char *network, bo
     bool may_change = !json_is_true(at(stack_get(plan->current, "networks", network), "Internal"));
 
     EACH_FIELD (s, at(plan->current, "services"))
-        may_change = may_change || allow_lists_network(confinements_of(s.value), network);
+        may_change = may_change || name_is_listed(confinements_of(s.value), network);
     EACH_FIELD (s, may_change && is_wanted ? at(plan->wanted, "services") : NULL) {
         EACH_ITEM (n, at(s.value, "TaskTemplate.Networks")) {
             const char *before = confinements_of(s.value);

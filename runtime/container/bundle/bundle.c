@@ -229,12 +229,23 @@ static int find_bind(struct container *c, size_t index, struct path *out, bool *
         m->source);
 }
 
+static int read_mount_flags(struct spec_source *s, struct errmsg *f)
+{
+    struct statvfs mounted;
+
+    if (statvfs(s->host_path, &mounted) < 0)
+        return errmsg_system(f, -errno, "cannot read the mount options of %s", s->host_path);
+    s->is_nosuid = (mounted.f_flag & ST_NOSUID) != 0;
+    s->is_nodev = (mounted.f_flag & ST_NODEV) != 0;
+    s->is_noexec = (mounted.f_flag & ST_NOEXEC) != 0;
+    return 0;
+}
+
 static int find_source(struct container *c, size_t i, struct spec_source *s, struct path *path,
                        struct errmsg *f)
 {
     const struct container_mount *m = &c->record.spec.mounts.items[i];
     const char *name = str_or_empty(m->source);
-    struct statvfs mounted;
     int rc = 0;
 
     *s = (struct spec_source){ .target = m->target, .mount = m, .host_path = path->text };
@@ -258,10 +269,10 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
         if (name[0] == '\0')
             name = str_map_get(&c->record.volumes, m->target);
         rc = use_volume(c, name, m, m->target, path, f);
-        if (rc == 0 && statvfs(path->text, &mounted) == 0) {
-            s->is_nosuid = (mounted.f_flag & ST_NOSUID) != 0;
-            s->is_nodev = (mounted.f_flag & ST_NODEV) != 0;
-            s->is_noexec = (mounted.f_flag & ST_NOEXEC) != 0;
+        if (rc == 0 && (rc = read_mount_flags(s, f)) < 0) {
+            const struct volume_user user = volume_user_of(name, &c->record.spec, m);
+
+            volume_unuse(&c->rt->volumes, &user);
         }
         break;
     }

@@ -490,8 +490,8 @@ struct distribution_info {
      * reference includes a digest. */
     const struct str_list *volumes;
     uint64_t namer; /* as in image_info; set by images_resolve() */
-    bool
-        is_unchecked; /* by images_resolve(): it is a node's pulled copy, because the registry has failed */
+    /* Set by images_resolve(): it is a node's pulled copy, because the registry has failed. */
+    bool is_unchecked;
 };
 void runtime_image_distribution(struct runtime *rt, const char *reference,
                                 const struct registry_auth *auth,

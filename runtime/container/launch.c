@@ -166,9 +166,8 @@ static int check_awaited(const struct container *c, struct errmsg *f)
             return errmsg_set(
                 f, ERR_INVALID,
                 "the image no longer declares the VOLUME %.100s, whose data is in %.200s; mount "
-                "that "
-                "volume by its name where the image expects the data, or start without it with the "
-                "label " LABEL_MOUNTS "=%.100s=cache",
+                "that volume by its name where the image expects the data, or start without it "
+                "with the label " LABEL_MOUNTS "=%.100s=cache",
                 path, name, path);
     }
     return 0;

@@ -15,8 +15,8 @@ enum tcp_sockets_scope {
 };
 
 struct tcp_sockets {
-    uint8_t
-        ports[(UINT16_MAX + 1) / 8]; /* a bit for each that has a listener, except on loopback */
+    /* A bit for each port that has a listener, except on loopback. */
+    uint8_t ports[(UINT16_MAX + 1) / 8];
     unsigned listener_count;
     bool has_backlog; /* a connection has not been accepted yet */
 };

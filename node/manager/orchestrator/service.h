@@ -144,8 +144,8 @@ struct update_progress {
     size_t failed;   /* slots in which a new task has failed */
     size_t total;    /* slots on available nodes */
     size_t serving;  /* dirty slots whose task is ready */
-    wall_ns
-        proven_at; /* when the first ready task that stays has run for the monitor time; 0: there is none */
+    /* When the first ready task that stays has run for the monitor time; 0: there is none. */
+    wall_ns proven_at;
     wall_ns settles_at; /* when the last new task has run for the monitor time; 0 = now */
     wall_ns resumes_at; /* when the last delay ends; 0: there is none */
 };

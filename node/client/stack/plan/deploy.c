@@ -555,10 +555,8 @@ static bool report(const struct display *d, const struct stack_status *status,
         (void)stack_report(
             "warning: the deploy could not save a point of volume %s, because the volume's node "
             "was out of disk space or did not answer in time. You may be unable to restore the "
-            "data "
-            "as it was just before this deploy or one of its jobs. Run `shoal stack points %s` to "
-            "see "
-            "the times to which you can rewind",
+            "data as it was just before this deploy or one of its jobs. Run `shoal stack points "
+            "%s` to see the times to which you can rewind",
             r->without_point.items[i], d->name);
     if (r->state == OUTCOME_DONE)
         return report_done(d, &status->stack, r);

@@ -159,10 +159,9 @@ static json_t *look_up_volumes(const struct stack_cluster *cluster, const struct
          * during `stack diff`, which builds nothing and has already told the user so. */
         if (paths == NULL && cluster != NULL && stack_get(plan->wanted, "Builds", c.key) == NULL)
             (void)stack_report("warning: service %s: cannot find out which volumes the image %s "
-                               "declares. Data at a "
-                               "VOLUME path that is new in this image will stay on its node, "
-                               "without a second copy. Check that the image can be "
-                               "pulled, and then deploy again",
+                               "declares. Data at a VOLUME path that is new in this image will "
+                               "stay on its node, without a second copy. Check that the image can "
+                               "be pulled, and then deploy again",
                                c.key, text_at(c.value, "Image"));
         (void)json_array_append_new(declared, paths == NULL ? json_null() : paths);
     }

@@ -134,8 +134,8 @@ struct request {
 
     /* of the handler */
     unsigned attempts;
-    struct errmsg
-        objection; /* of port_warnings.h: a port is taken, or a volume would start empty; "": none */
+    /* Of port_warnings.h: a port is taken, or a volume would start empty; "": none. */
+    struct errmsg objection;
     struct transaction txn;
     struct errmsg err;
     unsigned commit_status;

@@ -74,8 +74,8 @@ struct errmsg images_unchecked_text(const char *image, const char *cause)
 
     errmsg_set(&text, 0,
                "cannot check whether %.200s has changed, so an earlier image may run: %.500s. To "
-               "do without "
-               "the registry, name a digest, or set `pull_policy: missing` in the Compose file",
+               "do without the registry, name a digest, or set `pull_policy: missing` in the "
+               "Compose file",
                image, cause);
     utf8_repair(text.text);
     return text;

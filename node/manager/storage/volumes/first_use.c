@@ -517,9 +517,9 @@ static int check_use(const struct first_use *use, bool is_of_service, const stru
     if (use->has_data_elsewhere && !use->is_external && !is_of_service)
         return errmsg_set(why, ERR_INVALID,
                           "volume %s would start empty, because its data is on a node on which its "
-                          "service may not run; "
-                          "see `shoal volume ls --cluster`, and let the service run there. To do "
-                          "without that data, deploy with `--start-empty %s`",
+                          "service may not run; see `shoal volume ls --cluster`, and let the "
+                          "service run there. To do without that data, deploy with "
+                          "`--start-empty %s`",
                           use->name, use->name);
     if (!use->is_external || is_of_service)
         return 0;

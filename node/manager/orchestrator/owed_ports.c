@@ -17,8 +17,7 @@ static bool has_same_ports(const struct service_spec *a, const struct service_sp
 /* Whether the service returns to the tasks and ports of an earlier revision that was done. */
 static bool goes_back(struct plan *p, const struct service *s)
 {
-    bool is_known =
-        s->update_status != nullptr && s->update_status->state == UPDATE_ROLLBACK_STARTED;
+    bool is_known = false;
 
     for (size_t i = s->revisions.count; !is_known && i-- > 0;) {
         const struct revision *r = &s->revisions.items[i];
@@ -46,15 +45,20 @@ static bool runs_the_same(const struct task *old, const struct task *t)
     return !update_specs_differ(&then, &t->spec);
 }
 
-/* A program may open its later ports only on demand, as a debugger or an FTP server does. It would
- * never get that demand while it waits for them, so its restart owes only its first port. */
+/* A program may open its later ports only on demand, as a debugger or an FTP server does. It would never
+ * get that demand while it waits for them. So a forced update owes only the ports that the program opened
+ * before it was ready, or else its first. A restart owes one port, which it may exchange. */
 static struct u64_list ports_to_keep(const struct task *old, const struct task *t)
 {
-    const struct u64_list *open = &old->status.listened;
+    struct u64_list open = old->status.listened;
 
-    if (open->count == 0)
+    if (open.count == 0)
         return old->owed_ports;
-    return (struct u64_list){ open->items, runs_the_same(old, t) ? 1 : open->count };
+    if (!update_specs_differ(&old->spec, &t->spec))
+        open.count = 1;
+    else if (runs_the_same(old, t))
+        open.count = MIN(open.count, MAX(1, old->status.early_ports));
+    return open;
 }
 
 /* A published number that now leads to another target must still answer. */
@@ -96,6 +100,10 @@ void owed_ports_pass_on(struct plan *p, const struct service *s, const struct ta
         else
             *owed = port->target_port;
     }
+    /* No user watches a restart, so it must heal by itself. But a deaf version stays deaf. */
+    t->may_exchange_ports = (old->status.listened.count > 0 || old->may_exchange_ports) &&
+                            !update_specs_differ(&old->spec, &t->spec) &&
+                            !update_is_dirty(s, old, nullptr);
 }
 
 void owed_ports_begin(struct plan *p, const struct service *s, struct task *t)

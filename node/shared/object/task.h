@@ -83,6 +83,7 @@ FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
     X(S, 13, BOOL, ANY, has_lease_ended, NULL, OPTIONAL)                                           \
     /* The targets of its open published TCP ports, oldest first; none while it is deaf. */        \
     X(S, 14, LIST_U64, COUNT(OBJECT_LIST_MAX), listened, NULL, OPTIONAL)                           \
+    X(S, 15, U32, ANY, early_ports, NULL, OPTIONAL) /* how many of them opened before it ran */    \
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
@@ -179,6 +180,7 @@ FIELDS_STRUCT(task_lease, TASK_LEASE_FIELDS);
     X(S, 46, STRUCT, task_lease, lease, NULL, OPTIONAL)                                       \
     /* It is not running until it listens on these ports, as its predecessor did. */          \
     X(S, 47, LIST_U64, COUNT(OBJECT_LIST_MAX), owed_ports, NULL, OPTIONAL)                    \
+    X(S, 48, BOOL, ANY, may_exchange_ports, NULL, OPTIONAL) /* for other published ports */   \
     X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                     \
     X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* see task_order.h */
 FIELDS_STRUCT(task, TASK_FIELDS);

@@ -231,7 +231,8 @@ static uint64_t first_deaf_port(const struct runner *tr, const struct u64_list *
 {
     const struct u64_list *owed = &tr->task->owed_ports;
 
-    if (tr->status.state == TASK_RUNNING && open->count >= owed->count)
+    if ((tr->status.state == TASK_RUNNING || tr->task->may_exchange_ports) &&
+        open->count >= owed->count)
         return 0;
     for (size_t i = 0; i < owed->count; i++)
         if (!port_numbers_have(open, owed->items[i]))
@@ -243,19 +244,22 @@ void status_note_ports(struct runner *tr, const struct u64_list *open)
 {
     struct u64_list *known = &tr->status.listened;
     const size_t before = known->count;
-    size_t kept = 0;
+    size_t kept = 0, early = 0;
     uint64_t *added;
 
     if (tr->task == nullptr || task_state_is_terminal(tr->status.state))
         return;
     tr->deaf_port = first_deaf_port(tr, open);
     for (size_t i = 0; i < before && tr->deaf_port == 0; i++)
-        if (port_numbers_have(open, known->items[i]))
+        if (port_numbers_have(open, known->items[i])) {
             known->items[kept++] = known->items[i];
+            early += i < tr->status.early_ports;
+        }
     known->count = kept;
     for (size_t i = 0; i < open->count && tr->deaf_port == 0; i++)
         if (!port_numbers_have(known, open->items[i]) && (added = LIST_ADD(known)) != nullptr)
             *added = open->items[i];
+    tr->status.early_ports = (uint32_t)(tr->status.state < TASK_RUNNING ? known->count : early);
     /* An earlier change is reported with that state. */
     if (tr->status.state == TASK_RUNNING && (kept != before || kept != known->count))
         status_changed(tr);

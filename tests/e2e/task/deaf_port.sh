@@ -24,6 +24,12 @@ for version in three four; do
     expect_match_within 30 '^two$' answers
 done
 
+say "-- so does a rollback to a version that has never worked"
+expect_exit 0 shoal 1 service rollback -d web
+expect_match_within 30 '^three$' shoal 1 exec web.1 cat /tmp/index.html
+expect_deaf
+expect_match_within 30 '^two$' answers
+
 say "-- a slow version becomes ready when it listens"
 expect_exit 0 update "$(serve five 80 slow)"
 for slot in 1 2; do
@@ -54,8 +60,16 @@ expect_exit 0 shoal 1 service update --publish-rm 80 --args 'sleep 1d' web
 say "-- after a crash, a program serves again without the port that it opened only once"
 expect_exit 0 shoal 1 service create --name setup -p 8090:80 -p 8091:81 --stop-signal KILL --update-monitor 100ms \
     --restart-delay 0s --constraint node.hostname==h1 --mount source=state,target=/state web:1 sh -c \
-    'httpd -p 80 -h /state; if [ -e /state/crash ]; then echo again >/state/index.html; exec sleep 1d; fi
-    httpd -p 81 -h /state; until [ -e /state/crash ]; do sleep 0.1; done; exit 1'
+    'if [ -e /state/crash ]; then echo again >/state/index.html; exec httpd -f -p 80 -h /state; fi
+    httpd -p 81 -h /state; sleep 1; httpd -p 80 -h /state; until [ -e /state/crash ]; do sleep 0.1; done; exit 1'
 expect_exit 0 shoal 1 exec -d setup sh -c 'echo >/state/crash'
 expect_match_within 30 '^again$' ask 2 8090
+
+say "-- a forced update owes each port that the program had opened before it was ready"
+expect_exit 0 shoal 1 service create --name both -p 8092:80 -p 8093:81 --stop-signal KILL --update-monitor 100ms \
+    --constraint node.hostname==h1 --mount source=both,target=/state web:1 sh -c \
+    'httpd -p 80; [ -e /state/bad ] || httpd -p 81; exec sleep 1d'
+expect_exit 0 shoal 1 exec both sh -c 'echo >/state/bad'
+expect_exit 0 shoal 1 service update -d --force both
+expect_match_within 30 'does not listen on port 81' shoal 1 service why both
 say "a deaf version is not ready"

@@ -12,6 +12,7 @@ enum difference { RESTART, FORCED_UPDATE, NEW_IMAGE, NEW_TARGET };
 struct example {
     enum difference change;
     uint64_t owed_before[3], listened[3], owed_after[3];
+    uint32_t early_ports;
 };
 
 static struct u64_list list_of(uint64_t *numbers)
@@ -36,14 +37,17 @@ static void check(struct example e)
     const struct task old = { .spec.container = &containers[0],
                               .ports = { before, 2 },
                               .owed_ports = list_of(e.owed_before),
-                              .status.listened = list_of(e.listened) };
+                              .status = { .listened = list_of(e.listened),
+                                          .early_ports = e.early_ports } };
     struct task next = { .spec = { .container = &containers[1],
                                    .force_update = e.change == FORCED_UPDATE },
                          .ports = { after, 2 } };
 
     if (e.change == NEW_TARGET)
         after[1].target_port = 91;
-    owed_ports_pass_on(&(struct plan){}, &(struct service){}, &old, &next);
+    owed_ports_pass_on(&(struct plan){},
+                       &(struct service){ .spec_version = e.change == NEW_TARGET }, &old, &next);
+    assert_int_equal(next.may_exchange_ports, e.change == RESTART && e.listened[0] != 0);
     assert_int_equal(next.owed_ports.count, list_of(e.owed_after).count);
     for (size_t i = 0; i < next.owed_ports.count; i++)
         assert_int_equal(next.owed_ports.items[i], e.owed_after[i]);
@@ -57,9 +61,13 @@ TEST(test_a_new_version_owes_the_ports_that_are_open)
     check((struct example){ .change = NEW_IMAGE });
 }
 
-TEST(test_the_same_version_owes_only_the_port_that_was_opened_first)
+TEST(test_the_same_version_owes_no_port_that_it_may_open_on_demand)
 {
     check((struct example){ RESTART, .listened = { 81, 80 }, .owed_after = { 81 } });
+    check((struct example){ RESTART, .listened = { 80, 81 }, .owed_after = { 80 },
+                            .early_ports = 2 });
+    check((struct example){ FORCED_UPDATE, .listened = { 81, 80 }, .owed_after = { 80, 81 },
+                            .early_ports = 2 });
     check((struct example){ FORCED_UPDATE, .listened = { 80, 81 }, .owed_after = { 80 } });
 }
 
@@ -110,7 +118,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_new_version_owes_the_ports_that_are_open),
-        cmocka_unit_test(test_the_same_version_owes_only_the_port_that_was_opened_first),
+        cmocka_unit_test(test_the_same_version_owes_no_port_that_it_may_open_on_demand),
         cmocka_unit_test(test_a_published_port_that_answered_is_owed_at_its_new_target),
         cmocka_unit_test(test_a_deaf_task_passes_all_that_it_owes_on),
         cmocka_unit_test(test_a_new_slot_owes_ports_only_if_its_change_brings_a_new_version),

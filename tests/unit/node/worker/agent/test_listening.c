@@ -68,12 +68,24 @@ TEST(test_another_port_replaces_an_owed_port_only_after_the_task_has_served)
     bench_close(&b);
 }
 
+TEST(test_only_the_ports_from_before_it_ran_count_as_early)
+{
+    struct bench b;
+
+    start(&b, 81);
+    assert_int_equal(look(&b, 81, 0)->early_ports, 1);
+    assert_int_equal(look(&b, 80, 81)->early_ports, 1);
+    assert_int_equal(look(&b, 80, 0)->early_ports, 0);
+    bench_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(
             test_the_open_ports_are_reported_oldest_first_and_a_closed_port_is_dropped),
         cmocka_unit_test(test_another_port_replaces_an_owed_port_only_after_the_task_has_served),
+        cmocka_unit_test(test_only_the_ports_from_before_it_ran_count_as_early),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,9 @@ shoal_library(node_main DIR . USES node node_cli node_tools)
 add_executable(shoal main.c)
 target_compile_definitions(shoal PRIVATE _GNU_SOURCE)
 target_link_libraries(shoal PRIVATE shoal_node_main)
+if(SHOAL_SANITIZE MATCHES "address") # relocating the sanitizers' tables would take a quarter of a short command's time
+  target_link_options(shoal PRIVATE -no-pie)
+endif()
 # Only main.c knows the commit, so a new commit rebuilds no library and no test.
 add_custom_target(commit BYPRODUCTS ${CMAKE_BINARY_DIR}/generated/commit.h COMMAND ${CMAKE_COMMAND}
   -DSOURCE=${CMAKE_SOURCE_DIR} -DHEADER=generated/commit.h -P ${CMAKE_SOURCE_DIR}/packaging/commit.cmake

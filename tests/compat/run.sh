@@ -6,18 +6,19 @@ set -euo pipefail
 HERE=$(realpath "$(dirname "$0")")
 cd "$HERE/../.."
 
-RELEASE=$(tail -n 1 tests/gate/releases.txt)
-[ "${1:-}" != --of ] || { RELEASE=${2:?a commit} && shift 2; }
+RELEASE=$(tail -n 1 tests/gate/releases.txt) SINCE=$(cat tests/gate/checkpoint.txt)
+[ "${1:-}" != --of ] || { RELEASE=${2:?a commit} SINCE=$2 && shift 2; }
 git cat-file -e "$RELEASE^{tree}" 2>/dev/null ||
     { echo "skipped: the git history lacks ${RELEASE:0:8}; in a shallow clone, run git fetch --unshallow"; exit 77; }
 RELEASE=$(git rev-parse "$RELEASE")
+git merge-base --is-ancestor "$RELEASE" "$SINCE" 2>/dev/null || SINCE=$RELEASE
 
 # release/version compares the program with the tree around the script. Scripts that need an earlier release do
 # not test the last release's promises.
 as_names() { sed -En '/\/lib[^/]*$/d; /release\/version|upgrade\/(cluster|state)_|stack\/managed/d; s|^tests/e2e/(.*)\.sh$|\1|p' | sort -u; }
 all_scripts() { git ls-tree -r --name-only "$RELEASE" tests/e2e; }
 
-has_lost() { git diff -U0 "$RELEASE" -- "$1" | sed '/^--- /d; /^- *#/d' | grep -E "^-.*($2)" >/dev/null; } # FILE PATTERN
+has_lost() { git diff -U0 "$SINCE" -- "$1" | sed '/^--- /d; /^- *#/d' | grep -E "^-.*($2)" >/dev/null; } # FILE PATTERN
 changed_scripts() {
     local file
     for file in $(git diff --name-only --no-renames --diff-filter=MD "$RELEASE" -- tests/e2e); do
@@ -27,7 +28,7 @@ changed_scripts() {
             { git grep -lF "${file##*/}" "$RELEASE" -- tests/e2e || true; } | cut -d : -f 2
         fi
     done
-    differences | sed 's|^\([^ ]*\) .*|tests/e2e/\1.sh|'
+    git diff -U0 "$SINCE" -- "$HERE/differences.txt" | sed -n "s,^[-+]${RELEASE:0:8} | \([^ ]*\) .*,tests/e2e/\1.sh,p"
 }
 
 differences() { sed -n "s/^${RELEASE:0:8} | //p" "$HERE/differences.txt"; }

@@ -42,8 +42,10 @@ script shared '. ../lib_shared.sh'
 script untouched false
 script extended false
 echo 'expect_exit 0 true' >tests/e2e/lib_shared.sh
-git init -q && git add tests && git -c user.name=test -c user.email=test@localhost commit -qm release
-git rev-parse HEAD >tests/gate/releases.txt
+commit() { git add tests && git -c user.name=test -c user.email=test@localhost commit -qm "$1" && git rev-parse HEAD; }
+git init -q && commit release >release
+cp release tests/gate/releases.txt
+echo 1234567 >tests/gate/checkpoint.txt # the history lacks it
 
 rm tests/e2e/a/{later,data,json,error,expected_status,other_*,lost_*,state_*}.sh
 script sentence true
@@ -57,4 +59,14 @@ grep -oE '^[a-zA-Z]+: a/[a-z_]+' said | LC_ALL=C sort | diff - <(
     printf '%s\n' 'allowed: a/differs' 'holds: a/'{error,expected_status,sentence,shared} \
         'reworded: a/'{error,expected_status,later,sentence}
 )
+
+chosen() { { SHOAL_BUILD=$work/build bash tests/compat/run.sh || true; } | grep -oE '^[a-zA-Z]+: a/[a-z_]+' | cut -d / -f 2 | sort -u | xargs; }
+commit checkpoint >checkpoint
+cp checkpoint tests/gate/checkpoint.txt
+[ -z "$(chosen)" ] || { echo "scripts that were edited before the checkpoint run again"; exit 1; }
+script sentence :
+script untouched :
+sed -i /differs_elsewhere/d tests/compat/differences.txt
+echo "$(cut -c 1-8 release) | a/json | leave | why" >>tests/compat/differences.txt
+[ "$(chosen)" = 'differs_elsewhere json sentence untouched' ] || { echo "the edits since the checkpoint choose: $(chosen)"; exit 1; }
 echo "the release's scripts are judged rightly"

@@ -25,20 +25,11 @@ judged() {
     if [ -n "${SHOAL_CHANGED:-}" ]; then awk 'FILENAME != "-" { changed[$1]; next } $1 in changed' "$SHOAL_CHANGED" -; else cat; fi
 }
 
-# The commit that is known to pass: SHOAL_ANALYZE, or that of tests/gate/linted.txt if it is a later one.
-passed_commit() {
-    local later
-    [ "${SHOAL_ANALYZE:-all}" != all ] || return 1
-    later=$(grep -sv '^#' tests/gate/linted.txt) && git merge-base --is-ancestor "$SHOAL_ANALYZE" "$later" 2>/dev/null ||
-        later=$SHOAL_ANALYZE
-    echo "$later"
-}
-
-# affected REACH [SETTINGS..]: of the file names on standard input, those that the changes since that commit affect;
+# affected REACH [SETTINGS..]: of the file names on standard input, those that the changes since SHOAL_ANALYZE affect;
 # affected.py explains REACH. All are affected if the history lacks the commit, or the check or its settings differ.
 affected() {
-    local commit
-    if commit=$(passed_commit) && git diff --quiet "$commit" -- "tests/lint/${0##*/}" "${@:2}" 2>/dev/null; then
+    local commit=${SHOAL_ANALYZE:-all}
+    if [ "$commit" != all ] && git diff --quiet "$commit" -- "tests/lint/${0##*/}" "${@:2}" 2>/dev/null; then
         python3 "$(dirname "${BASH_SOURCE[0]}")/affected.py" "$commit" "$1"
     else
         cat

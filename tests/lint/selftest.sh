@@ -307,10 +307,8 @@ git reset -q --hard && mv raft/{two,pair}.c && echo 'int c;' >>raft/pair.c && gi
 git reset -q --hard
 printf 'int  x ;\n' >>base/sum.c && later=$(commit)
 SHOAL_ANALYZE=$released catches format base/sum.c "bad formatting since the release"
-mkdir tests/gate && echo "$later" >tests/gate/linted.txt
-SHOAL_ANALYZE=$released passes format
+SHOAL_ANALYZE=$later passes format
 SHOAL_ANALYZE=all catches format base/sum.c "it in a run on all files"
-echo 1234567 >tests/gate/linted.txt
-SHOAL_ANALYZE=$released catches format base/sum.c "it when the history lacks the later commit"
+SHOAL_ANALYZE=1234567 catches format base/sum.c "it when the history lacks the commit"
 
 [ "$failures" = 0 ] || { echo "$failures checks do not check" >&2; exit 1; }

@@ -57,9 +57,13 @@ struct service_spec;
 #define LABEL_HTTPS_HOSTS               "shoal.https.hosts"
 #define LABEL_HTTPS_ISOLATE             "shoal.https.isolate"
 #define LABEL_IDENTITY                  "shoal.identity"
+#define LABEL_IGNORE_QUORUM             "shoal.ignore-quorum"
 #define LABEL_JOB_ON_ROLLBACK           "shoal.job.on-rollback"
 #define LABEL_MIRROR_REBALANCE_WINDOW   "shoal.mirror.rebalance-window"
 #define LABEL_MIRROR_REPLACE_DELAY      "shoal.mirror.replace-delay"
+#define LABEL_POST_START                "shoal.post-start"
+#define LABEL_PRE_STOP                  "shoal.pre-stop"
+#define LABEL_PREFER_LOCAL              "shoal.prefer-local"
 #define LABEL_PRIMARY_CMD               "shoal.primary.cmd"
 #define LABEL_PRIVILEGED                "shoal.privileged"
 #define LABEL_PUBLISH_PREFIX            "shoal.publish."
@@ -72,6 +76,7 @@ struct service_spec;
 #define LABEL_REBALANCE_DELAY           "shoal.rebalance.delay"
 #define LABEL_SCHEDULE                  "shoal.schedule"
 #define LABEL_SCHEDULE_TIMEZONE         "shoal.schedule.timezone"
+#define LABEL_SELF_REPLICATING          "shoal.self-replicating"
 #define LABEL_SIDECAR                   "shoal.sidecar"
 #define LABEL_SIDECARS                  "shoal.sidecars"
 #define LABEL_SOCKET_CONTROL            "shoal.socket.control"
@@ -253,6 +258,14 @@ NODISCARD int labels_check_new(const struct service_spec *now, const struct serv
     \
     X(LABEL_REBALANCE, LABEL_ON_SERVICE, "", "rebalance", "", \
       "move tasks to nodes that join or return (--rebalance=false: never)", LABEL_IS_FLAG) \
+    X(LABEL_PREFER_LOCAL, LABEL_ON_SERVICE, "false", "prefer-local", "", \
+      "a node sends connections to its own ready tasks, and to other nodes only if it has none", \
+      LABEL_IS_FLAG) \
+    X(LABEL_SELF_REPLICATING, LABEL_ON_SERVICE, "false", "self-replicating", "", \
+      "the replicas copy the data among themselves, so they need a majority and no mirrors", \
+      LABEL_IS_FLAG) \
+    X(LABEL_IGNORE_QUORUM, LABEL_ON_SERVICE, "false", "ignore-quorum", "", \
+      "stop members for updates and drains also while another member is missing", LABEL_IS_FLAG) \
     X(LABEL_SCHEDULE, LABEL_ON_SERVICE, "", "schedule", "CRON", \
       "run as a job at these times, such as \"0 3 * * *\" or \"@every 10m\"", \
       LABEL_IS_TEXT("five fields as in crontab(5), @hourly, @daily, @weekly, @monthly, @yearly or @every TIME")) \
@@ -407,6 +420,12 @@ NODISCARD int labels_check_new(const struct service_spec *now, const struct serv
       "command succeeds (empty = none)", \
       LABEL_IS_COMMAND, \
       .family = LABEL_PRIMARY_CMD, .is_sensitive = true) \
+    X(LABEL_POST_START, LABEL_ON_CONTAINER, "", "", "", \
+      "commands that run in the container after its start, as Compose's `post_start` gives them", \
+      LABEL_IS_TEXT("a JSON array"), .is_sensitive = true) \
+    X(LABEL_PRE_STOP, LABEL_ON_CONTAINER, "", "", "", \
+      "commands that run in the container before its stop signal, as Compose's `pre_stop` gives them", \
+      LABEL_IS_TEXT("a JSON array"), .is_sensitive = true) \
     X(LABEL_SIDECARS, LABEL_ON_CONTAINER, "", "", "", \
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), \
       .own_option = "sidecar", .is_sensitive = true) \

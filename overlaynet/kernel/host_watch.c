@@ -1,5 +1,5 @@
 /* Two sockets, polled by the loop: one for nf_tables, whose filter passes only the message that ends a
- * transaction, and one for forwarding. What they carry does not matter, only that something came. */
+ * transaction, and one for forwarding and routing rules. What they carry does not matter, only that something came. */
 #include "overlaynet/kernel/host_watch.h"
 
 #include <errno.h>
@@ -158,7 +158,8 @@ static void close_sockets(struct host_watch *w)
 int host_watch_new(uv_loop_t *loop, void (*changed)(void *ctx), void *ctx, struct host_watch **out)
 {
     static const int rules[] = { NFNLGRP_NFTABLES };
-    static const int forwarding[] = { RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF };
+    static const int forwarding[] = { RTNLGRP_IPV4_NETCONF, RTNLGRP_IPV6_NETCONF,
+                                      RTNLGRP_IPV4_RULE };
     struct host_watch *w = calloc(1, sizeof(*w));
     int rc;
 

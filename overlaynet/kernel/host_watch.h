@@ -1,7 +1,7 @@
 /* overlaynet/kernel/host_watch.h - Reports when the firewall rules or the forwarding settings of
  * the host were changed.
  *
- * The kernel reports every transaction of nf_tables and every change of forwarding to a socket. The
+ * The kernel reports transactions of nf_tables, and changes of forwarding and of routing rules. The
  * tables of iptables-legacy are not reported: their size is compared every few seconds, if there are
  * any. Own changes are reported too. */
 #ifndef OVERLAYNET_KERNEL_HOST_WATCH_H

@@ -107,6 +107,9 @@ uint64_t netlink_hash_marked_routes(struct netlink *nl);
 NODISCARD int netlink_set_subnet_rule(struct netlink *nl, const struct ip_addr *addr, uint8_t bits);
 NODISCARD int netlink_prune_subnet_rules(struct netlink *nl);
 
+/* Whether a routing rule of IPv4 selects by the source address. */
+bool netlink_has_source_rules(struct netlink *nl);
+
 /* Answers to ::1 may come in at this interface, once conntrack has led them back to it. What others
  * send to ::1 there is dropped by the kernel before. IPv4 has the sysctl route_localnet for this.
  */

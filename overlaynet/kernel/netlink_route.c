@@ -203,6 +203,24 @@ uint64_t netlink_hash_marked_routes(struct netlink *nl)
     return sum;
 }
 
+static int note_source_rule(const struct nlmsghdr *h, void *found)
+{
+    const struct fib_rule_hdr *r = mnl_nlmsg_get_payload(h);
+
+    *(bool *)found |= r->src_len > 0;
+    return MNL_CB_OK;
+}
+
+bool netlink_has_source_rules(struct netlink *nl)
+{
+    struct nlmsghdr *h = netlink_begin(nl, RTM_GETRULE, NLM_F_DUMP);
+    struct fib_rule_hdr *r = mnl_nlmsg_put_extra_header(h, sizeof(*r));
+    bool found = false;
+
+    r->family = AF_INET;
+    return netlink_exchange(nl, h, note_source_rule, &found) == 0 && found;
+}
+
 int netlink_set_loopback_route(struct netlink *nl, uint32_t index)
 {
     struct nlmsghdr *h = netlink_begin(nl, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE);

@@ -1,4 +1,5 @@
 /* Rules and settings of the host, compared with the desired ones and corrected. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,6 +37,29 @@ static void add_other(void *ctx, const struct netlink_found *found)
         all->items[all->count++] = other;
 }
 
+/* The port of each container drops forged sources, so the kernel's two checks are not needed. A loose
+ * rp_filter of the interface overrides a strict one of the host. */
+static bool accept_own_sources(const char *ifname)
+{
+    char local[64], filter[64];
+
+    (void)snprintf(local, sizeof(local), "ipv4/conf/%s/accept_local", ifname);
+    (void)snprintf(filter, sizeof(filter), "ipv4/conf/%s/rp_filter", ifname);
+    return netns_sysctl(local, "1") == 0 && netns_sysctl(filter, "2") == 0;
+}
+
+static void add_early(void *ctx, const struct netlink_found *found)
+{
+    struct egress_rules *r = ctx;
+    bool has_replies =
+        strcmp(found->name, EGRESS_BRIDGE) == 0 ||
+        strncmp(found->name, INGRESS_IFNAME_PREFIX, strlen(INGRESS_IFNAME_PREFIX)) == 0;
+
+    if (has_replies && strchr(found->name, '"') == NULL && r->early4_count < EGRESS_EARLY_MAX &&
+        accept_own_sources(found->name))
+        memcpy(r->early4[r->early4_count++], found->name, OVERLAY_IFNAME_MAX);
+}
+
 static int write_rules(struct uplink *u, struct buf *out)
 {
     struct forwarding forwarding = forwarding_read(u->run_dir);
@@ -49,6 +73,9 @@ static int write_rules(struct uplink *u, struct buf *out)
 
     rules.others = others.items;
     rules.other_count = others.count;
+    /* Other hosts gain nothing, and so their ports need not depend on those settings. */
+    if (rc == 0 && netlink_has_source_rules(u->nl))
+        rc = netlink_list_links(u->nl, add_early, &rules);
     if (rc == 0)
         rc = egress_write_table(&rules, out);
     if (rc == 0)

@@ -59,6 +59,13 @@ static void put_others(const struct egress_rules *r, struct buf *out)
     buf_put_str(out, "  }");
 }
 
+static void put_replies4(const struct egress_rules *r, struct buf *out)
+{
+    for (size_t i = 0; i < r->early4_count; i++)
+        buf_putf(out, "    iifname \"%s\" ct direction reply ct status dnat goto as_published\n",
+                 r->early4[i]);
+}
+
 static void put_value(const struct egress_rules *r, struct slice name, struct buf *out)
 {
     char four[IP_PREFIX_TEXT_MAX], six[IP_PREFIX_TEXT_MAX];
@@ -81,6 +88,10 @@ static void put_value(const struct egress_rules *r, struct slice name, struct bu
             buf_put_str(out, values[i][1]);
             return;
         }
+    if (slice_equal(name, slice_of_str("replies4"))) {
+        put_replies4(r, out);
+        return;
+    }
     CHECK(slice_equal(name, slice_of_str("others")));
     put_others(r, out);
 }

@@ -33,11 +33,17 @@ struct egress_interface {
     bool forwards4, forwards6; /* without Shoal too */
 };
 
+#define EGRESS_EARLY_MAX 16
+
 struct egress_rules {
     struct ip_prefix subnet4, subnet6; /* of the sandboxes */
     bool drops_others4, drops_others6; /* packets that are not of containers */
     const struct egress_interface *others;
     size_t other_count;
+    /* The interfaces whose IPv4 replies get their published address before routing. The kernel must accept
+     * the host's addresses as sources there. IPv6 has no such check, so its replies always do. */
+    char early4[EGRESS_EARLY_MAX][OVERLAY_IFNAME_MAX];
+    size_t early4_count;
     bool is_for_old_nft; /* before 1.0.6; then egress_declare_maps() comes first */
 };
 

@@ -127,6 +127,10 @@ expect_exit 0 shoal 1 container run -d -p '[::1]:8082:80' --stop-signal KILL web
 expect_match_within 30 '^loopback ' ip netns exec "$CLUSTER-1" curl -sf -m 5 'http://[::1]:8082/'
 expect_exit 0 shoal 1 address create front 10.99.0.50
 expect_match_within 30 '^published ' ask 50
+ip -n "$CLUSTER-client" addr add 198.51.100.2/32 dev eth0 # only a rule for the published address leads there
+ip -n "$CLUSTER-1" route add default via "$(address 100)" table 100
+ip -n "$CLUSTER-1" rule add from "$(address 1)" to 198.51.100.2 lookup 100
+expect_match_within 30 '^published ' ip netns exec "$CLUSTER-client" curl -sf -m 5 --interface 198.51.100.2 "http://$(address 1):8080/"
 ip -n "$CLUSTER-2" route add 10.98.0.0/24 dev eth0
 expect_success 'held by h2' shoal 1 address create routed 10.98.0.50
 expect_success '^published ' run web:1 wget -qO- "$(address 2):8080"

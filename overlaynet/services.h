@@ -9,8 +9,7 @@
  *   - connections of attached sandboxes to a virtual IP go to a ready backend, without
  *     NAT in the path;
  *   - the published ports of services on an ingress network are open on this host and lead to a
- *     backend, one of this host first; backends see the client's address. IPv4 and IPv6, also at
- *     127.0.0.1 and ::1;
+ *     backend on any host, which sees the client's address. IPv4 and IPv6, also at 127.0.0.1 and ::1;
  *   - a sandbox with rules accepts connections only from the backends of the services that they name.
  * A sandbox sees only names and virtual IPs of the networks that it is attached to, and none of ingress
  * networks: through these it accepts connections of hosts only. Only
@@ -70,6 +69,7 @@ struct overlay_service {
     struct ip_addr vip;                    /* none = no virtual IP */
     const struct overlay_published *ports; /* on the ingress network only */
     size_t port_count;
+    bool prefers_local; /* both lead to other hosts only while no backend of this one is ready */
 };
 
 /* Of two services with the same port the one that was set first keeps it until it is
@@ -219,8 +219,9 @@ size_t overlay_services_misdirected(struct overlay_services *s,
  *     overlay_services_pause(s)    ends all threads: now the program can fork
  *     overlay_services_linger(s)   in the child, which ends when the next overlay_open() with the
  *                                  same state_dir begins
- * Encrypted traffic, names, virtual IPs and published ports stay as they are. The child learns of no
- * changes: not of tasks that moved, nor of removed nodes. So it also ends after OVERLAY_LINGER_MS. */
+ * Encrypted traffic, names, virtual IPs and published ports continue. The child learns of no
+ * changes: not of tasks that moved, nor of removed nodes. So its published ports prefer the backends of
+ * this host, which cannot move, and it ends after OVERLAY_LINGER_MS. */
 #define OVERLAY_LINGER_MS (60 * 60 * 1000)
 
 void overlay_services_pause(struct overlay_services *s);

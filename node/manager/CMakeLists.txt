@@ -44,7 +44,8 @@ shoal_library(manager_storage_operations DIR storage/operations PURE USES base n
 shoal_library(manager_operations DIR operations PURE USES base node_object node_store manager_plan manager_storage
   manager_orchestrator manager_policy manager_keys manager_admission manager_stacks manager_maintenance manager_explain
   manager_storage_operations)
-shoal_library(manager_dispatcher DIR dispatcher PURE USES base node_object node_store manager_storage manager_allocator)
+shoal_library(manager_dispatcher DIR dispatcher PURE USES base node_object node_store node_https manager_storage
+  manager_allocator)
 shoal_library(manager_reconcile DIR reconcile PURE USES base node_object node_store node_https manager_plan manager_storage
   manager_liveness manager_allocator manager_scheduler manager_orchestrator manager_policy manager_images
   manager_volumes manager_keys manager_stacks manager_versions)

@@ -308,7 +308,8 @@ static int set_group(struct service_group *g, const struct overlay_service *s)
     if (rc < 0)
         return rc;
     if (g->is_stated && g->mode == s->mode && ip_equal(&g->vip, &s->vip) && ports_equal(g, s) &&
-        names_equal(&g->names, &names) && strcmp(g->stack, str_or_empty(s->stack)) == 0) {
+        g->prefers_local == s->prefers_local && names_equal(&g->names, &names) &&
+        strcmp(g->stack, str_or_empty(s->stack)) == 0) {
         names_free(&names);
         return 0;
     }
@@ -329,6 +330,7 @@ static int set_group(struct service_group *g, const struct overlay_service *s)
     g->names = names;
     (void)snprintf(g->stack, sizeof(g->stack), "%s", str_or_empty(s->stack));
     g->mode = s->mode;
+    g->prefers_local = s->prefers_local;
     g->vip = s->vip;
     g->is_stated = true;
     return 1;

@@ -68,6 +68,7 @@ struct service_group {
     struct ip_addr vip;
     struct overlay_published *ports;
     size_t port_count;
+    bool prefers_local;
     struct names names; /* its name, then aliases */
 };
 
@@ -86,6 +87,7 @@ struct services_table {
     struct map unreachable; /* node ids; the values are not used */
     struct map suspect;     /* likewise */
     struct map cut;         /* likewise: this node has no path to them */
+    bool is_frozen;         /* nobody updates it, so the backends of other nodes may be gone */
 };
 
 void services_table_init(struct services_table *t, const struct hash_seed *seed);

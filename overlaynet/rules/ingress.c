@@ -1,6 +1,8 @@
-/* The backends of a port are spread over slots, of which a random one is taken: one rule and one
- * map for all ports of a family, whatever their number. Old versions of nft cannot have a random
- * number in a key of several parts, and get a rule for each port. */
+/* The backends of a port are spread over slots, of which a random one is taken: one map for all ports
+ * of a family, whatever their number. A rule can only draw from a fixed range, so there are a few
+ * ranges with a rule each, and a port has its slots in the range that suits its number of backends.
+ * The other rules find nothing for it. Old versions of nft cannot have a random number in a key of
+ * several parts, and get a rule for each port. */
 #include "overlaynet/rules/ingress.h"
 
 #include <errno.h>
@@ -10,13 +12,16 @@
 #include <string.h>
 
 #include "base/byte_order.h"
-#include "overlaynet/rules/vip.h"
 
 #define MARK_BASE     0x53000000u
 #define PROTOCOL_TCP  6
 #define PORTS_BY_BYTE 8192 /* a bit for each port */
 #define ASKERS_MAX    65536
 #define ASKED_S       180 /* conntrack keeps a UDP flow with answers for 120 */
+
+#define SLOTS_MAX         4096                     /* of one port */
+#define SERVICE_SLOTS_MAX (16 * OVERLAY_PORTS_MAX) /* of all ports of a service */
+#define SHARE_MIN         8 /* slots of each backend, where the shares cannot be equal */
 
 uint32_t ingress_mark(const struct ip_addr *gateway4)
 {
@@ -26,6 +31,33 @@ uint32_t ingress_mark(const struct ip_addr *gateway4)
 /* --- The host -------------------------------------------------------------------------------- */
 
 static const uint8_t families[] = { IP4_LEN, IP6_LEN };
+
+/* The sizes of the ranges, which follow each other. Each number up to 16 divides one of the first eight. */
+static const uint32_t range_sizes[] = { 12, 16, 10, 14, 9, 11, 13, 15, 64, 256, 1024, SLOTS_MAX };
+
+struct range {
+    uint32_t first, size;
+};
+
+/* The first one that gives `count` backends equal or nearly equal shares, or else the largest that the
+ * service's `port_count` ports can all have. */
+static struct range choose_range(size_t count, size_t port_count)
+{
+    struct range best = { 0 };
+    uint32_t first = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(range_sizes); first += range_sizes[i++]) {
+        const struct range r = { first, range_sizes[i] };
+
+        if (r.size * port_count > SERVICE_SLOTS_MAX)
+            break;
+        if (r.size % count == 0 || r.size >= count * SHARE_MIN)
+            return r;
+        if (r.size > best.size)
+            best = r;
+    }
+    return best;
+}
 
 struct ports {
     const struct services_table *table;
@@ -53,11 +85,12 @@ struct destination {
     uint16_t port;
 };
 
-/* Where a published port leads: to the backends of this host, if it has any. Returns their number. */
+/* Finds the backends to which a published port leads, and returns their number. */
 static size_t find_destinations(const struct ports *p, const struct service_group *g,
                                 const struct overlay_published *port,
-                                struct destination out[VIP_SLOTS_MIN])
+                                struct destination out[SLOTS_MAX])
 {
+    const bool prefers_local = g->prefers_local || p->table->is_frozen;
     bool only_here = false;
     size_t n = 0;
 
@@ -67,11 +100,11 @@ static size_t find_destinations(const struct ports *p, const struct service_grou
 
         if (to.port == 0 || ip_is_none(to.addr) || !services_table_prefers(p->table, b))
             continue;
-        if (is_here(p, b) && !only_here) {
+        if (prefers_local && is_here(p, b) && !only_here) {
             only_here = true;
             n = 0;
         }
-        if (n < VIP_SLOTS_MIN && is_here(p, b) == only_here)
+        if (n < SLOTS_MAX && (!only_here || is_here(p, b)))
             out[n++] = to;
     }
     return n;
@@ -132,14 +165,23 @@ static int write_port_rule(const struct ports *p, const struct overlay_published
 static int write_port(struct ports *p, const struct service_group *g,
                       const struct overlay_published *port)
 {
-    struct destination to[VIP_SLOTS_MIN];
-    size_t n = find_destinations(p, g, port, to);
+    struct destination all[SLOTS_MAX];
+    const struct destination *to = all;
+    size_t n = find_destinations(p, g, port, all);
+    struct range range;
     int rc = 0;
 
+    if (n == 0)
+        return 0;
+    range = choose_range(n, g->port_count);
+    if (n > range.size) { /* the service's ports together still use all backends */
+        to += port->published_port % (n - range.size + 1);
+        n = range.size;
+    }
     for (size_t i = 0, first = 0; rc == 0 && i < n; i++) {
         if (p->form == INGRESS_MAPS) {
-            for (size_t slot = i; rc == 0 && slot < VIP_SLOTS_MIN; slot += n)
-                rc = write_element(p, port, (uint32_t)slot, &to[i]);
+            for (size_t slot = i; rc == 0 && slot < range.size; slot += n)
+                rc = write_element(p, port, range.first + (uint32_t)slot, &to[i]);
         } else if (i + 1 == n || to[i + 1].port != to[i].port) {
             rc = write_port_rule(p, port, &to[first], i + 1 - first, n - first);
             first = i + 1;
@@ -208,7 +250,7 @@ static int write_interface(const struct id *network, struct buf *out)
 }
 
 #define INGRESS_CLEAR "table inet " INGRESS_TABLE "\ndelete table inet " INGRESS_TABLE "\n"
-#define SLOT_KEY      "meta l4proto . th dport . numgen random mod %d"
+#define SLOT_KEY      "meta l4proto . th dport . numgen random mod %" PRIu32
 
 /* A neighbour can send packets to 127.0.0.1, and the kernel drops them only after the DNAT. */
 static int write_guard(const struct overlay_published *port, enum ingress_side side,
@@ -293,6 +335,16 @@ static int write_entrances(const struct services_table *table, const struct id *
     return rc;
 }
 
+static void put_lookups(const char *ip, const char *map, struct buf *out)
+{
+    uint32_t first = 0;
+
+    buf_put_str(out, "  }\n  chain published {\n");
+    for (size_t i = 0; i < ARRAY_LEN(range_sizes); first += range_sizes[i++])
+        buf_putf(out, "    dnat %s to " SLOT_KEY " offset %" PRIu32 " map @%s\n", ip,
+                 range_sizes[i], first, map);
+}
+
 /* Adds the ports of one family to the chain "published". */
 static int write_family(struct ports *p, const struct id *networks, size_t count)
 {
@@ -300,15 +352,15 @@ static int write_family(struct ports *p, const struct id *networks, size_t count
     const char *map = map_of(p);
     int rc = p->form == INGRESS_MAPS
                  ? buf_printf(p->out, "  map %s {\n    typeof " SLOT_KEY " : %s daddr . th dport\n",
-                              map, VIP_SLOTS_MIN, ip)
+                              map, range_sizes[0], ip)
                  : buf_append_str(p->out, "  chain published {\n");
 
     if (rc == 0)
         rc = write_ports(p, networks, count);
     if (rc == 0 && p->form == INGRESS_MAPS)
-        rc = buf_printf(p->out, "  }\n  chain published {\n    dnat %s to " SLOT_KEY " map @%s\n",
-                        ip, VIP_SLOTS_MIN, map);
-    return rc < 0 ? rc : buf_append_str(p->out, "  }\n");
+        put_lookups(ip, map, p->out);
+    buf_put_str(p->out, "  }\n");
+    return rc < 0 ? rc : buf_error(p->out);
 }
 
 int ingress_write_host(const struct services_table *table, const struct id *node_id,

@@ -1,7 +1,7 @@
 /* overlaynet/rules/ingress.h - Builds the nf_tables rules for the published ports of services, on
  * the host and in the sandboxes behind the ports. Pure.
  *
- *     client -> host:8080   DNAT to a backend, one of this host first; source unchanged
+ *     client -> host:8080   DNAT to a random backend; source unchanged
  *            -> gateway interface of the host on the ingress network -> backend's sandbox
  *     the sandbox marks the connection with the gateway whose MAC it came from, and routes what it
  *     answers back through that gateway, where the DNAT is undone

@@ -112,17 +112,33 @@ struct share {
     unsigned room; /* slots that it has yet to get */
 };
 
+static bool stays_on(const struct services_table *t, const struct service_group *g,
+                     const struct id *node_id)
+{
+    if (!g->prefers_local)
+        return false;
+    LIST_EACH (it, &g->backends) {
+        const struct backend *b = CONTAINER_OF(it, struct backend, link);
+
+        if (id_equal(&b->node_id, node_id) && takes(t, b, g->vip.len))
+            return true;
+    }
+    return false;
+}
+
 /* Sorted. Those that get one slot more follow each other from a place that the salt chooses; so one
  * backend more or less changes the shares of few. Returns their number. */
 static size_t make_shares(const struct services_table *t, const struct service_group *g,
-                          uint32_t salt, unsigned slots, struct share *out)
+                          const struct id *node_id, uint32_t salt, unsigned slots,
+                          struct share *out)
 {
+    const bool only_here = stays_on(t, g, node_id);
     size_t n = 0, first;
 
     LIST_EACH (it, &g->backends) {
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
 
-        if (takes(t, b, g->vip.len))
+        if (takes(t, b, g->vip.len) && (!only_here || id_equal(&b->node_id, node_id)))
             out[n++].backend = g->vip.len == IP4_LEN ? b->ip4 : b->ip6;
     }
     qsort(out, n, sizeof(*out), compare_addresses);
@@ -183,8 +199,9 @@ static void sort_vips(const struct services_table *table, const struct id *netwo
     qsort(p->idle, p->idle_count, sizeof(*p->idle), compare_addresses);
 }
 
-int vip_plan_make(const struct services_table *table, const struct id *networks, size_t count,
-                  uint32_t salt, const struct vip_plan *before, struct vip_plan *out)
+int vip_plan_make(const struct services_table *table, const struct id *node_id,
+                  const struct id *networks, size_t count, uint32_t salt,
+                  const struct vip_plan *before, struct vip_plan *out)
 {
     struct census c = count_vips(table, networks, count);
     struct served *served = calloc(c.served + 1, sizeof(*served));
@@ -201,7 +218,7 @@ int vip_plan_make(const struct services_table *table, const struct id *networks,
     }
     sort_vips(table, networks, count, served, &p);
     for (size_t i = 0; i < p.served_count; i++) {
-        size_t n = make_shares(table, served[i].group, salt, p.slots, shares);
+        size_t n = make_shares(table, served[i].group, node_id, salt, p.slots, shares);
 
         p.served[i] = served[i].vip;
         fill_slots(shares, n, before->slots == p.slots ? slots_of(before, &p.served[i]) : NULL,

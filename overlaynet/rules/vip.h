@@ -37,9 +37,9 @@ struct vip_plan {
 /* Fills *out, for vip_plan_deinit(). `salt` is random for each sandbox, so that a share that cannot
  * be equal falls on other backends in each. Slots stay as in `before`, which may be zeroed, as far as
  * the shares allow.  -ENOMEM */
-NODISCARD int vip_plan_make(const struct services_table *table, const struct id *networks,
-                            size_t count, uint32_t salt, const struct vip_plan *before,
-                            struct vip_plan *out);
+NODISCARD int vip_plan_make(const struct services_table *table, const struct id *node_id,
+                            const struct id *networks, size_t count, uint32_t salt,
+                            const struct vip_plan *before, struct vip_plan *out);
 void vip_plan_deinit(struct vip_plan *p);
 uint64_t vip_plan_hash(const struct vip_plan *p, const struct hash_seed *seed);
 

@@ -56,6 +56,7 @@ static int resume(struct overlay_services *s)
         uv_fs_event_start(&watch, on_change, o->state_dir, 0) < 0)
         _exit(1);
     end_if_over(o); /* announced before it was watched */
+    services_freeze(s);
     (void)uv_run(s->cfg.loop, UV_RUN_DEFAULT);
     _exit(0);
 }

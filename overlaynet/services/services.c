@@ -398,6 +398,13 @@ void services_check(struct overlay_services *s)
     flush_after(s, 0);
 }
 
+void services_freeze(struct overlay_services *s)
+{
+    s->table.is_frozen = true;
+    set_dirty(&s->host);
+    flush_after(s, 0);
+}
+
 static void on_check(uv_timer_t *timer)
 {
     services_check(CONTAINER_OF(timer, struct overlay_services, check));

@@ -152,6 +152,8 @@ void services_note_departure(struct overlay_services *s, const struct id *networ
 
 /* Restores the rules and routes that other programs have removed; a timer calls it. */
 void services_check(struct overlay_services *s);
+/* The table gets no further changes. */
+void services_freeze(struct overlay_services *s);
 
 /* Those whose names and virtual IPs the sandbox has; `out` has room for OVERLAY_ATTACHMENTS_MAX. */
 size_t services_named_networks(const struct rule_target *target, struct id *out);

@@ -105,7 +105,8 @@ int services_write_sandbox(struct rule_target *target, struct rules_op *op)
     uint32_t salt = (uint32_t)hash_bytes(&s->seed, id_slice(&target->id));
     struct id named[OVERLAY_ATTACHMENTS_MAX];
     size_t count = services_named_networks(target, named);
-    int rc = vip_plan_make(&s->table, named, count, salt, &target->plan, &op->plan);
+    int rc =
+        vip_plan_make(&s->table, &s->cfg.node_id, named, count, salt, &target->plan, &op->plan);
 
     if (rc == 0)
         rc = vip_leads_make(&s->table, named, count, &target->leads, &op->leads);

@@ -39,7 +39,7 @@ judge() { # SCRIPT STATUS LOG
     [ ! -e "$3.sentences" ] || sed "s|^|reworded: $1: |" "$3.sentences"
     if [ "$2" = 77 ]; then
         echo "$(grep -m 1 ^skipped "$3") ($1)"
-    elif [ "$2" = 0 ] && [ -z "$excused" ]; then
+    elif [ "$2" = 0 ] && [[ -z $excused || $excused = *'|passes' ]]; then
         echo "holds: $1"
     elif [ "$2" = 0 ]; then
         echo "BROKEN: $1 passes, so delete its line in tests/compat/differences.txt"

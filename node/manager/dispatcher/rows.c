@@ -10,6 +10,7 @@
 #include "base/collections/omap_records.h"
 #include "base/slice.h"
 #include "node/manager/storage/storage.h"
+#include "node/shared/https/proxy.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sources.h"
@@ -400,6 +401,14 @@ static bool has_closed_ports(const struct store *store, const struct service *s)
                object_stack(store_find_name(store, OBJECT_STACK, stack_of(&s->spec))));
 }
 
+/* The HTTPS proxy balances the requests itself, and each of its tasks has its own certificates. */
+static bool prefers_local(const struct service *s)
+{
+    return str_map_get(&s->spec.labels, LABEL_PREFER_LOCAL) == NULL
+               ? https_is_proxy(&s->spec)
+               : label_is_true(&s->spec.labels, LABEL_PREFER_LOCAL);
+}
+
 static void offer_service(const struct derivation *d, const struct service *s,
                           const struct network *n)
 {
@@ -409,7 +418,8 @@ static void offer_service(const struct derivation *d, const struct service *s,
                                 .network_id = n->id,
                                 .name = s->spec.name,
                                 .aliases = aliases_on(s, &n->id),
-                                .mode = s->endpoint.spec.mode };
+                                .mode = s->endpoint.spec.mode,
+                                .prefers_local = prefers_local(s) };
 
     for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++) {
         const struct virtual_ip *v = &s->endpoint.virtual_ips.items[i];
@@ -478,6 +488,7 @@ bool dispatcher_service_differs(const struct service *before, const struct servi
     b = dispatched_part(after);
     return !fields_equal(&service_spec_type, &a, &b) ||
            strcmp(stack_of(&before->spec), stack_of(&after->spec)) != 0 ||
+           prefers_local(before) != prefers_local(after) ||
            port_conflict_is_overridden(&before->spec.task) !=
                port_conflict_is_overridden(&after->spec.task) ||
            !fields_equal(&service_endpoint_type, &before->endpoint, &after->endpoint);

@@ -72,7 +72,8 @@ FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
     /* those with an address, which are not opened on all */                                  \
     X(S, 8, LIST, OF(port, OBJECT_LIST_MAX), bound_ports, NULL, OPTIONAL)                     \
     X(S, 9, BOOL, ANY, takes_ports, NULL, OPTIONAL) /* port_conflict.h */                     \
-    X(S, 10, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)
+    X(S, 10, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL, OPTIONAL)                            \
+    X(S, 11, BOOL, ANY, prefers_local, NULL, OPTIONAL)
 FIELDS_STRUCT(service_record, SERVICE_RECORD_FIELDS);
 
 /* Another node: what the data path and image fetching need. */

@@ -235,6 +235,7 @@ static int set_service(struct agent_driver *d, const struct service_record *s)
         .alias_count = valid_aliases(&s->aliases, aliases),
         .mode = s->mode == ENDPOINT_VIP ? OVERLAY_VIP : OVERLAY_DNSRR,
         .ports = ports,
+        .prefers_local = s->prefers_local,
     };
     int rc = parse_addr(s->vip, &out.vip);
 

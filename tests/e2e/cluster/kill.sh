@@ -16,7 +16,7 @@ make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 network create back >/dev/null
 # One everywhere, so that each host answers from its own container; and one to be scaled.
-shoal 1 service create -d --name web --mode global --network back -p 8080:80 web:1 \
+shoal 1 service create -d --name web --mode global --prefer-local --network back -p 8080:80 web:1 \
     sh -c "$(web_server web)" >/dev/null
 shoal 1 service create -d --name work --replicas 2 --network back web:1 sleep 1d >/dev/null
 expect_running 1 web 4

@@ -99,4 +99,27 @@ expect_absent port_misdirected shoal 1 service why named
 expect_match_within 30 'service loopback on node h2: its program listens on port 80 only' shoal 1 doctor
 expect_success 'publish port 3000 instead' shoal 1 doctor
 expect_absent 'service (named|alone)' shoal 1 doctor
+
+say "-- one node's port balances over the tasks of all nodes, unless the service prefers local ones"
+# shellcheck disable=SC2016 # the container's shell expands it
+expect_exit 0 shoal 1 service create -d --name spread --mode global --network back -p 8087:80 --stop-signal KILL \
+    --env 'NODE={{.Node.Hostname}}' web:1 socat TCP-LISTEN:80,fork 'SYSTEM:echo $NODE $SOCAT_PEERADDR'
+expect_running 1 spread 3
+tasks=$(rows 1 spread | sort)
+# shellcheck disable=SC2016
+FORTY='for i in $(seq 40); do socat -u TCP:$0 -; done'
+by_port() { host client sh -c "$FORTY" "$(address 3):8087" | sort -u | xargs; }
+by_name() { shoal 1 exec "$(sed -n 's/ h3$//p' <<<"$tasks")" sh -c "$FORTY" spread:80 | cut -d ' ' -f 1 | sort -u | xargs; }
+expect_match_within 30 "^h1 $(address 100) h2 $(address 100) h3 $(address 100)$" by_port
+expect_exit 0 shoal 1 service update --prefer-local spread
+expect_match_within 30 "^h3 $(address 100)$" by_port
+expect_match_within 30 '^h3$' by_name
+expect_exit 0 shoal 1 service update --prefer-local=false spread
+expect_match_within 30 '^h1 .* h2 .* h3 ' by_port
+expect_match_within 30 '^h1 h2 h3$' by_name
+expect_prints "$tasks" eval 'rows 1 spread | sort'
+
+say "-- a stopped daemon cannot follow the other nodes' tasks, so its port prefers local ones"
+daemon_stop 3
+expect_match_within 30 "^h3 $(address 100)$" by_port
 say "ok"

@@ -10,7 +10,7 @@ cluster_up 4
 cluster_join 3
 make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
-shoal 1 service create -d --name web --mode global -p 8080:80 web:1 sh -c "$(web_server web)" >/dev/null
+shoal 1 service create -d --name web --mode global --prefer-local -p 8080:80 web:1 sh -c "$(web_server web)" >/dev/null
 expect_running 1 web 4
 # A host that knows of its own web server asks no other. Until then a client of it may be led to host 4,
 # which is about to be killed.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # The daemon of a node is away for so long that its tasks are replaced. Clients of that node's published port
-# notice neither that nor its return: they are served by the old tasks until the new ones are routed to.
+# notice neither that nor its return if the service prefers local tasks: the old ones serve until the new ones
+# are routed to.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -12,7 +13,7 @@ cluster_up 3
 cluster_join 3
 make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
-shoal 1 service create -d --name web --replicas 6 -p 8080:80 web:1 sh -c "$(web_server v1)" >/dev/null
+shoal 1 service create -d --name web --replicas 6 --prefer-local -p 8080:80 web:1 sh -c "$(web_server v1)" >/dev/null
 expect_running 1 web 6
 within 20 ask 1 || fail "the published port does not answer"
 old=$(containers 1)

@@ -5,16 +5,19 @@
 
 #include "base/err.h"
 #include "overlaynet/rules/ingress.h"
-#include "overlaynet/rules/vip.h"
 #include "support_services.h"
 #include "tests/support/unit.h"
 
+#define FEW_SLOTS 12 /* of a port with one or two backends */
+
 static struct services_table table;
 static struct buf text;
+static bool prefers_local; /* for publish() */
 
 static int set_up(UNUSED void **state)
 {
     services_make(&table);
+    prefers_local = false;
     buf_init(&text, 8 << 20);
     return 0;
 }
@@ -87,22 +90,102 @@ static void publish(const char *service, uint16_t from, uint16_t to)
                                  .mode = OVERLAY_VIP,
                                  .vip = services_ip("10.0.0.100"),
                                  .ports = &port,
-                                 .port_count = 1 };
+                                 .port_count = 1,
+                                 .prefers_local = prefers_local };
 
     assert_int_equal(services_table_set(&table, &s), 1);
 }
 
-TEST(test_a_port_leads_to_backends_of_this_host_first)
+/* The slots of the backend 10.0.0.N. */
+static size_t share_of(unsigned n)
+{
+    char needle[32];
+
+    (void)snprintf(needle, sizeof(needle), ": 10.0.0.%u . 80", n);
+    return count_of(needle);
+}
+
+/* The elements must fill exactly the range of one rule: a gap would refuse connections. */
+static void assert_slots_fill_a_range(void)
+{
+    const char *element = strstr((const char *)text.ptr, "tcp . 8080 . ");
+    const size_t size = count_of("tcp . 8080 . ");
+    unsigned long first;
+    char needle[64];
+
+    assert_non_null(element);
+    first = strtoul(element + strlen("tcp . 8080 . "), NULL, 10);
+    (void)snprintf(needle, sizeof(needle), "mod %zu offset %lu map @ports4", size, first);
+    assert_int_equal(count_of(needle), 1);
+    for (size_t slot = first; slot < first + size; slot++) {
+        (void)snprintf(needle, sizeof(needle), "tcp . 8080 . %zu :", slot);
+        assert_non_null(strstr(element, needle));
+    }
+}
+
+TEST(test_a_port_gives_all_ready_backends_the_same_share)
 {
     publish("web", 8080, 80);
+    for (unsigned count = 3; count <= 140; count++) {
+        size_t remote, tolerance;
+
+        services_add_backend(&table, "blue", "web", 100 + count, true);
+        if (count > 40 && count < 140)
+            continue;
+        write_host("near");
+        assert_slots_fill_a_range();
+        remote = share_of(3);
+        tolerance = count <= 16 ? 0 : remote / 8;
+        assert_true(remote > 0);
+        assert_int_equal(share_of(4), 0); /* it is not ready */
+        for (unsigned n = 103; n <= 100 + count; n++)
+            assert_in_range(share_of(n), remote - tolerance, remote + tolerance);
+    }
+}
+
+TEST(test_many_ports_with_many_backends_keep_the_map_small)
+{
+    static struct overlay_published ports[OVERLAY_PORTS_MAX];
+    const struct overlay_service s = { .network_id = services_id("blue"),
+                                       .service_id = services_id("web"),
+                                       .name = "web",
+                                       .ports = ports,
+                                       .port_count = ARRAY_LEN(ports) };
+
+    for (size_t i = 0; i < ARRAY_LEN(ports); i++)
+        ports[i] = (struct overlay_published){ .protocol = 6,
+                                               .published_port = (uint16_t)(8080 + i),
+                                               .target_port = 80 };
+    assert_int_equal(services_table_set(&table, &s), 1);
+    for (unsigned n = 110; n < 130; n++)
+        services_add_backend(&table, "blue", "web", n, true);
     write_host("near");
-    assert_int_equal(count_of("tcp . 8080 . "), VIP_SLOTS_MIN);
-    assert_int_equal(count_of(": 10.0.0.2 . 80"), VIP_SLOTS_MIN);
+    assert_slots_fill_a_range();
+    assert_int_equal(count_of(" . 80,") + 1, 16 * ARRAY_LEN(ports));
+    assert_true(share_of(2) > 0 && share_of(129) > 0);
+}
+
+TEST(test_a_frozen_table_prefers_backends_of_this_host)
+{
+    publish("web", 8080, 80);
+    table.is_frozen = true;
+    write_host("near");
+    assert_int_equal(share_of(2), FEW_SLOTS);
+}
+
+TEST(test_a_service_can_prefer_backends_of_this_host)
+{
+    publish("web", 8080, 80);
+    prefers_local = true;
+    publish("web", 8080, 80);
+    write_host("near");
+    assert_int_equal(count_of("tcp . 8080 . "), FEW_SLOTS);
+    assert_int_equal(count_of(": 10.0.0.2 . 80"), FEW_SLOTS);
     write_host("far");
-    assert_int_equal(count_of(": 10.0.0.3 . 80"), VIP_SLOTS_MIN);
+    assert_int_equal(count_of(": 10.0.0.3 . 80"), FEW_SLOTS);
     write_host("elsewhere");
-    assert_int_equal(count_of(": 10.0.0.2 . 80"), VIP_SLOTS_MIN / 2);
-    assert_int_equal(count_of(": 10.0.0.3 . 80"), VIP_SLOTS_MIN / 2);
+    assert_int_equal(count_of(": 10.0.0.2 . 80"), FEW_SLOTS / 2);
+    assert_int_equal(count_of(": 10.0.0.3 . 80"), FEW_SLOTS / 2);
 }
 
 TEST(test_a_port_published_twice_belongs_to_the_first)
@@ -110,7 +193,7 @@ TEST(test_a_port_published_twice_belongs_to_the_first)
     publish("web", 8080, 80);
     publish("db", 8080, 5432);
     write_host("near");
-    assert_int_equal(count_of("tcp . 8080 . "), VIP_SLOTS_MIN);
+    assert_int_equal(count_of("tcp . 8080 . "), FEW_SLOTS);
     assert_int_equal(count_of(". 5432"), 0);
 }
 
@@ -151,15 +234,16 @@ static void give_ip6(void)
 TEST(test_each_family_leads_to_backends_that_have_it)
 {
     give_ip6();
+    prefers_local = true;
     publish("web", 8080, 80);
     write_host("elsewhere");
-    assert_int_equal(count_of(": fd00::2 . 80"), VIP_SLOTS_MIN / 2);
-    assert_int_equal(count_of(": fd00::1 . 80"), VIP_SLOTS_MIN / 2);
-    assert_int_equal(count_of(": 10.0.0.2 . 80"), VIP_SLOTS_MIN / 2);
-    assert_int_equal(count_of(": 10.0.0.3 . 80"), VIP_SLOTS_MIN / 2);
+    assert_int_equal(count_of(": fd00::2 . 80"), FEW_SLOTS / 2);
+    assert_int_equal(count_of(": fd00::1 . 80"), FEW_SLOTS / 2);
+    assert_int_equal(count_of(": 10.0.0.2 . 80"), FEW_SLOTS / 2);
+    assert_int_equal(count_of(": 10.0.0.3 . 80"), FEW_SLOTS / 2);
     write_host("far"); /* of each family the nearest */
-    assert_int_equal(count_of(": fd00::1 . 80"), VIP_SLOTS_MIN);
-    assert_int_equal(count_of(": 10.0.0.3 . 80"), VIP_SLOTS_MIN);
+    assert_int_equal(count_of(": fd00::1 . 80"), FEW_SLOTS);
+    assert_int_equal(count_of(": 10.0.0.3 . 80"), FEW_SLOTS);
 }
 
 TEST(test_ip6_backends_of_published_ports_are_neighbours)
@@ -184,26 +268,37 @@ TEST(test_ip6_backends_of_published_ports_are_neighbours)
     free(all);
 }
 
-#define TO_PORTS "    fib daddr type local jump published\n"
+#define LOOKUP(ip, map, range) \
+    "    dnat " ip " to meta l4proto . th dport . numgen random mod " range " map @" map "\n"
+/* clang-format off */
+#define LOOKUPS(ip, map) \
+    LOOKUP(ip, map, "12 offset 0") LOOKUP(ip, map, "16 offset 12") \
+    LOOKUP(ip, map, "10 offset 28") LOOKUP(ip, map, "14 offset 38") \
+    LOOKUP(ip, map, "9 offset 52") LOOKUP(ip, map, "11 offset 61") \
+    LOOKUP(ip, map, "13 offset 72") LOOKUP(ip, map, "15 offset 85") \
+    LOOKUP(ip, map, "64 offset 100") LOOKUP(ip, map, "256 offset 164") \
+    LOOKUP(ip, map, "1024 offset 420") LOOKUP(ip, map, "4096 offset 1444")
+/* clang-format on */
 
 /* The whole text, so that a change of it is seen as one. */
 TEST(test_the_table_of_the_host)
 {
+    /* clang-format off */
     static const char expected[] =
         "table inet shoal_ingress\n"
         "delete table inet shoal_ingress\n"
         "table inet shoal_ingress {\n"
         "  map ports4 {\n"
-        "    typeof meta l4proto . th dport . numgen random mod 16 : ip daddr . th dport\n"
+        "    typeof meta l4proto . th dport . numgen random mod 12 : ip daddr . th dport\n"
         "  }\n"
         "  chain published {\n"
-        "    dnat ip to meta l4proto . th dport . numgen random mod 16 map @ports4\n"
+        LOOKUPS("ip", "ports4")
         "  }\n"
         "  map ports6 {\n"
-        "    typeof meta l4proto . th dport . numgen random mod 16 : ip6 daddr . th dport\n"
+        "    typeof meta l4proto . th dport . numgen random mod 12 : ip6 daddr . th dport\n"
         "  }\n"
         "  chain published {\n"
-        "    dnat ip6 to meta l4proto . th dport . numgen random mod 16 map @ports6\n"
+        LOOKUPS("ip6", "ports6")
         "  }\n"
         "  chain from_outside {\n"
         "    type nat hook prerouting priority -102\n"
@@ -240,6 +335,7 @@ TEST(test_the_table_of_the_host)
         "    oifname \"sh-blue0000\" tcp flags == syn ct status assured ct expiration < 2s drop\n"
         "  }\n"
         "}\n";
+    /* clang-format on */
 
     write_host("near");
     assert_string_equal((const char *)text.ptr, expected);
@@ -300,11 +396,12 @@ TEST(test_each_backend_is_reached_at_its_own_target)
 {
     const struct id network = services_id("blue"), node = services_id("elsewhere");
 
+    prefers_local = true;
     publish("web", 8080, 9000);
     retarget_near_backend(80);
     write_host("elsewhere");
-    assert_int_equal(count_of(": 10.0.0.2 . 80"), VIP_SLOTS_MIN / 2);
-    assert_int_equal(count_of(": 10.0.0.3 . 9000"), VIP_SLOTS_MIN / 2);
+    assert_int_equal(count_of(": 10.0.0.2 . 80"), FEW_SLOTS / 2);
+    assert_int_equal(count_of(": 10.0.0.3 . 9000"), FEW_SLOTS / 2);
 
     buf_clear(&text);
     assert_int_equal(ingress_write_host(&table, &node, &network, 1, INGRESS_RULES, &text), 0);
@@ -315,7 +412,7 @@ TEST(test_each_backend_is_reached_at_its_own_target)
 
     retarget_near_backend(0);
     write_host("near");
-    assert_int_equal(count_of(": 10.0.0.3 . 9000"), VIP_SLOTS_MIN);
+    assert_int_equal(count_of(": 10.0.0.3 . 9000"), FEW_SLOTS);
 }
 
 int main(void)
@@ -323,7 +420,10 @@ int main(void)
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         CASE(test_connections_through_a_gateway_are_marked_by_its_mac),
-        CASE(test_a_port_leads_to_backends_of_this_host_first),
+        CASE(test_a_port_gives_all_ready_backends_the_same_share),
+        CASE(test_many_ports_with_many_backends_keep_the_map_small),
+        CASE(test_a_frozen_table_prefers_backends_of_this_host),
+        CASE(test_a_service_can_prefer_backends_of_this_host),
         CASE(test_a_port_published_twice_belongs_to_the_first),
         CASE(test_without_ingress_networks_the_host_has_no_table),
         CASE(test_each_family_leads_to_backends_that_have_it),

@@ -293,7 +293,9 @@ TEST(test_differences_leave_the_plan_s_elements_in_the_maps)
     for (unsigned i = 0; i < 24; i++) { /* "secret" goes back and forth between idle and served */
         services_add_backend(&table, "blue", "web", 10 + i * 3 % 7, i / 7 % 2 == 0);
         services_add_backend(&table, "red", "secret", 50 + i / 2, i % 2 == 0);
-        assert_int_equal(vip_plan_make(&table, networks, 2, UINT32_MAX / 3, &before, &plan), 0);
+        assert_int_equal(
+            vip_plan_make(&table, &(struct id){ 0 }, networks, 2, UINT32_MAX / 3, &before, &plan),
+            0);
         assert_int_equal(plan.served_count, 2 - i % 2);
         send_plan(i == 0 ? NULL : &before, &plan);
         if (i % 3 == 0)

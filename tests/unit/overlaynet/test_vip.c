@@ -28,11 +28,11 @@ static int tear_down(UNUSED void **state)
 /* The next plan of a sandbox on that network. */
 static void plan_sandbox(const char *network, uint32_t salt)
 {
-    const struct id id = services_id(network);
+    const struct id id = services_id(network), node = services_id("near");
 
     vip_plan_deinit(&former);
     former = plan;
-    assert_int_equal(vip_plan_make(&table, &id, 1, salt, &former, &plan), 0);
+    assert_int_equal(vip_plan_make(&table, &node, &id, 1, salt, &former, &plan), 0);
 }
 
 /* Elements of the map that lead from `vip` to `to`; NULL = any. */
@@ -112,7 +112,7 @@ TEST(test_many_backends_get_more_slots)
 TEST(test_late_backends_get_the_same_share_of_all_sandboxes)
 {
     enum { SANDBOXES = 100, BACKENDS = 100 };
-    const struct id id = services_id("blue");
+    const struct id id = services_id("blue"), node = services_id("near");
     struct vip_plan plans[SANDBOXES] = { { 0 } };
     size_t slots[256] = { 0 };
 
@@ -122,7 +122,7 @@ TEST(test_late_backends_get_the_same_share_of_all_sandboxes)
             struct vip_plan before = plans[i];
             uint32_t salt = i * (UINT32_MAX / SANDBOXES) + UINT16_MAX;
 
-            assert_int_equal(vip_plan_make(&table, &id, 1, salt, &before, &plans[i]), 0);
+            assert_int_equal(vip_plan_make(&table, &node, &id, 1, salt, &before, &plans[i]), 0);
             vip_plan_deinit(&before);
         }
     }
@@ -191,6 +191,23 @@ TEST(test_a_suspect_node_is_avoided_while_another_serves)
     assert_int_equal(leads("10.0.0.100", "10.0.0.3"), VIP_SLOTS_MIN / 2);
 }
 
+TEST(test_a_service_can_prefer_the_ready_backends_of_this_node)
+{
+    const struct overlay_service web = { .network_id = services_id("blue"),
+                                         .service_id = services_id("web"),
+                                         .name = "web",
+                                         .vip = services_ip("10.0.0.100"),
+                                         .prefers_local = true };
+    const struct id ready = services_id("a");
+
+    assert_int_equal(services_table_set(&table, &web), 1);
+    plan_sandbox("blue", 0);
+    assert_int_equal(leads("10.0.0.100", "10.0.0.2"), VIP_SLOTS_MIN);
+    assert_int_equal(services_table_remove_backend(&table, &web.network_id, &ready), 1);
+    plan_sandbox("blue", 0); /* the other backend of this node is not ready */
+    assert_int_equal(leads("10.0.0.100", "10.0.0.3"), VIP_SLOTS_MIN);
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -203,6 +220,7 @@ int main(void)
         CASE(test_a_backend_that_leaves_moves_few_slots),
         CASE(test_a_plan_s_hash_tells_what_is_in_it),
         CASE(test_a_suspect_node_is_avoided_while_another_serves),
+        CASE(test_a_service_can_prefer_the_ready_backends_of_this_node),
     };
 
     return cmocka_run_group_tests_name("vip", tests, NULL, NULL);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/shared/https/proxy.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_cluster.h"
@@ -513,6 +514,34 @@ TEST(test_a_port_on_one_address_is_hidden_from_older_nodes)
     close_bench(&b);
 }
 
+TEST(test_the_https_proxy_prefers_local_tasks_unless_its_label_says_no)
+{
+    for (int says_no = 0; says_no < 2; says_no++) {
+        struct port port = { .target_port = 443, .published_port = 443 };
+        char name[] = HTTPS_PROXY, image[] = "caddy:2";
+        struct service_spec spec = { .name = name,
+                                     .task.container = &(struct task_container){ .image = image },
+                                     .mode.global = &(struct global){ 0 },
+                                     .endpoint = &(struct endpoint_spec){ .ports = { &port, 1 } } };
+        struct bench b;
+        struct id id;
+
+        open_bench(&b);
+        assert_int_equal(str_map_set(&spec.labels, LABEL_HTTPS_ACME, "off"), 0);
+        if (says_no)
+            assert_int_equal(str_map_set(&spec.labels, LABEL_PREFER_LOCAL, "false"), 0);
+        assert_int_equal(world_apply(&b.w, admit_service_create(world_admit(&b.w), &spec, &id)), 0);
+        (void)world_settle(&b.w);
+        hello(&b, 0);
+        turn(&b);
+        assert_int_equal(row_of(&b, 0, "service", &id, &b.ingress)->service->prefers_local,
+                         !says_no);
+        assert_false(row_of(&b, 0, "service", &b.service, &b.ingress)->service->prefers_local);
+        str_map_clear(&spec.labels);
+        close_bench(&b);
+    }
+}
+
 TEST(test_a_port_in_host_mode_is_not_opened_by_ingress)
 {
     struct port ports[] = {
@@ -570,6 +599,7 @@ int main(void)
         cmocka_unit_test(test_an_entry_that_changes_nothing_leaves_no_work),
         cmocka_unit_test(test_deriving_all_rows_finds_nothing_that_the_changes_missed),
         cmocka_unit_test(test_a_port_on_one_address_is_hidden_from_older_nodes),
+        cmocka_unit_test(test_the_https_proxy_prefers_local_tasks_unless_its_label_says_no),
         cmocka_unit_test(test_a_port_in_host_mode_is_not_opened_by_ingress),
     };
 

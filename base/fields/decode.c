@@ -335,7 +335,7 @@ static uint32_t find_row(const struct fields *type, uint64_t tag, uint32_t hint)
 }
 
 /* Names the first REQUIRED field that is missing; at least one is. */
-static int fail_required(struct decoder *d, const struct fields *type, uint64_t seen,
+static int fail_required(struct decoder *d, const struct fields *type, row_set seen,
                          const struct field_path *up)
 {
     for (uint32_t i = 0; i < type->count; i++) {
@@ -351,7 +351,7 @@ static int fail_required(struct decoder *d, const struct fields *type, uint64_t 
 static int decode_struct(struct decoder *d, const struct fields *type, void *obj,
                          const struct field_path *at, unsigned depth)
 {
-    uint64_t seen = 0; /* bit i: row i */
+    row_set seen = 0;
     uint32_t required = 0, hint = 0;
     struct wire_token map, tag;
     int rc;
@@ -385,7 +385,7 @@ static int decode_struct(struct decoder *d, const struct fields *type, void *obj
                 d->err, ERR_MALFORMED,
                 &(struct field_path){ .up = at, .field = &type->rows[row], .index = NO_INDEX },
                 "is given twice");
-        seen |= UINT64_C(1) << row;
+        seen |= (row_set)1 << row;
         required += presence_of(&type->rows[row]) == FIELD_REQUIRED;
         hint = row + 1;
         rc = decode_field(d, &type->rows[row], at, depth, obj);

@@ -186,7 +186,7 @@ static int encode_field(struct encoder *e, const struct field *f, const void *ob
 static int encode_struct(struct encoder *e, const struct fields *type, const void *obj,
                          const struct field_path *at, unsigned depth)
 {
-    uint64_t present = 0; /* bit i: row i */
+    row_set present = 0;
     size_t count = 0;
     int rc;
 
@@ -202,13 +202,13 @@ static int encode_struct(struct encoder *e, const struct fields *type, const voi
         const struct field *f = &type->rows[i];
 
         if (presence_of(f) == FIELD_REQUIRED || !field_is_zero(f, obj)) {
-            present |= UINT64_C(1) << i;
+            present |= (row_set)1 << i;
             count++;
         }
     }
     rc = wire_put_map(&e->w, count);
     for (; present != 0 && rc == 0; present &= present - 1) {
-        const struct field *f = &type->rows[__builtin_ctzll(present)];
+        const struct field *f = &type->rows[first_row(present)];
 
         rc = wire_put_uint16(&e->w, f->tag);
         if (rc == 0)

@@ -80,7 +80,7 @@
 
 #define FIELDS_DEPTH_MAX   24   /* structs inside structs */
 #define FIELDS_KEY_LEN_MAX 4096 /* bytes of a map's key */
-#define FIELDS_COUNT_MAX   64   /* fields of one type */
+#define FIELDS_COUNT_MAX   128  /* fields of one type */
 
 /* Decoding `n` bytes allocates at most FIELDS_ALLOC_BASE + n * FIELDS_ALLOC_FACTOR; encoding
  * refuses objects that could not be decoded. An empty element is one byte and becomes a whole

@@ -8,7 +8,7 @@
 
 const char fields_empty_text[1] = "";
 
-void fill_absent_texts(const struct fields *type, void *obj, uint64_t present)
+void fill_absent_texts(const struct fields *type, void *obj, row_set present)
 {
     for (uint32_t i = 0; i < type->count; i++) {
         const struct field *f = &type->rows[i];

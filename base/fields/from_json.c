@@ -249,7 +249,7 @@ static int from_string(const struct reader *r, const struct field *f, const json
     return enum_from_json(r, f, json, at, out);
 }
 
-static int check_required(const struct reader *r, const struct fields *type, uint64_t seen,
+static int check_required(const struct reader *r, const struct fields *type, row_set seen,
                           const struct field_path *up);
 
 /* Into `out`, which is zero. */
@@ -402,7 +402,7 @@ static uint32_t find_named(const struct fields *type, const char *name)
     return found;
 }
 
-static int check_required(const struct reader *r, const struct fields *type, uint64_t seen,
+static int check_required(const struct reader *r, const struct fields *type, row_set seen,
                           const struct field_path *up)
 {
     for (uint32_t i = 0; i < type->count && !r->is_answer; i++) {
@@ -418,7 +418,7 @@ static int check_required(const struct reader *r, const struct fields *type, uin
 static int object_from_json(const struct reader *r, const struct fields *type, json_t *json,
                             const struct field_path *at, unsigned depth, void *obj)
 {
-    uint64_t seen = 0; /* bit i: row i */
+    row_set seen = 0;
     int rc;
 
     if (depth > FIELDS_DEPTH_MAX)
@@ -443,7 +443,7 @@ static int object_from_json(const struct reader *r, const struct fields *type, j
             return fail(
                 r, &(struct field_path){ .up = at, .field = &type->rows[row], .index = NO_INDEX },
                 "is given twice");
-        seen |= UINT64_C(1) << row;
+        seen |= (row_set)1 << row;
         rc = field_from_json(r, &type->rows[row], value, at, depth, obj);
         if (rc < 0)
             return rc;

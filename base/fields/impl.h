@@ -78,9 +78,18 @@ static inline void text_free(char *text)
         free(text);
 }
 
-/* Gives the texts of absent fields, also those inside an absent STRUCT, their empty string.
- * Bit i of `present` is row i. */
-void fill_absent_texts(const struct fields *type, void *obj, uint64_t present);
+__extension__ typedef unsigned __int128 row_set; /* bit i: row i */
+static_assert(sizeof(row_set) * 8 >= FIELDS_COUNT_MAX);
+
+/* The lowest row of a set that is not empty. */
+static inline int first_row(row_set rows)
+{
+    return (uint64_t)rows != 0 ? __builtin_ctzll((uint64_t)rows)
+                               : 64 + __builtin_ctzll((uint64_t)(rows >> 64));
+}
+
+/* Gives the texts of absent fields, also those inside an absent STRUCT, their empty string. */
+void fill_absent_texts(const struct fields *type, void *obj, row_set present);
 
 /* The memory that decoding `encoded_len` bytes may allocate. */
 static inline uint64_t fields_alloc_budget(size_t encoded_len)

@@ -420,10 +420,10 @@ NODISCARD int labels_check_new(const struct service_spec *now, const struct serv
       "command succeeds (empty = none)", \
       LABEL_IS_COMMAND, \
       .family = LABEL_PRIMARY_CMD, .is_sensitive = true) \
-    X(LABEL_POST_START, LABEL_ON_CONTAINER, "", "", "", \
+    X(LABEL_POST_START, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
       "commands that run in the container after its start, as Compose's `post_start` gives them", \
       LABEL_IS_TEXT("a JSON array"), .is_sensitive = true) \
-    X(LABEL_PRE_STOP, LABEL_ON_CONTAINER, "", "", "", \
+    X(LABEL_PRE_STOP, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
       "commands that run in the container before its stop signal, as Compose's `pre_stop` gives them", \
       LABEL_IS_TEXT("a JSON array"), .is_sensitive = true) \
     X(LABEL_SIDECARS, LABEL_ON_CONTAINER, "", "", "", \

@@ -61,6 +61,7 @@ enum container_health {
 #define CONTAINER_EXIT_UNKNOWN 255
 
 #define HEALTH_LOG_MAX 5
+#define HOOK_ERROR_MAX 400
 
 struct health_result {
     wall_ns started, ended;
@@ -124,16 +125,22 @@ struct container_info {
     enum container_health readiness; /* as `health`, by spec->readiness_check */
     const char *readiness_output;
     enum container_health primary; /* as `health`, by spec->primary_check */
+
+    /* Of the hooks in spec->hooks.post_start: they run (starting), have succeeded, or have failed. */
+    enum container_health post_start;
+    char hook_error[HOOK_ERROR_MAX]; /* why its last hooks have failed, or "" */
 };
 
 enum container_event_kind {
     CONTAINER_EVENT_FOUND, /* by runtime_open: it existed before; info has its state */
     CONTAINER_EVENT_CREATED,
     CONTAINER_EVENT_STARTED,
-    CONTAINER_EVENT_EXITED,    /* exactly once per start, also if it exited while no daemon ran */
-    CONTAINER_EVENT_HEALTH,    /* info->health changed */
-    CONTAINER_EVENT_READINESS, /* info->readiness changed */
-    CONTAINER_EVENT_PRIMARY,   /* info->primary changed */
+    CONTAINER_EVENT_EXITED,     /* exactly once per start, also if it exited while no daemon ran */
+    CONTAINER_EVENT_HEALTH,     /* info->health changed */
+    CONTAINER_EVENT_READINESS,  /* info->readiness changed */
+    CONTAINER_EVENT_PRIMARY,    /* info->primary changed */
+    CONTAINER_EVENT_POST_START, /* those hooks have ended; see info->hook_error */
+    CONTAINER_EVENT_PRE_STOP,   /* likewise */
     CONTAINER_EVENT_PAUSED,
     CONTAINER_EVENT_UNPAUSED,
     CONTAINER_EVENT_REMOVED, /* the last event of an id */
@@ -209,7 +216,8 @@ void runtime_container_start(struct runtime *rt, const char *id, runtime_done do
 NODISCARD int runtime_container_set_hosts(struct runtime *rt, const char *id, struct slice lines);
 
 /* Done when the process has exited; at once when it is not running. `grace_ns` UINT64_MAX and
- * `signal` 0 mean the spec's, then the image's, then SIGTERM and 10 s. */
+ * `signal` 0 mean the spec's, then the image's, then SIGTERM and 10 s. The hooks in spec->hooks.pre_stop
+ * run before the signal, and their time counts towards the grace period. */
 void runtime_container_stop(struct runtime *rt, const char *id, int signal, uint64_t grace_ns,
                             runtime_done done, void *owner);
 
@@ -327,6 +335,7 @@ struct exec_spec {
     const char *user;        /* NULL = the container's */
     bool tty;
     bool open_stdin;
+    bool privileged;        /* it has all capabilities of the host */
     uint16_t rows, columns; /* of the tty; 0 = unset */
 };
 

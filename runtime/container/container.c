@@ -147,12 +147,14 @@ void container_free(struct container *c)
 {
     CHECK(list_is_empty(&c->ops) && !c->busy && !c->on_thread);
     health_stop(c);
+    hooks_cancel(c);
     container_unlist(c);
     c->freed = true;
     container_send_held_signals(c);
     container_forget_process(c);
     close_timer(&c->stop_timer);
     close_timer(&c->signal_timer);
+    close_timer(&c->hook_timer);
     if (c->open_handles == 0)
         container_release(c);
 }

@@ -22,6 +22,8 @@ NODISCARD int container_check_name_free(const struct runtime *rt, const char *na
                                         struct errmsg *f);
 /* SIGKILL to a container that is being stopped. */
 void container_force(struct container *c);
+/* Sends the signal of the stop that is in progress. */
+void container_send_stop_signal(struct container *c);
 
 void container_finish_op(struct later *l); /* for an operation that was not queued */
 void container_wake_waiters(struct container *c);

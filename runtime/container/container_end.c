@@ -94,6 +94,7 @@ static void on_collected(struct work *w)
     c->collecting = false;
     container_take_state(c);
     health_stop(c);
+    hooks_cancel(c);
     container_emit(c, CONTAINER_EVENT_EXITED);
     runtime_logs_poke(c);
     container_wake_waiters(c);

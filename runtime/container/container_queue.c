@@ -18,6 +18,9 @@
 #include "base/sys/process.h"
 #include "runtime/container/container.h"
 
+/* The end of the grace period belongs to the stop signal, even if a hook hangs. */
+#define SIGNAL_SHARE_NS (2 * NS_PER_S)
+
 /* --- Completing */
 
 void container_finish_op(struct later *l)
@@ -147,6 +150,7 @@ static void after_start(struct op *op)
     container_adopt_running(c); /* first: the event's receiver may send a signal */
     container_emit(c, CONTAINER_EVENT_STARTED);
     health_start(c);
+    hooks_after_start(c);
 }
 
 /* True when the container was freed. */
@@ -230,6 +234,7 @@ static int start_timer(struct container *c, uint64_t ns)
 void container_force(struct container *c)
 {
     c->killed = true;
+    hooks_cancel(c);
     if (c->init_fd >= 0)
         IGNORE(process_signal(c->init_fd, SIGKILL)); /* -ESRCH: it just ended */
     container_kill_if_fenced(c);
@@ -257,11 +262,21 @@ static void on_stop_timer(uv_timer_t *timer)
     container_pump(c);
 }
 
+void container_send_stop_signal(struct container *c)
+{
+    int rc;
+
+    CHECK(container_is_stopping(c));
+    rc = container_signal(c, CONTAINER_OF(list_first(&c->ops), struct op, link)->signal);
+    if (rc < 0 && rc != -ESRCH)
+        container_force(c);
+}
+
 static void begin_stop(struct op *op)
 {
     struct container *c = op->container;
     bool at_once = op->kind == OP_REMOVE || op->grace_ns == 0 || container_is_fenced(c);
-    int rc;
+    const uint64_t grace_ns = MIN(op->grace_ns, (uint64_t)INT64_MAX);
 
     if (!container_is_running(c) || c->collecting)
         return; /* container_pump looks again after the collection */
@@ -271,11 +286,10 @@ static void begin_stop(struct op *op)
     }
     c->killed = false;
     attach_before_stop(c);
-    rc = container_signal(c, op->signal);
-    if (rc == 0 || rc == -ESRCH)
-        rc = start_timer(c, MIN(op->grace_ns, (uint64_t)INT64_MAX) + container_signal_delay(c));
-    if (rc < 0)
+    if (start_timer(c, grace_ns + container_signal_delay(c)) < 0)
         container_force(c);
+    else if (!hooks_before_stop(c, grace_ns - MIN(grace_ns / 2, SIGNAL_SHARE_NS)))
+        container_send_stop_signal(c);
 }
 
 /* --- The queue */

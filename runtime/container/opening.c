@@ -195,8 +195,10 @@ static void announce(struct runtime *rt, struct container *c)
         return;
     if (ended)
         rt->opening->unsettled++;
-    if (!ended)
+    if (!ended) {
         health_start(c);
+        hooks_after_start(c);
+    }
     container_adopt_running(c); /* collects, if it has ended */
 }
 

@@ -295,6 +295,7 @@ void runtime_close(struct runtime *rt, void (*on_closed)(void *owner), void *own
         struct container *c = CONTAINER_OF(it, struct container, link);
 
         health_stop(c);
+        hooks_cancel(c);
         if (!c->on_thread)
             container_abort_ops(c);
     }

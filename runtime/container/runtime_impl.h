@@ -27,6 +27,7 @@
 
 struct container;
 struct health;
+struct hooks;
 struct view;
 
 /* A completion that runs later: done() is never called from within the call itself. */
@@ -207,13 +208,14 @@ struct container {
     struct container_timer {
         uv_timer_t handle;
         bool is_open;
-    } stop_timer, signal_timer;
+    } stop_timer, signal_timer, hook_timer;
     uint64_t held_signals; /* bit 0 is signal 1 */
     mono_ns signals_due_at;
     bool killed;           /* that stop has sent SIGKILL */
     unsigned open_handles; /* and references */
     bool freed;            /* memory goes with the last handle */
     struct health *health, *readiness, *primary;
+    struct hooks *hooks;  /* while some run */
     struct view *view;    /* while its files are being copied */
     atomic_bool removing; /* for threads too: cancels those copies */
     struct health_result health_log[HEALTH_LOG_MAX];
@@ -261,6 +263,13 @@ void launch_netns_path(const struct container *c, char out[PATH_TEXT_MAX]);
 void health_start(struct container *c); /* when the container has started */
 void health_stop(struct container *c);
 void health_clear_log(struct container *c);
+
+/* hooks.c */
+void hooks_after_start(struct container *c); /* also for one that a new daemon finds running */
+/* Returns false if there are none to run. Otherwise container_send_stop_signal() follows within
+ * about `limit_ns`, unless the container exits. */
+bool hooks_before_stop(struct container *c, uint64_t limit_ns);
+void hooks_cancel(struct container *c);
 
 /* attach.c: streams from the beginning of a start */
 void attach_before_start(struct container *c);         /* loop, before the thread begins */

@@ -118,6 +118,23 @@ FIELDS_STRUCT(container_ulimit, CONTAINER_ULIMIT_FIELDS);
     X(S, 6, U32, RANGE(0, UINT32_MAX), retries, "Retries", OPTIONAL)
 FIELDS_STRUCT(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
 
+#define HOOKS_MAX      16   /* after the start, and as many before the stop */
+#define HOOK_WORDS_MAX 1024 /* of a hook's command, and as many variables */
+
+/* A command that runs in the container. What it leaves empty is the container's. */
+#define CONTAINER_HOOK_FIELDS(X, S)                                                   \
+    X(S, 1, LIST_STR, COUNT(HOOK_WORDS_MAX), command, "Command", SENSITIVE(OPTIONAL)) \
+    X(S, 2, LIST_STR, COUNT(HOOK_WORDS_MAX), env, "Env", SENSITIVE(OPTIONAL))         \
+    X(S, 3, STR, LEN(CONTAINER_PATH_LEN_MAX), dir, "Dir", OPTIONAL)                   \
+    X(S, 4, STR, LEN(256), user, "User", OPTIONAL)                                    \
+    X(S, 5, BOOL, ANY, privileged, "Privileged", OPTIONAL) /* it has all capabilities */
+FIELDS_STRUCT(container_hook, CONTAINER_HOOK_FIELDS);
+
+#define CONTAINER_HOOKS_FIELDS(X, S)                                         \
+    X(S, 1, LIST, OF(container_hook, HOOKS_MAX), post_start, NULL, OPTIONAL) \
+    X(S, 2, LIST, OF(container_hook, HOOKS_MAX), pre_stop, NULL, OPTIONAL)
+FIELDS_STRUCT(container_hooks, CONTAINER_HOOKS_FIELDS);
+
 #define CONTAINER_THROTTLE_FIELDS(X, S)                                                      \
     X(S, 1, STR, LEN(CONTAINER_PATH_LEN_MAX), path, "Path", ALWAYS) /* a disk of the host */ \
     X(S, 2, U64, ANY, rate, "Rate", ALWAYS)                         /* in a second; 0 = no limit */
@@ -198,6 +215,7 @@ FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
     X(S, 90, BOOL, ANY, checks_health_early, NULL, OPTIONAL) /* see spec_health_check() */         \
     X(S, 25, OPT, container_health_check, readiness_check, NULL, OPTIONAL) /* never kills */       \
     X(S, 27, OPT, container_health_check, primary_check, NULL, OPTIONAL)   /* likewise */          \
+    X(S, 28, STRUCT, container_hooks, hooks, NULL, OPTIONAL)                                       \
     X(S, 26, U32, RANGE(0, 64), stop_round, NULL, OPTIONAL) /* see runtime_shut_down() */          \
     X(S, 22, MAP_STR, COUNT(65536), labels, "Labels", OPTIONAL)                                    \
     X(S, 23, BOOL, ANY, stdin_once, "StdinOnce",                                                   \

@@ -150,7 +150,8 @@ int spec_exec_json(const struct spec_input *in, const struct spec_exec *exec, st
         json_decref(env);
         return rc;
     }
-    process = spec_process(&b, caps, exec->user, exec->tty, dir, args, env);
+    process = spec_process(&b, exec->privileged ? in->host.caps : caps, exec->user, exec->tty, dir,
+                           args, env);
     if (exec->tty)
         set_console_size(&b, process, exec->rows, exec->columns);
     return finish(&b, process, out);

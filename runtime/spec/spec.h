@@ -81,6 +81,7 @@ struct spec_exec {
     const char *dir;         /* NULL = the container's */
     const struct user *user; /* its own, or the container's */
     bool tty;
+    bool privileged; /* it has all capabilities of the host */
     uint16_t rows, columns;
 };
 NODISCARD int spec_exec_json(const struct spec_input *in, const struct spec_exec *exec,

@@ -119,6 +119,7 @@ COMPOSE_PLACES = {
     "a service's `deploy.update_config` and `deploy.rollback_config`": "update_rows",
     "a service's `devices`": "read_devices",
     "a service's `networks.NAME`": "attach",
+    "a service's `post_start` and `pre_stop`": "read_hooks",
     "a service's `ports`": "read_long_port",
     "a service's `secrets` and `configs`": "read_references",
     "a service's `ulimits.NAME`": "read_ulimits",
@@ -131,7 +132,8 @@ COMPOSE_PLACES = {
 # Keys that are in no table; most are resolved while the files are loaded.
 COMPOSE_OTHERS = {
     "the top level": "include name x-shoal",
-    "a service": "configs env_file extends label_file profiles secrets",
+    "a service": "configs env_file extends label_file post_start pre_stop profiles secrets",
+    "a service's `post_start` and `pre_stop`": "environment",
     "a service's `devices`": "permissions source target",
     "a network, volume, secret or config": "external.name name",
     "a secret or config": "environment",

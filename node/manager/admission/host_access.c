@@ -1,4 +1,4 @@
-/* Checks a service's privileges, devices, seccomp profiles and addresses of ports. */
+/* Checks a service's privileges, hooks, devices, seccomp profiles and addresses of ports. */
 #include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -8,6 +8,7 @@
 #include "base/previous/previous.h"
 #include "node/manager/admission/impl.h"
 #include "node/manager/plan/nodes.h"
+#include "node/shared/object/hooks.h"
 #include "node/shared/object/host_access.h"
 #include "overlaynet/names/services_table.h"
 #include "runtime/spec/seccomp_profile.h"
@@ -38,6 +39,10 @@ int check_container_access(struct admit *a, const struct task_container *c)
 {
     int rc = host_access_check(c, a->err);
 
+    if (rc == 0 && hooks_are_used(&c->labels) && previous_may_run(cluster_version(a->store)))
+        return refuse(a, ERR_INVALID,
+                      "post_start and pre_stop hooks cannot run until all nodes are upgraded; "
+                      "finish the upgrade, or remove the hooks");
     return rc < 0 || c->privileges == NULL ? rc : check_seccomp(a, &c->privileges->seccomp);
 }
 

@@ -156,6 +156,13 @@ static bool is_starting(const struct derivation *d, const struct task *t)
     return t->desired_state >= TASK_RUNNING && !is_ready(d, t) && is_reachable(d, t);
 }
 
+/* While its hook hands over to the task's peers, they may connect to it by its name. */
+static bool hands_over(const struct derivation *d, const struct task *t)
+{
+    return !task_is_live(t) && t->status.state == TASK_RUNNING && t->spec.container != NULL &&
+           str_map_get(&t->spec.container->labels, LABEL_PRE_STOP) != NULL && is_up(d, &t->node_id);
+}
+
 /* Whether task `t` may get traffic on `network` before it is healthy. This applies only while its
  * service has no ready task. It also requires a stack with Compose semantics, because it imitates
  * Compose. Without such traffic, two services whose health checks call each other could never
@@ -265,7 +272,7 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
                           .task_name = name,
                           .hostname = hostname,
                           .ready = is_ready(d, t),
-                          .starting = is_starting(d, t),
+                          .starting = is_starting(d, t) || hands_over(d, t),
                           .fallback = is_fallback(d, t, &at->network_id),
                           .primary = t->status.primary,
                           .replica = !t->status.primary && primary_check_is_used(&t->spec),

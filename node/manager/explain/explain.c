@@ -476,7 +476,7 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
     else if (t->status.cause == TASK_CAUSE_READINESS && !str_is_empty(t->status.err))
         explain_not_ready(e, r, t);
     else if ((t->status.cause == TASK_CAUSE_SIDECAR || t->status.cause == TASK_CAUSE_RIVAL ||
-              t->status.cause == TASK_CAUSE_STOPPING) &&
+              t->status.cause == TASK_CAUSE_STOPPING || t->status.cause == TASK_CAUSE_HOOKS) &&
              !str_is_empty(t->status.message))
         explain_containers(e, r, t);
     else if (t->status.state < TASK_RUNNING)

@@ -18,6 +18,7 @@
 #include "node/manager/scope/impl.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/https/hosts.h"
+#include "node/shared/object/hooks.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/slot_name.h"
@@ -372,6 +373,8 @@ static int check_container(struct scope_check *sc, const void *obj)
     for (size_t i = 0; i < c->ulimits.count; i++)
         if (!is_among("core fsize memlock nofile nproc stack", c->ulimits.items[i].name))
             return scope_refuse_always(sc, "the ulimit", str_or_empty(c->ulimits.items[i].name));
+    if (hooks_are_privileged(&c->labels))
+        return scope_refuse_always(sc, "a hook that is", "privileged");
     /* A negative value would make the kernel kill other stacks' processes first. */
     if (c->oom_score_adj < 0)
         return scope_refuse_always(sc, "a negative", "OomScoreAdj");

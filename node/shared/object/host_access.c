@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/shared/object/hooks.h"
 #include "node/shared/object/sidecar.h"
 
 #define PLUGIN_TYPE "Allow"
@@ -99,7 +100,8 @@ static struct sidecar_list sidecars_with_access(const struct task_spec *spec)
     struct sidecar_list list = { 0 };
 
     if (strstr(text, LABEL_PRIVILEGED) != NULL || strstr(text, LABEL_DEVICES) != NULL ||
-        strstr(text, "eccomp") != NULL || strstr(text, "\\u") != NULL)
+        strstr(text, "eccomp") != NULL || strstr(text, LABEL_POST_START) != NULL ||
+        strstr(text, LABEL_PRE_STOP) != NULL || strstr(text, "\\u") != NULL)
         IGNORE(
             sidecars_read(spec, &list, &(struct errmsg){ "" })); /* then no node starts the task */
     return list;
@@ -108,6 +110,7 @@ static struct sidecar_list sidecars_with_access(const struct task_spec *spec)
 static bool uses_access(const struct task_container *c)
 {
     return labels_have_topic(&c->labels, LABEL_ON_CONTAINER, TOPIC_HOST_ACCESS) ||
+           hooks_are_privileged(&c->labels) ||
            (c->privileges != NULL && c->privileges->seccomp.mode != SECCOMP_OPTION_DEFAULT);
 }
 
@@ -175,12 +178,12 @@ static bool is_denied(const struct task_container *c, const struct node_descript
                       char out[ALLOW_OPTION_MAX])
 {
     const char *at = str_map_get(&c->labels, LABEL_DEVICES);
+    const bool is_privileged = host_access_is_privileged(c) || hooks_are_privileged(&c->labels);
     struct device_text d;
 
-    if ((!host_access_is_privileged(c) && str_is_empty(at)) ||
-        allows(node, slice_of_str(PRIVILEGED)))
+    if ((!is_privileged && str_is_empty(at)) || allows(node, slice_of_str(PRIVILEGED)))
         return false;
-    if (host_access_is_privileged(c)) {
+    if (is_privileged) {
         (void)snprintf(out, ALLOW_OPTION_MAX, "--allow-privileged");
         return true;
     }

@@ -15,7 +15,7 @@
 
 /* Checks the devices in the container's labels.  ERR_INVALID */
 NODISCARD int host_access_check(const struct task_container *c, struct errmsg *err);
-/* Whether a container of the task has one of the labels or a seccomp mode. */
+/* Whether a container of the task has one of the labels, a privileged hook or a seccomp mode. */
 bool host_access_is_used(const struct task_spec *spec);
 
 bool host_access_is_privileged(const struct task_container *c);

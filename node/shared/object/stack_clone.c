@@ -13,6 +13,7 @@
 
 #include "base/text/scan.h"
 #include "base/utf8.h"
+#include "node/shared/object/hooks.h"
 #include "node/shared/object/sidecar.h"
 
 struct cloning {
@@ -53,7 +54,7 @@ struct clone_name stack_clone_name(const struct stack_clone *c, const char *name
 
 /* --- Labels */
 
-static bool is_kept(const struct stack_clone *c, const char *key)
+static bool is_kept(const struct stack_clone *c, const struct str_map *labels, const char *key)
 {
     static const char *const harmless[] = { LABEL_READINESS_PREFIX, LABEL_PRIMARY_CMD,
                                             LABEL_SIDECARS,         LABEL_MOUNTS,
@@ -64,6 +65,8 @@ static bool is_kept(const struct stack_clone *c, const char *key)
      * clone. */
     if (begins_with(key, "traefik.") || begins_with(key, "caddy"))
         return false;
+    if (strcmp(key, LABEL_POST_START) == 0 || strcmp(key, LABEL_PRE_STOP) == 0)
+        return !hooks_are_privileged(labels); /* a clone has no privileges */
     for (size_t i = 0; i < ARRAY_LEN(harmless); i++)
         if (begins_with(key, harmless[i]))
             return true;
@@ -76,7 +79,7 @@ static void relabel(struct cloning *k, struct str_map *labels)
     struct str_map kept = { 0 };
 
     for (size_t i = 0; i < labels->count; i++)
-        if (is_kept(k->c, labels->items[i].key))
+        if (is_kept(k->c, labels, labels->items[i].key))
             note(k, str_map_set(&kept, labels->items[i].key, labels->items[i].value));
     note(k, str_map_set(&kept, STACK_LABEL, k->c->to));
     str_map_clear(labels);

@@ -101,6 +101,7 @@ enum task_cause {
     TASK_CAUSE_BIND_SOURCE = 23, /* `cause_path`, the source of a bind mount, is not on the node */
     TASK_CAUSE_PROGRAM = 24,     /* `cause_path`, its program, is missing or cannot be executed */
     TASK_CAUSE_ACCOUNT = 25,     /* its user or one of its groups is not in the image */
+    TASK_CAUSE_HOOKS = 26,       /* `message` says that its `post_start` hooks have not ended */
 };
 
 /* Whether a task may run on its node beside another one of its slot. A number on the wire, too. */

@@ -12,6 +12,7 @@
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/object/compose_view.h"
+#include "node/shared/object/hooks.h"
 #include "node/shared/object/one_off.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/readiness.h"
@@ -492,6 +493,10 @@ static int translate_container(const struct translate_input *in, const struct ta
         rc = translate_process(in, c, out, err);
     if (rc == 0)
         rc = translate_checks(c, out, err);
+    if (rc == 0)
+        rc = hooks_read(&c->labels, LABEL_POST_START, &out->hooks.post_start, err);
+    if (rc == 0)
+        rc = hooks_read(&c->labels, LABEL_PRE_STOP, &out->hooks.pre_stop, err);
     /* After a failover, or in the pause of an import, the service would otherwise stay down for a whole interval of its health check. */
     out->checks_health_early = label_is_true(&in->context.task->labels, LABEL_SURVIVE) ||
                                label_is_true(&in->context.task->labels, LABEL_PORTS_CLOSED);

@@ -40,6 +40,7 @@ static void isolate(struct container_spec *spec)
     fields_deinit(&container_access_type, &spec->access);
     drop_check(&spec->readiness_check);
     drop_check(&spec->primary_check);
+    fields_deinit(&container_hooks_type, &spec->hooks);
     str_map_clear(&spec->labels);
     str_map_clear(&spec->log_options);
     str_clear(&spec->log_driver);

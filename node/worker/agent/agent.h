@@ -70,6 +70,7 @@ struct agent_result {
     const struct container_status *container; /* of create and start; may be NULL */
     bool awaits_health;                       /* of start: RUNNING only after AGENT_HEALTHY */
     bool awaits_readiness;                    /* likewise, after AGENT_READY */
+    bool awaits_hooks;                        /* likewise, after AGENT_POST_START */
     mono_ns retry_after; /* of a fetch: the pause that the registry has asked for */
 };
 
@@ -81,7 +82,9 @@ enum agent_event_kind {
     AGENT_NOT_READY,
     AGENT_PRIMARY,
     AGENT_NOT_PRIMARY,
-    AGENT_LISTENS
+    AGENT_LISTENS,
+    AGENT_POST_START, /* those hooks have ended; `output` says why they have failed, if they have */
+    AGENT_PRE_STOP,   /* likewise */
 };
 
 struct agent_event {
@@ -107,6 +110,7 @@ struct agent_observed {
     bool was_shut_down;    /* stopped because the host shut down */
     bool awaits_health;    /* it has a health check that has not passed yet */
     bool awaits_readiness; /* it has a readiness check; an event brings the result */
+    bool awaits_hooks;     /* as in agent_result */
     wall_ns finished;
     const struct container_status *container;
 };

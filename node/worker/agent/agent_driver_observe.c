@@ -56,6 +56,8 @@ static const char *output_of(enum container_event_kind kind, const struct contai
         return info->last_lines;
     if (kind == CONTAINER_EVENT_HEALTH && info->health_log_count > 0)
         return info->health_log[info->health_log_count - 1].output;
+    if (kind == CONTAINER_EVENT_POST_START || kind == CONTAINER_EVENT_PRE_STOP)
+        return info->hook_error;
     return kind == CONTAINER_EVENT_READINESS ? info->readiness_output : NULL;
 }
 
@@ -77,6 +79,10 @@ static void pass_event(struct agent_driver *d, enum container_event_kind kind,
         e.kind = info->readiness == HEALTH_HEALTHY ? AGENT_READY : AGENT_NOT_READY;
     else if (kind == CONTAINER_EVENT_PRIMARY && is_decided(info->primary))
         e.kind = info->primary == HEALTH_HEALTHY ? AGENT_PRIMARY : AGENT_NOT_PRIMARY;
+    else if (kind == CONTAINER_EVENT_POST_START && is_decided(info->post_start))
+        e.kind = AGENT_POST_START;
+    else if (kind == CONTAINER_EVENT_PRE_STOP)
+        e.kind = AGENT_PRE_STOP;
     else
         return;
     agent_event(d->agent, &e, uv_hrtime(), clock_wall());
@@ -101,6 +107,7 @@ void agent_driver_container_found(struct agent_driver *d, const struct container
         .is_lost = is_lost(info),
         .was_shut_down = info->was_shut_down,
         .awaits_readiness = info->readiness != HEALTH_NONE,
+        .awaits_hooks = info->post_start == HEALTH_STARTING,
         .finished = info->finished,
         .container = &status,
     };
@@ -115,6 +122,7 @@ void agent_driver_container_found(struct agent_driver *d, const struct container
         log_error("agent", "cannot take over container %s: out of memory", info->spec->id);
     pass_event(d, CONTAINER_EVENT_READINESS, info); /* checks also run while a manager is locked */
     pass_event(d, CONTAINER_EVENT_PRIMARY, info);
+    pass_event(d, CONTAINER_EVENT_POST_START, info);
 }
 
 static void name_start_fault(const struct container_info *info, struct agent_result *r)
@@ -157,6 +165,7 @@ void operation_report(struct agent_driver *d, const struct driver_operation *op,
                (op->kind == AGENT_CONTAINER_CREATE || op->kind == AGENT_CONTAINER_START)) {
         status = status_of(info);
         r.container = &status;
+        r.awaits_hooks = info->post_start == HEALTH_STARTING;
         r.awaits_readiness = info->readiness == HEALTH_STARTING;
         r.awaits_health = (op->kind == AGENT_CONTAINER_START &&
                            listen_await(d, &op->task, op->container, info)) ||

@@ -162,7 +162,7 @@ static int next_towards_running(struct runner *tr, mono_ns now, wall_ns wall)
 
         if (!tr->containers[number].started)
             return choose(tr, AGENT_CONTAINER_START, number);
-        if (tr->containers[number].awaits_health)
+        if (tr->containers[number].awaits_health || tr->containers[number].awaits_hooks)
             break;
     }
     return RUNNER_NOTHING;
@@ -364,6 +364,7 @@ static void operation_succeeded(struct runner *tr, const struct agent_result *r,
         if (tr->status.state == TASK_STARTING) /* the error of an earlier attempt */
             status_set_text(tr, &tr->status.err, NULL);
         c->awaits_health = r->awaits_health;
+        c->awaits_hooks = r->awaits_hooks;
         if (r->awaits_readiness)
             tr->readiness = RUNNER_UNCHECKED;
         break;
@@ -469,6 +470,14 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
     case AGENT_LISTENS:
         status_note_ports(tr, &e->ports);
         break;
+    case AGENT_POST_START:
+        c->awaits_hooks = !str_is_empty(e->output);
+        if (c->awaits_hooks && !is_unwanted(tr))
+            status_fail(tr, e->container, TASK_CAUSE_UNKNOWN, e->output);
+        break;
+    case AGENT_PRE_STOP:
+        status_note_hook_error(tr, e->container, e->output);
+        break;
     }
     status_update(tr, wall);
 }
@@ -491,7 +500,8 @@ void runner_observe(struct runner *tr, const struct agent_observed *o, wall_ns w
                                     .exists = true,
                                     .started = o->started || o->running,
                                     .is_lost = o->is_lost,
-                                    .awaits_health = o->awaits_health };
+                                    .awaits_health = o->awaits_health,
+                                    .awaits_hooks = o->awaits_hooks };
     if (o->was_shut_down) /* the managers may have been gone before they could store that */
         tr->stopping = true;
     if (o->awaits_readiness)
@@ -513,4 +523,5 @@ void runner_deinit(struct runner *tr)
     sidecars_clear(&tr->sidecars);
     exclusive_resources_deinit(&tr->resources);
     str_clear(&tr->outcome.err);
+    str_clear(&tr->hook_error);
 }

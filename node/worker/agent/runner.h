@@ -6,7 +6,7 @@
  * happened. Status only goes forward.
  *
  *   prepare   IMAGE_ENSURE  SANDBOX_CREATE  CONTAINER_CREATE     ACCEPTED .. READY
- *   start     CONTAINER_START (then health)                      STARTING, RUNNING
+ *   start     CONTAINER_START (then hooks, health)               STARTING, RUNNING
  *   end       exit, CONTAINER_STOP                               COMPLETE, FAILED, SHUTDOWN
  *   release   SANDBOX_DESTROY at the end; CONTAINER_REMOVE when the managers have deleted the
  *             task, because until then its logs may be read
@@ -28,6 +28,7 @@ struct runner_container {
     bool has_image, exists;
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
+    bool awaits_hooks;  /* started, and its `post_start` hooks have not succeeded */
     bool unhealthy;
     /* True if the container has failed its health check while starting, but is given until
      * `late_until` (in struct runner) to pass it. Only restarted tasks of a stack with Compose
@@ -97,6 +98,7 @@ struct runner {
     bool knows_role, is_primary; /* by a primary check since this daemon started */
 
     struct runner_outcome outcome;
+    char *hook_error;     /* owned; of a `pre_stop` hook, for the final status */
     uint64_t leaves_with; /* the version that has to be routed before it stops */
     bool stopping;        /* stopped by this node: an exit is no failure */
     /* The reason why this node has stopped the task without an order from the managers, or NULL. */

@@ -126,6 +126,14 @@ void status_shut_down(struct runner *tr)
            MAIN_CONTAINER, NULL);
 }
 
+void status_note_hook_error(struct runner *tr, unsigned number, const char *err)
+{
+    char text[TEXT_MAX];
+
+    if (!str_is_empty(err) && str_is_empty(tr->hook_error))
+        status_set_text(tr, &tr->hook_error, blame(tr, number, err, text));
+}
+
 static void decide_by_exit(struct runner *tr, unsigned number)
 {
     const struct runner_container *c = &tr->containers[number];
@@ -189,7 +197,8 @@ static void report_outcome(struct runner *tr, wall_ns wall)
         tr->status.container->pid = 0;
     }
     status_advance(tr, tr->outcome.state, tr->outcome.message, wall);
-    set_details(tr, tr->outcome.cause, tr->outcome.message, tr->outcome.err);
+    set_details(tr, tr->outcome.cause, tr->outcome.message,
+                str_or(tr->outcome.err, tr->hook_error));
 }
 
 /* --- While it starts and runs */
@@ -291,9 +300,12 @@ static void report_start(struct runner *tr, wall_ns wall)
         unsigned number = sidecars_start_order(&tr->sidecars, position);
         const struct runner_container *c = &tr->containers[number];
 
-        if (c->started && !c->awaits_health)
+        if (c->started && !c->awaits_health && !c->awaits_hooks)
             continue;
-        if (c->started && number != MAIN_CONTAINER) {
+        if (c->started && c->awaits_hooks) {
+            set_details(tr, TASK_CAUSE_HOOKS,
+                        blame(tr, number, "running its post_start hooks", text), NULL);
+        } else if (c->started && number != MAIN_CONTAINER) {
             (void)snprintf(text, sizeof(text), "waiting for sidecar %s to become healthy",
                            sidecars_get(&tr->sidecars, number)->name);
             set_details(tr, TASK_CAUSE_SIDECAR, text, NULL);

@@ -26,6 +26,9 @@ void status_note_output(struct runner *tr, const char *output);
 /* Keeps the first output that explains a failure. `source` says where it is from; `output` may be NULL. */
 void status_note_last_words(struct runner *tr, const char *source, const char *output);
 
+/* Keeps the first failure of a `pre_stop` hook, which the final status shows unless it has an error of its own. */
+void status_note_hook_error(struct runner *tr, unsigned number, const char *err);
+
 /* Call it after any change of the task runner. */
 void status_update(struct runner *tr, wall_ns wall);
 

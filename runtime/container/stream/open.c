@@ -57,6 +57,7 @@ static int write_process(struct runtime_stream *s, const char *path)
                                    .dir = str_or(s->dir, NULL),
                                    .user = user,
                                    .tty = s->tty,
+                                   .privileged = s->privileged,
                                    .rows = s->rows,
                                    .columns = s->columns };
         /* Variables and groups of its devices; if their files are gone, the command runs without. */

@@ -382,6 +382,7 @@ static int copy_exec(struct runtime_stream *s, const struct exec_spec *spec)
     if (rc == 0)
         rc = str_set(&s->user, spec->user);
     s->tty = spec->tty;
+    s->privileged = spec->privileged;
     s->open_stdin = spec->open_stdin;
     s->rows = spec->rows;
     s->columns = spec->columns;

@@ -26,7 +26,7 @@ struct runtime_stream {
     char id[CONTAINER_ID_LEN_MAX + 1];
     struct str_list argv, env;
     char *dir, *user;
-    bool tty, open_stdin;
+    bool tty, open_stdin, privileged;
     uint16_t rows, columns;
     int fds[3]; /* our ends: stdin, stdout (or tty, or socket), stderr; -1 = none */
     pid_t pid;  /* of the OCI runtime's exec; 0 = not spawned */

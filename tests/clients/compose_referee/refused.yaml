@@ -18,8 +18,6 @@ services:
     memswap_limit: 1g # named
     oom_kill_disable: true # named
     pid: host # named
-    post_start: [{command: a}] # named
-    pre_stop: [{command: a}] # named
     storage_opt: {size: 1G} # named
     use_api_socket: true # named
     uts: host # named

@@ -8,5 +8,7 @@ services:
     volumes: [{type: volume, source: data, target: /data, volume: {subpath: part}}]
     configs: [page]
     pull_policy: missing
+    post_start: [{command: a, user: b, privileged: true, working_dir: /c, environment: [D=e]}]
+    pre_stop: [{command: a, user: b, privileged: true, working_dir: /c, environment: [D=e]}]
 volumes: {data: {}}
 configs: {page: {content: a, template_driver: golang}}

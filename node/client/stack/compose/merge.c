@@ -141,6 +141,10 @@ static int normalize_service(struct compose *c, struct compose_value *service)
 
     for (size_t i = 0; i < ARRAY_LEN(forms) && rc == 0; i++)
         rc = forms[i].convert(c, compose_get(service, forms[i].key));
+    COMPOSE_EACH (hook, compose_get(service, "post_start"))
+        rc = rc < 0 ? rc : make_map(c, compose_get(hook, "environment"));
+    COMPOSE_EACH (hook, compose_get(service, "pre_stop"))
+        rc = rc < 0 ? rc : make_map(c, compose_get(hook, "environment"));
     return rc;
 }
 

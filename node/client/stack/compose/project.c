@@ -373,6 +373,10 @@ static int complete_service(struct loader *l, struct compose_value *service)
 
     fill_from_variables(l, compose_get(service, "environment"));
     fill_from_variables(l, compose_get(compose_get(service, "build"), "args"));
+    COMPOSE_EACH (hook, compose_get(service, "post_start"))
+        fill_from_variables(l, compose_get(hook, "environment"));
+    COMPOSE_EACH (hook, compose_get(service, "pre_stop"))
+        fill_from_variables(l, compose_get(hook, "environment"));
     return rc < 0 ? rc : inline_files(l, service, compose_remove(service, "label_file"), "labels");
 }
 

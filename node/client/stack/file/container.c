@@ -1,5 +1,6 @@
 /* Reads the keys of a compose service that describe one container: all that a sidecar can have. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -9,6 +10,7 @@
 #include "node/client/cli/spec/shared_options.h"
 #include "node/client/stack/file/reader.h"
 #include "node/shared/object/common.h"
+#include "runtime/spec/container_spec.h"
 
 static const struct spec_row container_rows[] = {
     { "image", OPTION_TEXT, "Image" },
@@ -78,6 +80,37 @@ static void read_health_test(struct stack_reader *r, struct compose_value *servi
         READER_REFUSE(r, test, "a list must start with CMD, CMD-SHELL or NONE");
     else
         reader_rows(r, service, rows, container);
+}
+
+static void read_hooks(struct stack_reader *r, struct compose_value *service, const char *key,
+                       const char *label, json_t *container)
+{
+    static const struct spec_row rows[] = {
+        { "command", OPTION_WORDS, "Command" },
+        { "user", OPTION_TEXT, "User" },
+        { "working_dir", OPTION_TEXT, "Dir" },
+        { "privileged", OPTION_FLAG, "Privileged" },
+        { NULL, OPTION_TEXT, NULL },
+    };
+    json_auto_t *hooks = json_array();
+    char *text;
+
+    COMPOSE_EACH (v, reader_take(r, service, key, COMPOSE_LIST)) {
+        json_t *hook = json_object();
+
+        reader_rows(r, v, rows, hook);
+        read_environment(r, v, spec_array(hook, "Env"));
+        if (json_array_size(at(hook, "Command")) == 0)
+            READER_REFUSE(r, v, "needs a `command`");
+        reader_normalize(r, v, &container_hook_type, hook);
+        (void)json_array_append_new(hooks, hook);
+    }
+    if (json_array_size(hooks) == 0)
+        return;
+    text = json_dumps(hooks, JSON_COMPACT);
+    if (json_object_set_new(spec_object(container, "Labels"), label, json_string(text)) < 0)
+        READER_REFUSE(r, service, "out of memory");
+    free(text);
 }
 
 static bool contains(const json_t *list, const char *text)
@@ -298,6 +331,8 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
         stack_file_container_as_compose(r, service, container);
     check_commands(r, service, container);
     read_health_test(r, service, container);
+    read_hooks(r, service, "post_start", LABEL_POST_START, container);
+    read_hooks(r, service, "pre_stop", LABEL_PRE_STOP, container);
     read_capabilities(r, reader_take(r, service, "cap_add", COMPOSE_LIST), NULL, added);
     read_capabilities(r, reader_take(r, service, "cap_drop", COMPOSE_LIST), added,
                       spec_array(container, "CapabilityDrop"));

@@ -93,6 +93,16 @@ static void read_short(struct stack_reader *r, const struct compose_value *v, js
         read_option(r, v, cut_at(&rest, ','), mount);
 }
 
+/* A name such as data-{{.Task.Slot}} stands for many volumes, so it needs no definition. */
+static void imply_definition(struct stack_reader *r, const char *key)
+{
+    if (strstr(key, "{{") != NULL && stack_get(r->defined, "volumes", key) == NULL)
+        (void)json_object_set_new(spec_object(r->defined, "volumes"), key,
+                                  json_pack("{s:o, s:{s:s}}", "Name",
+                                            json_sprintf("%s_%s", r->project->name, key), "Labels",
+                                            STACK_LABEL, r->project->name));
+}
+
 static void resolve_source(struct stack_reader *r, const struct compose_value *v, json_t *mount)
 {
     const char *source = text_at(mount, "Source");
@@ -105,9 +115,10 @@ static void resolve_source(struct stack_reader *r, const struct compose_value *v
                                       json_string(source));
         spec_put(mount, "Source", json_string(path));
     } else if (*source != '\0' && text_is(mount, "Type", "volume")) {
-        json_t *volume = reader_defined(r, v, "volumes", source);
-        json_t *labels = json_incref(spec_at(mount, "VolumeOptions.Labels"));
+        json_t *labels = json_incref(spec_at(mount, "VolumeOptions.Labels")), *volume;
 
+        imply_definition(r, source);
+        volume = reader_defined(r, v, "volumes", source);
         (void)json_object_update(spec_object(mount, "VolumeOptions"), volume);
         if (labels != NULL) { /* those of the volume's definition are shared with other mounts */
             (void)json_object_update(labels, spec_at(volume, "Labels"));

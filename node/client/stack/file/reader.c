@@ -231,8 +231,6 @@ static bool refuse_unsupported(struct stack_reader *r, const struct compose_valu
           "each task has namespaces of its own, and only a standalone container can have others" },
         { " selinux ", " z Z ", "containers have no SELinux labels" },
         { " recursive ", " enabled ", "a bind includes the mounts below its source" },
-        { " post_start pre_stop ", "",
-          "no hooks are run; let the entrypoint do their work, at its start or on `stop_signal`" },
         { " cpu_quota cpu_rt_period cpu_rt_runtime memswap_limit ", " 0 -1 ",
           "set limits with `cpus` and `mem_limit`" },
         { " blkio_config cgroup_parent cpuset storage_opt ", "",

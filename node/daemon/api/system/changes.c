@@ -46,6 +46,10 @@ static const char *container_action(enum container_event_kind kind,
         return info->primary == HEALTH_HEALTHY     ? "role: primary"
                : info->primary == HEALTH_UNHEALTHY ? "role: replica"
                                                    : NULL;
+    case CONTAINER_EVENT_POST_START:
+        return info->hook_error[0] != '\0' ? "post_start: failed" : NULL;
+    case CONTAINER_EVENT_PRE_STOP:
+        return info->hook_error[0] != '\0' ? "pre_stop: failed" : NULL;
     case CONTAINER_EVENT_HEALTH:
         return info->health == HEALTH_HEALTHY     ? "health_status: healthy"
                : info->health == HEALTH_UNHEALTHY ? "health_status: unhealthy"

@@ -5,9 +5,11 @@
 #include "base/check.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/object/generic.h"
+#include "node/shared/object/hooks.h"
 #include "node/shared/object/project_files.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
+#include "runtime/spec/container_spec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -57,6 +59,20 @@ static void check_project_files(const struct task_container *c)
     project_files_clear(&files);
 }
 
+/* A hook has a command, and none is privileged unnoticed. */
+static void check_hooks(const struct str_map *labels, const char *key)
+{
+    struct container_hook_list hooks;
+
+    if (hooks_read(labels, key, &hooks, &(struct errmsg){ "" }) < 0)
+        return;
+    for (size_t i = 0; i < hooks.count; i++) {
+        CHECK(hooks.items[i].command.count > 0 && hooks.items[i].command.count <= HOOK_WORDS_MAX);
+        CHECK(!hooks.items[i].privileged || hooks_are_privileged(labels));
+    }
+    hooks_clear(&hooks);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char *text = calloc(1, len + 1), *save = NULL;
@@ -88,6 +104,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     fields_deinit(&health_config_type, &check);
     if (primary_check_read(&c.labels, &check, &err) == 0)
         CHECK(check.test.count != 1);
+    check_hooks(&c.labels, LABEL_POST_START);
+    check_hooks(&c.labels, LABEL_PRE_STOP);
     check_project_files(&c);
     check_audiences(&(struct task_spec){ .container = &c });
     check_sidecars(&(struct task_spec){ .container = &c });

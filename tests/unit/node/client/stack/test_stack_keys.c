@@ -271,6 +271,46 @@ TEST(test_mounts)
     check(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_a_volume_for_each_slot_needs_no_definition)
+{
+#define OF_SLOT(options)                                          \
+    .path = TASK "ContainerSpec.Mounts",                          \
+    "[{'Type':'volume','Source':'s_d-{{.Task.Slot}}','Target':'/" \
+    "d','VolumeOptions':{'Labels':{" options IN_STACK "}}}]"
+    static const struct row rows[] = {
+        { WEB("volumes: ['d-{{.Task.Slot}}:/d']"), OF_SLOT("") },
+        { WEB("volumes: ['d-{{.Task.Slot}}:/d']"), OF_SLOT(""), COMPOSE },
+        { WEB("volumes: [{type: volume, source: 'd-{{.Task.Slot}}', target: /d}]"), OF_SLOT("") },
+        { WEB("volumes: ['d-{{.Task.Slot}}:/d']") "volumes: {'d-{{.Task.Slot}}': {labels: [a=b]}}",
+          OF_SLOT("'a':'b',") },
+        { WEB("volumes: ['d:/d']"), REFUSED("must be defined") },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
+TEST(test_hooks)
+{
+#define HOOKS(label, json) \
+    .path = TASK "ContainerSpec.Labels", "{" IN_STACK ",'" label "':'" json "'}"
+    static const struct row rows[] = {
+        { WEB("pre_stop: [command: a 'b c', command: [d]]"),
+          HOOKS("shoal.pre-stop",
+                "[{\\'Command\\':[\\'a\\',\\'b c\\']},{\\'Command\\':[\\'d\\']}]") },
+        { WEB("post_start: [{command: a, user: u, working_dir: /d, privileged: true, environment: "
+              "[B=2, A=1]}]"),
+          HOOKS("shoal.post-start", "[{\\'Command\\':[\\'a\\'],\\'Env\\':[\\'A=1\\',\\'B=2\\'],\\'"
+                                    "Dir\\':\\'/d\\',\\'User\\':\\'u\\',\\'Privileged\\':true}]") },
+        { WEB("pre_stop: [{command: a, environment: {A: 1}}]"), IS_QUIET },
+        { WEB("") SIDECAR("pre_stop: [command: a]"), IS_QUIET },
+        { WEB("pre_stop: [user: u]"), REFUSED("needs a `command`") },
+        { WEB("pre_stop: [a]"), REFUSED("pre_stop: must be a mapping") },
+        { WEB("pre_stop: [{command: a, workdir: /d}]"), REFUSED("workdir: unknown key") },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 TEST(test_secrets_and_configs)
 {
 #define CONFIG(use, keys) WEB("configs: [" use "]") "configs: {b: {content: x}, c: {" keys "}}"
@@ -533,7 +573,6 @@ TEST(test_a_key_that_protects_or_changes_the_result_is_never_ignored)
         { WEB("userns_mode: auto"), REFUSED("no user namespace") },
         { WEB("ipc: none"), REFUSED("namespaces of its own") },
         { WEB("pid: host"), REFUSED("namespaces of its own") },
-        { WEB("pre_stop: [{command: flush}]"), REFUSED("no hooks") },
         { WEB("cpu_quota: 1000"), REFUSED("`cpus`") },
         { WEB("cpuset: '0'"), REFUSED("cpuset: cannot") },
         { WEB("cpu_shares: 2"), WARNS("ignored") },
@@ -569,6 +608,8 @@ int main(void)
         cmocka_unit_test(test_values_that_compose_spells_in_another_way_are_named),
         cmocka_unit_test(test_mounts),
         cmocka_unit_test(test_a_key_that_protects_or_changes_the_result_is_never_ignored),
+        cmocka_unit_test(test_a_volume_for_each_slot_needs_no_definition),
+        cmocka_unit_test(test_hooks),
         cmocka_unit_test(test_secrets_and_configs),
         cmocka_unit_test(test_dependencies_and_sidecars),
         cmocka_unit_test(test_links_and_volumes_from),

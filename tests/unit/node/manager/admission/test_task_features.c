@@ -143,6 +143,11 @@ TEST(test_bad_labels_are_refused)
         { "shoal.publish.80.tcp", "127.0.0.1", "must name a published port" },
         { "shoal.sidecars", SIDECAR(",\"Privileges\":{\"Seccomp\":{\"Mode\":\"custom\"}}"),
           "needs a Profile" },
+        { LABEL_PRE_STOP, "flush", "shoal.pre-stop: must be a JSON array" },
+        { LABEL_PRE_STOP, "[{\"Command\":[\"a\"]},{}]", "hook 2: needs a command" },
+        { LABEL_POST_START, "[{\"Command\":[\"a\"],\"Dir\":\"d\"}]", "absolute path" },
+        { "shoal.sidecars", SIDECAR(",\"Labels\":{\"shoal.pre-stop\":\"[{}]\"}"),
+          "needs a command" },
         { "shoal.sidecars", "proxy", "must be a JSON array" },
         { "shoal.sidecars", "[1,2,3,4,5,6,7,8,9]", "at most 8" },
         { "shoal.sidecars", "[{\"Name\":\"a\"}]", "ContainerSpec" },
@@ -242,6 +247,44 @@ TEST(test_a_privileged_sidecar_needs_a_node_that_allows_it)
                      0);
     assert_int_equal(world_count(&w, &id, TASK_PENDING), 1);
     assert_true(host_access_is_used(&store_service(w.store, &id)->spec.task));
+    world_deinit(&w);
+}
+
+TEST(test_a_privileged_hook_needs_a_node_that_allows_it)
+{
+    static const char *const rows[][2] = {
+        { LABEL_PRE_STOP, "[{\"Command\":[\"a\"],\"Privileged\":true}]" },
+        { LABEL_SIDECARS, SIDECAR(",\"Labels\":{\"shoal.post-start\":\"[{\\\"Command\\\":["
+                                  "\\\"a\\\"],\\\"Privileged\\\":true}]\"}") },
+    };
+    struct world w;
+    struct id id;
+
+    world_init(&w, 1);
+    upgrade(&w, 0, NOTHING);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        assert_int_equal(create_labelled(&w, rows[i][0], rows[i][1], &id), 0);
+        assert_int_equal(world_count(&w, &id, TASK_PENDING), 1);
+    }
+    assert_int_equal(create_labelled(&w, LABEL_PRE_STOP, "[{\"Command\":[\"a\"]}]", &id), 0);
+    assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
+    world_deinit(&w);
+}
+
+TEST(test_hooks_are_refused_while_a_node_of_the_last_release_may_run)
+{
+    struct world w;
+    struct cluster c; /* borrows */
+    struct id id;
+
+    world_init(&w, 1);
+    c = *store_the_cluster(w.store);
+    c.oldest_release = unconst("0.16");
+    assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_CLUSTER,
+                                                        cluster_object(&c))),
+                     0);
+    assert_error(create_labelled(&w, LABEL_PRE_STOP, "[{\"Command\":[\"a\"]}]", &id),
+                 "until all nodes are upgraded");
     world_deinit(&w);
 }
 
@@ -407,6 +450,8 @@ int main(void)
         cmocka_unit_test(test_an_update_begins_with_unready_tasks_and_waits_for_readiness),
         cmocka_unit_test(test_scaling_down_keeps_the_ready_task),
         cmocka_unit_test(test_a_privileged_sidecar_needs_a_node_that_allows_it),
+        cmocka_unit_test(test_a_privileged_hook_needs_a_node_that_allows_it),
+        cmocka_unit_test(test_hooks_are_refused_while_a_node_of_the_last_release_may_run),
         cmocka_unit_test(test_access_to_the_api_is_for_its_node_while_its_task_should_run),
         cmocka_unit_test(test_a_mount_in_the_place_of_the_task_s_socket_is_refused),
         cmocka_unit_test(test_no_primary_and_two_are_explained),

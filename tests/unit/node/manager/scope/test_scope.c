@@ -269,6 +269,9 @@ TEST(test_each_label_of_a_service_is_listed_or_refused)
             try_deploy(with_container_label(d->key, "[]")) != (is_refused ? ERR_FORBIDDEN : 0))
             fail_msg("%s: %s", d->key, world_error.text);
     }
+    assert_int_equal(try_deploy(with_container_label(
+                         LABEL_PRE_STOP, "[{\"Command\":[\"a\"],\"Privileged\":true}]")),
+                     ERR_FORBIDDEN);
 }
 
 /* --- Values */

@@ -265,6 +265,56 @@ TEST(test_a_new_daemon_reports_no_role_before_its_own_check)
     bench_close(&b);
 }
 
+/* --- Hooks */
+
+static void end_hooks(struct bench *b, enum agent_event_kind kind, unsigned container,
+                      const char *err)
+{
+    const struct agent_event e = {
+        .kind = kind, .task_id = id_of(1), .container = container, .output = err
+    };
+
+    agent_event(b->agent, &e, b->now, b->wall);
+}
+
+TEST(test_a_start_waits_for_its_hooks_and_fails_with_them)
+{
+    struct bench b;
+
+    open_prepared(&b);
+    step_with(&b, AGENT_CONTAINER_START, PROXY, (struct agent_result){ .awaits_hooks = true });
+    assert_string_equal(rest(&b)->message, "sidecar proxy: running its post_start hooks");
+    end_hooks(&b, AGENT_POST_START, PROXY, "");
+    step_with(&b, AGENT_CONTAINER_START, APP, (struct agent_result){ .awaits_hooks = true });
+    assert_int_equal(rest(&b)->state, TASK_STARTING);
+    end_hooks(&b, AGENT_POST_START, APP, "no schema");
+    step(&b, AGENT_CONTAINER_STOP, APP);
+    end_hooks(&b, AGENT_PRE_STOP, PROXY, "no peer");
+    step(&b, AGENT_CONTAINER_STOP, PROXY);
+    step(&b, AGENT_CONTAINER_REMOVE, SHIPPER);
+    assert_int_equal(bench_state(&b, 1), TASK_FAILED);
+    assert_string_equal(bench_status(&b, 1)->err, "no schema");
+    bench_close(&b);
+}
+
+TEST(test_a_stopped_task_shows_the_failure_of_its_hook)
+{
+    struct bench b;
+
+    open_prepared(&b);
+    assert_int_equal(bench_settle(&b), 3);
+    assign(&b, TASK_SHUTDOWN, TASK_RUNNING);
+    step(&b, AGENT_CONTAINER_STOP, SHIPPER);
+    end_hooks(&b, AGENT_PRE_STOP, APP, "");
+    step(&b, AGENT_CONTAINER_STOP, APP);
+    end_hooks(&b, AGENT_PRE_STOP, PROXY, "no peer");
+    step(&b, AGENT_CONTAINER_STOP, PROXY);
+    step(&b, AGENT_SANDBOX_DESTROY, APP);
+    assert_int_equal(bench_state(&b, 1), TASK_SHUTDOWN);
+    assert_string_equal(bench_status(&b, 1)->err, "sidecar proxy: no peer");
+    bench_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +329,8 @@ int main(void)
         cmocka_unit_test(test_a_task_that_is_not_ready_is_reported_and_keeps_running),
         cmocka_unit_test(test_a_new_daemon_reports_readiness_only_after_a_check),
         cmocka_unit_test(test_a_new_daemon_reports_no_role_before_its_own_check),
+        cmocka_unit_test(test_a_start_waits_for_its_hooks_and_fails_with_them),
+        cmocka_unit_test(test_a_stopped_task_shows_the_failure_of_its_hook),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -87,6 +87,7 @@ void handle_service_outcome(struct request *r);
 void handle_service_history(struct request *r);
 void handle_service_rollback(struct request *r);
 void handle_service_promote(struct request *r);
+void handle_service_restart(struct request *r);
 void handle_service_suspend(struct request *r);
 void handle_service_resume(struct request *r);
 void handle_service_refresh(struct request *r);

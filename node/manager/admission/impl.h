@@ -53,6 +53,9 @@ NODISCARD int service_find(struct admit *a, const struct id *id, uint64_t versio
 NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
                                    const struct service_spec *spec);
 NODISCARD int admit_service_refresh(struct admit *a, const struct service *s);
+/* service_change.c: a revision whose spec differs at most in `force_update`. It starts no canaries. */
+NODISCARD int service_begin_restart(struct admit *a, const struct service *s,
+                                    uint64_t force_update);
 
 /* policy.c: checks the policies of node/shared/object/policy.h and sets what follows from them. `s` has
  * its new spec, which is `asked` with defaults. */

@@ -225,6 +225,18 @@ int admit_service_refresh(struct admit *a, const struct service *s)
     return end(a, &c, rc < 0 ? rc : spare_target(a, &c));
 }
 
+int service_begin_restart(struct admit *a, const struct service *s, uint64_t force_update)
+{
+    struct change_of c = { .old = s };
+    int rc =
+        begin(a, &c, REVISION_RESTART, /*keeps_tasks=*/force_update == s->spec.task.force_update);
+
+    if (rc == 0)
+        rc = fields_copy(&service_spec_type, &s->spec, &c.next.spec);
+    c.next.spec.task.force_update = force_update;
+    return end(a, &c, rc < 0 ? rc : spare_target(a, &c));
+}
+
 /* --- Rollbacks */
 
 static int check_previous(struct admit *a, const struct service *s)

@@ -410,10 +410,11 @@ static void explain_running(struct explainer *e, struct why_reason *r, const str
         return;
     }
     r->code = WHY_OUTDATED;
-    explain_text(e, &r->message, "still runs the previous spec on %s; %s", r->node,
+    explain_text(e, &r->message, "%s on %s; %s",
+                 t->is_restart_wanted ? "still runs" : "still runs the previous version", r->node,
                  state == UPDATE_PAUSED || state == UPDATE_ROLLBACK_PAUSED ? "the update is paused"
                  : canary_is_active(e->s) ? "it stays until the canaries are promoted"
-                                          : "queued for update");
+                                          : "it waits for its turn");
 }
 
 static void explain_fetching(struct explainer *e, struct why_reason *r, const struct task *fetcher)
@@ -424,7 +425,7 @@ static void explain_fetching(struct explainer *e, struct why_reason *r, const st
     prepull_describe(&e->p, e->s, fetcher, text);
     r->code = str_is_empty(err) ? WHY_WAITS_FOR_NODE : WHY_IMAGE_MISSING;
     explain_text(e, &r->err, "%s", err);
-    explain_text(e, &r->message, "still runs the previous spec; %s", text);
+    explain_text(e, &r->message, "still runs the previous version; %s", text);
 }
 
 static void explain_not_ready(struct explainer *e, struct why_reason *r, const struct task *t)
@@ -672,7 +673,7 @@ static void conclude(struct explainer *e, const struct slots *slots)
         explain_text(e, &out->message, "the service has converged");
     else if (wrong == 0)
         explain_text(e, &out->message,
-                     "all tasks have converged, but the service itself has not yet");
+                     "its tasks are up to date, but the service is still waiting");
     else
         explain_text(e, &out->message, "%" PRIu64 " of %zu tasks %s not converged", wrong,
                      slots_count_live(slots), wrong == 1 ? "has" : "have");

@@ -138,6 +138,7 @@ static bool is_misplaced(const struct service *s, const struct task *t, const st
 
 bool update_is_dirty(const struct service *s, const struct task *t, const struct node *n)
 {
-    return t->spec_version != s->spec_version && (update_specs_differ(&t->spec, &s->spec.task) ||
-                                                  ports_differ(s, t) || is_misplaced(s, t, n));
+    return t->spec_version != s->spec_version &&
+           (t->is_restart_wanted || update_specs_differ(&t->spec, &s->spec.task) ||
+            ports_differ(s, t) || is_misplaced(s, t, n));
 }

@@ -32,7 +32,8 @@ const char *outcome_phrase(enum outcome_state state);
     E(REVISION_ROLLBACK, 4, "rollback")                                        \
     E(REVISION_REVERT, 5, "automatic_rollback") /* of an update that failed */ \
     E(REVISION_ROTATION, 6, "rotation")                                        \
-    E(REVISION_ROUTES, 7, "routes") /* of the HTTPS proxy */
+    E(REVISION_ROUTES, 7, "routes") /* of the HTTPS proxy */                   \
+    E(REVISION_RESTART, 8, "restart")
 FIELDS_ENUM(revision_cause, REVISION_CAUSE_LIST);
 
 /* Of the present revision only the outcome "done" is stored: the others may still improve. */

@@ -183,6 +183,8 @@ FIELDS_STRUCT(task_lease, TASK_LEASE_FIELDS);
     X(S, 47, LIST_U64, COUNT(OBJECT_LIST_MAX), owed_ports, NULL, OPTIONAL)                    \
     X(S, 48, BOOL, ANY, may_exchange_ports, NULL, OPTIONAL) /* for other published ports */   \
     X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                     \
+    /* A user has asked for a restart of its replica, so an update replaces it. */            \
+    X(S, 61, BOOL, ANY, is_restart_wanted, NULL, OPTIONAL)                                    \
     X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* see task_order.h */
 FIELDS_STRUCT(task, TASK_FIELDS);
 

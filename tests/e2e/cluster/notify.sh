@@ -65,8 +65,8 @@ say "-- a failed task is counted and remembered"
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 service create -d --name once --restart-delay 10ms --restart-max-attempts 1 web:1 sh -c 'exit 7'
 expect_match_within 60 'service once on h. exited with 7 \(the last of 2' shoal 3 history
-expect_match_within 30 '^shoal_task_failures_total 2' api 2 GET /metrics
-expect_match_within 30 '^shoal_task_restarts_total 1' api 2 GET /metrics
+expect_match_within 30 '^shoal_task_failures_total\{service="once"\} 2' api 2 GET /metrics
+expect_match_within 30 '^shoal_task_restarts_total\{service="once"\} 1' api 2 GET /metrics
 expect_exit 0 shoal 1 service rm once
 
 say "-- the leader is lost while the webhook is down"

@@ -97,6 +97,32 @@ expect_exit 0 shoal 1 container run -d --network none --name web web:1 sh -c 'ec
 expect_match_within 30 alone laptop exec web cat /tmp/who
 expect_exit 0 shoal 1 container rm -f web
 
+say "-- one replica: its log while it crashes, its restart, and its tasks"
+mkdir mended
+# shellcheck disable=SC2016 # the container's shell expands it
+shoal 1 service create -d --name pair --replicas 2 --constraint node.hostname==h3 --restart-delay 1h --update-monitor 100ms \
+    --hostname 'pair-{{.Task.Slot}}' --mount "type=bind,src=$WORK/mended,dst=/mended,readonly" --stop-grace-period 0s web:1 \
+    sh -c 'echo $(hostname) $(busybox ls /mended); [ $(hostname) = pair-1 ] || [ -e /mended/yes ] || exit 1; exec sleep 1d' >/dev/null
+expect_why pair 'pair\.2 .*backs_off'
+expect_running 1 pair 1
+expect_prints pair-2 shoal 2 service logs pair.2
+expect_prints pair-2 shoal 3 logs pair.2
+first=$(rows 1 pair)
+: >mended/yes
+expect_exit 0 shoal 2 service restart pair.2
+expect_prints "$first" head -n 1 < <(rows 2 pair)
+running 2 pair 2 || fail "the restart has not waited for its replica"
+expect_prints $'pair-2\npair-2 yes' shoal 2 service logs pair.2
+expect_error 'replica pair.3 not found' shoal 2 service restart pair.3
+expect_success '^shoal_task_failures_total\{service="pair"\} 1$' api 2 GET /metrics
+names() { shoal "$@" --format json | jq -r .NAME | sort | xargs; }
+expect_prints pair.2 names 2 service ps pair -f name=pair.2 -f desired-state=running
+expect_prints '' names 2 service ps pair web --filter node=self
+expect_prints 'pair.1 pair.2' names 3 node ps -f desired-state=running -f name=pair
+expect_prints web.1 names 1 node ps h2 h3 -f name=web. -f desired-state=running
+expect_error 'colour' shoal 1 node ps -f colour=red
+expect_exit 0 shoal 1 service rm pair
+
 say "-- a forwarded port"
 laptop_alone service forward web 8000:80 >forwarding 2>&1 &
 forward=$!

@@ -53,25 +53,14 @@ bool by_service_container(struct invocation *in, const char *name, char out[PATH
 
 /* --- Logs */
 
-static bool is_preferred(const json_t *a, const json_t *b)
-{
-    const bool a_runs = text_is(a, "Status.State", "running");
-
-    return a_runs != text_is(b, "Status.State", "running")
-               ? a_runs
-               : strcmp(text_at(a, "CreatedAt"), text_at(b, "CreatedAt")) > 0;
-}
-
-/* Looks up a task by its ID, an ID prefix, or a name such as "web.2", and writes its ID to `out`.
+/* Looks up a task by its ID, an ID prefix, or its full name, and writes its ID to `out`.
  * Returns 1 if the task was found, 0 if not, or a negative error. Uses the /tasks routes, because a
  * client with the role `deploy` may not use /containers. */
 static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_LEN])
 {
     const char *dot = strchr(name, '.');
-    const bool is_slot = dot != NULL && strlen(dot + 1) == strspn(dot + 1, "0123456789");
-    json_auto_t *answer = NULL, *filters = json_pack("{s:[s+]}", "name", name, is_slot ? "." : "");
+    json_auto_t *answer = NULL, *filters = json_pack("{s:[s]}", "name", name);
     char *query = json_dumps(filters, JSON_COMPACT), path[URL_CAP], why[256];
-    const json_t *best = NULL;
     int status;
 
     (void)snprintf(path, sizeof(path), dot == NULL ? "/tasks/%s" : "/tasks?filters=%s",
@@ -80,11 +69,9 @@ static int find_task(struct invocation *in, const char *name, char out[PATH_MAX_
                  ? 0
                  : client_try(in->client, "GET", path, NULL, &answer, why, sizeof(why));
     free(query);
-    EACH_ITEM (task, answer) {
-        if (best == NULL || is_preferred(task.value, best))
-            best = task.value;
-    }
-    (void)snprintf(out, PATH_MAX_LEN, "%s", text_at(best != NULL ? best : answer, "ID"));
+    (void)snprintf(
+        out, PATH_MAX_LEN, "%s",
+        text_at(json_array_size(answer) == 1 ? json_array_get(answer, 0) : answer, "ID"));
     return status < 0 ? status : out[0] != '\0';
 }
 
@@ -119,17 +106,40 @@ static int locate_service(struct invocation *in, const char *name)
     return status < 0 ? status : service != NULL;
 }
 
+/* Whether the name has the form SERVICE.SLOT or SERVICE.NODE. A container with just that name wins. */
+static int locate_replica(struct invocation *in, const char *prefix, const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    json_auto_t *service = NULL, *container = NULL;
+    char head[PATH_MAX_LEN];
+    int status;
+
+    if (dot == NULL || dot == name || strcmp(prefix, "/stacks") == 0)
+        return 0;
+    (void)snprintf(head, sizeof(head), "%.*s", (int)(dot - name), name);
+    status = ask(in, "/services", head, "", &service);
+    if (status < 0 || !text_is(service, "Spec.Name", head))
+        return MIN(status, 0);
+    if (strcmp(prefix, "/containers") == 0)
+        status = ask(in, prefix, name, "/json", &container);
+    return status < 0 ? status
+                      : strcmp(text_at(container, "Name") + strspn(text_at(container, "Name"), "/"),
+                               name) != 0;
+}
+
 bool by_service_locate_log(struct invocation *in, const char *prefix, const char *name,
                            struct log_source *out)
 {
     char task[PATH_MAX_LEN];
-    int rc = 1;
+    int rc = locate_replica(in, prefix, name);
 
-    out->prefix = prefix;
+    out->prefix = rc > 0 ? "/services" : prefix;
     (void)snprintf(out->name, sizeof(out->name), "%s", name);
+    if (rc != 0 || strcmp(prefix, "/stacks") == 0)
+        return rc >= 0;
     if (strcmp(prefix, "/services") == 0)
         rc = locate_service(in, name);
-    else if (strcmp(prefix, "/containers") == 0 && (rc = by_service_applies(in, name)) > 0)
+    else if ((rc = by_service_applies(in, name)) > 0)
         out->prefix = "/services";
     else if (rc == 0)
         rc = locate_container(in, name, out);

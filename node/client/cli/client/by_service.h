@@ -22,7 +22,7 @@ struct log_source {
 };
 
 /* Resolves `name` to the object whose log is to be read. If `prefix` is "/containers", `name` may
- * also be a service, or a task on any node. If `prefix` is "/services", `name` may also be a task.
+ * also be a service, a replica, or a task on any node. With "/services", it may also be one of the last two.
  * An unknown name is copied to *out unchanged. Prints an error and returns false if no node
  * answers. */
 bool by_service_locate_log(struct invocation *in, const char *prefix, const char *name,

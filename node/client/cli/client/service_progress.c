@@ -25,6 +25,17 @@ static bool is_same_reason(const json_t *a, const json_t *b)
     return text_is(a, "Code", text_at(b, "Code")) && text_is(a, "Err", text_at(b, "Err"));
 }
 
+struct errmsg service_replica_name(const json_t *why, const json_t *reason)
+{
+    struct errmsg name;
+
+    if (number_at(reason, "Slot") > 0)
+        errmsg_set(&name, 0, "%s.%lld", text_at(why, "Name"), (long long)number_at(reason, "Slot"));
+    else
+        errmsg_set(&name, 0, "%s on %s", text_at(why, "Name"), text_at(reason, "Node"));
+    return name;
+}
+
 json_t *service_progress_reasons(const json_t *why)
 {
     const json_t *slots = at(why, "Places");
@@ -33,17 +44,19 @@ json_t *service_progress_reasons(const json_t *why)
     for (size_t i = 0; i < json_array_size(slots) && json_object_size(lines) < REASONS_MAX; i++) {
         const json_t *first = json_array_get(slots, i);
         size_t count = 0;
-        char key[512];
+        char key[512], others[48] = "";
 
         (void)snprintf(key, sizeof(key), "%s %s", text_at(first, "Code"), text_at(first, "Err"));
         if (json_object_get(lines, key) != NULL)
             continue;
         for (size_t k = i; k < json_array_size(slots); k++)
             count += is_same_reason(first, json_array_get(slots, k));
+        if (count > 1)
+            (void)snprintf(others, sizeof(others), " (and %zu more)", count - 1);
         (void)json_object_set_new_nocheck(lines, key,
-                                          json_sprintf("%zu %s: %s", count,
-                                                       count == 1 ? "task" : "tasks",
-                                                       text_at(first, "Message")));
+                                          json_sprintf("%s%s: %s",
+                                                       service_replica_name(why, first).text,
+                                                       others, text_at(first, "Message")));
     }
     return lines;
 }

@@ -2,7 +2,11 @@
 #ifndef NODE_CLIENT_CLI_CLIENT_SERVICE_PROGRESS_H
 #define NODE_CLIENT_CLI_CLIENT_SERVICE_PROGRESS_H
 
+#include "base/errmsg.h"
 #include "node/client/cli/client/calls.h"
+
+/* For one of the "Places" in the answer to /services/ID/why: "db.2", or for a global service "db on h1". Pure. */
+struct errmsg service_replica_name(const json_t *why, const json_t *reason);
 
 /* From the answer to /services/ID/why, one line for all tasks with the same reason, as progress_display.h
  * takes them. Pure; returns owned. */

@@ -5,6 +5,7 @@
 #include "node/client/cli/client/bound_volumes.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
+#include "node/client/cli/services/service_listing.h"
 #include "node/client/cli/spec/labels.h"
 
 static const struct option_def remove_options[] = {
@@ -286,6 +287,12 @@ const struct command node_commands[] = {
       .help = "list the nodes, with their versions if these differ",
       .options = list_options,
       .run = run_list },
+    { .name = "node ps",
+      .usage = "[NODE..]",
+      .help = "list the tasks on one or more nodes, by default on the manager that answers",
+      .options = task_list_options,
+      .max_args = ARGS_ANY,
+      .run = service_listing_run_node_tasks },
     { .name = "node paths",
       .help = "show how the containers of each node reach those of the others",
       .options = list_options,

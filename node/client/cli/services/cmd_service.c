@@ -140,6 +140,17 @@ static int run_promote(struct invocation *in)
     return service == NULL ? EXIT_ERROR : change(in, service, NULL, "promote", "");
 }
 
+static int run_restart(struct invocation *in)
+{
+    json_auto_t *answer = NULL;
+
+    if (exit_of(call(in, "POST", NULL, &answer, "/services/%s/restart",
+                     in_url(in, in->args.positional[0]).text)) != EXIT_OK)
+        return EXIT_ERROR;
+    printable_printf(stdout, "%s\n", in->args.positional[0]);
+    return service_progress_wait(in, text_at(answer, "ID"), number_at(answer, "Revision"));
+}
+
 /* One request, because the role `refresh` has no other. */
 static int run_refresh(struct invocation *in)
 {
@@ -259,7 +270,7 @@ const struct command service_commands[] = {
     { .name = "service ps",
       .usage = "SERVICE..",
       .help = "list the tasks of one or more services",
-      .options = list_options,
+      .options = task_list_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = service_listing_run_tasks },
@@ -291,6 +302,14 @@ const struct command service_commands[] = {
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_scale },
+    { .name = "service restart",
+      .usage = "SERVICE[.SLOT]",
+      .help = "replace the tasks of a service step by step, or that of one replica, and wait until "
+              "they serve",
+      .options = detach_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_restart },
     { .name = "service rollback",
       .usage = "SERVICE",
       .help = "revert a service to its previous configuration",
@@ -320,8 +339,8 @@ const struct command service_commands[] = {
       .max_args = 1,
       .run = service_history_run },
     { .name = "service logs",
-      .usage = "SERVICE",
-      .help = "show the logs of a service's tasks",
+      .usage = "SERVICE[.SLOT]",
+      .help = "show the logs of a service's tasks, or of one replica's",
       .options = logs_options,
       .min_args = 1,
       .max_args = 1,

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/time/time_text.h"
+#include "node/client/cli/output/printable.h"
 
 json_t *service_get(struct invocation *in, const char *name)
 {
@@ -167,30 +168,102 @@ static void add_task(struct listing *t, const json_t *task, const json_t *nodes,
     listing_add(t, text_at(task, "Status.Err"));
 }
 
-int service_listing_print_tasks(struct invocation *in, char *const *names, size_t count)
+const struct option_def task_list_options[] = {
+    { .include = list_options },
+    { .name = "filter",
+      .letter = 'f',
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .help = "list only the tasks with this id, name, label, node or desired-state" },
+    OPTIONS_END,
+};
+
+/* As in Docker, "self" is the node that answers. Returns owned; NULL after an error, which has been printed. */
+static json_t *node_get(struct invocation *in, const char *name)
+{
+    json_auto_t *info = strcmp(name, "self") == 0 ? get_json(in, "/info") : NULL;
+
+    return get_json(in, "/nodes/%s", in_url(in, str_or(text_at(info, "Swarm.NodeID"), name)).text);
+}
+
+/* Reads --filter into `filters`, in the API's form. Returns an exit status. */
+static int read_filters(struct invocation *in, json_t *filters)
+{
+    const struct str_list *given = args_list(&in->args, "filter");
+
+    for (size_t i = 0; i < given->count; i++) {
+        const char *text = str_or_empty(given->items[i]), *equals = strchr(text, '=');
+        json_auto_t *node = NULL;
+        char key[OPTION_NAME_MAX];
+
+        if (equals == NULL) {
+            printable_printf(stderr, "shoal: --filter %s: must be KEY=VALUE\n", text);
+            return EXIT_USAGE;
+        }
+        (void)snprintf(key, sizeof(key), "%.*s", (int)(equals - text), text);
+        if (strcmp(key, "node") == 0 && (node = node_get(in, equals + 1)) == NULL)
+            return EXIT_ERROR;
+        if (json_object_get(filters, key) == NULL)
+            (void)json_object_set_new(filters, key, json_array());
+        if (json_array_append_new(json_object_get(filters, key),
+                                  json_string(str_or(text_at(node, "ID"), equals + 1))) < 0) {
+            printable_printf(stderr, "shoal: --filter %s: must be text in UTF-8\n", text);
+            return EXIT_USAGE;
+        }
+    }
+    return EXIT_OK;
+}
+
+/* Returns the sorted tasks that pass the filters, of the service or node with that ID. It is owned, or
+ * NULL after an error, which has been printed. */
+static json_t *tasks_get(struct invocation *in, json_t *filters, const char *kind, const char *id)
+{
+    char *query = json_object_set_new(filters, kind, json_pack("[s]", id)) < 0
+                      ? NULL
+                      : json_dumps(filters, JSON_COMPACT);
+    json_auto_t *tasks =
+        query == NULL ? NULL : get_json(in, "/tasks?filters=%s", in_url(in, query).text);
+    const bool lacks_memory = query == NULL || (tasks != NULL && !service_tasks_sort(tasks));
+
+    free(query);
+    if (lacks_memory)
+        (void)fputs("shoal: out of memory\n", stderr);
+    return lacks_memory ? NULL : json_incref(tasks);
+}
+
+/* `kind` is "service" or "node". */
+static int print_tasks(struct invocation *in, const char *kind, char *const *names, size_t count)
 {
     static const char *const titles[] = { "ID",      "NAME",  "IMAGE", "NODE",
                                           "DESIRED", "STATE", "ERROR", NULL };
-    json_auto_t *nodes = get_json(in, "/nodes");
+    const bool of_nodes = strcmp(kind, "node") == 0;
+    json_auto_t *filters = json_object(), *nodes = NULL, *all = NULL;
+    int result = read_filters(in, filters);
     struct listing t;
-    int result = nodes == NULL ? EXIT_ERROR : EXIT_OK;
 
+    if (result == EXIT_OK && json_object_get(filters, kind) != NULL) {
+        (void)fprintf(stderr, "shoal: --filter %s: name the %s as an argument instead\n", kind,
+                      kind);
+        result = EXIT_USAGE;
+    }
+    if (result == EXIT_OK && ((nodes = get_json(in, "/nodes")) == NULL ||
+                              (of_nodes && (all = get_json(in, "/services")) == NULL)))
+        result = EXIT_ERROR;
     listing_init(&t, titles);
     for (size_t i = 0; i < count && result == EXIT_OK; i++) {
-        json_auto_t *service = service_get(in, names[i]), *tasks = NULL;
+        json_auto_t *owner = of_nodes ? node_get(in, names[i]) : service_get(in, names[i]);
+        json_auto_t *tasks =
+            owner == NULL ? NULL : tasks_get(in, filters, kind, text_at(owner, "ID"));
+        json_auto_t *services = of_nodes ? json_incref(all) : json_pack("[O]", owner);
 
-        if (service != NULL)
-            tasks =
-                get_json(in, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%%7D",
-                         text_at(service, "ID"));
-        if (tasks == NULL) {
+        if (tasks == NULL)
             result = EXIT_ERROR;
-        } else if (!service_tasks_sort(tasks)) {
-            (void)fputs("shoal: out of memory\n", stderr);
-            result = EXIT_ERROR;
+        EACH_ITEM (service, services) {
+            EACH_ITEM (task, tasks) {
+                if (text_is(task.value, "ServiceID", text_at(service.value, "ID")))
+                    add_task(&t, task.value, nodes, service.value, format_of(in));
+            }
         }
-        for (size_t j = 0; j < json_array_size(tasks); j++)
-            add_task(&t, json_array_get(tasks, j), nodes, service, format_of(in));
     }
     if (result == EXIT_OK)
         listing_print(&t, format_of(in));
@@ -198,7 +271,20 @@ int service_listing_print_tasks(struct invocation *in, char *const *names, size_
     return result;
 }
 
+int service_listing_print_tasks(struct invocation *in, char *const *names, size_t count)
+{
+    return print_tasks(in, "service", names, count);
+}
+
 int service_listing_run_tasks(struct invocation *in)
 {
     return service_listing_print_tasks(in, in->args.positional, in->args.count);
+}
+
+int service_listing_run_node_tasks(struct invocation *in)
+{
+    char self[] = "self", *own[] = { self };
+
+    return print_tasks(in, "node", in->args.count > 0 ? in->args.positional : own,
+                       MAX(in->args.count, 1u));
 }

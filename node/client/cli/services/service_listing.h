@@ -4,8 +4,10 @@
 
 #include "node/client/cli/client/calls.h"
 
-int service_listing_run_list(struct invocation *in);  /* service ls */
-int service_listing_run_tasks(struct invocation *in); /* service ps SERVICE.. */
+int service_listing_run_list(struct invocation *in);       /* service ls */
+int service_listing_run_tasks(struct invocation *in);      /* service ps SERVICE.. */
+int service_listing_run_node_tasks(struct invocation *in); /* node ps [NODE..] */
+extern const struct option_def task_list_options[];        /* of every command that lists tasks */
 
 /* The same of other services. Takes `services`; NULL stands for an error that has been printed. */
 int service_listing_print(struct invocation *in, json_t *services);

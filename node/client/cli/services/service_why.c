@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/client/cli/client/service_progress.h"
 #include "node/client/cli/output/printable.h"
 #include "node/shared/object/revision.h"
 
@@ -20,18 +21,6 @@ static void add_reason(struct listing *t, const char *slot, const json_t *reason
         listing_add(t, state);
     listing_add(t, text_at(reason, "Code"));
     listing_add(t, text_at(reason, "Message"));
-}
-
-static void add_slot(struct listing *t, const char *service, const json_t *reason)
-{
-    char slot[160];
-
-    if (number_at(reason, "Slot") > 0)
-        (void)snprintf(slot, sizeof(slot), "%s.%lld", service,
-                       (long long)number_at(reason, "Slot"));
-    else
-        (void)snprintf(slot, sizeof(slot), "%s on %s", service, text_at(reason, "Node"));
-    add_reason(t, slot, reason);
 }
 
 static void print_table(const json_t *why)
@@ -57,8 +46,8 @@ static void print_table(const json_t *why)
     listing_init(&t, titles);
     for (size_t i = 0; i < json_array_size(reasons); i++)
         add_reason(&t, "-", json_array_get(reasons, i));
-    for (size_t i = 0; i < json_array_size(slots); i++)
-        add_slot(&t, name, json_array_get(slots, i));
+    EACH_ITEM (slot, slots)
+        add_reason(&t, service_replica_name(why, slot.value).text, slot.value);
     listing_print(&t, LISTING_ALIGNED);
     listing_deinit(&t);
     if (left_out > 0)

@@ -7,6 +7,7 @@
 #include "base/fields/json_builder.h"
 #include "base/previous/announce.h"
 #include "base/sys/clock.h"
+#include "node/client/cli/client/service_progress.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/moment.h"
@@ -368,9 +369,9 @@ static void explain(struct display *d, const char *service)
 
     (void)stack_api_try(d->api, "GET", "services", service, "/why", NULL, &why); /* only a hint */
     first = json_array_get(at(why, "Places"), 0);
-    if (first == NULL)
-        first = json_array_get(at(why, "Reasons"), 0);
     if (first != NULL)
+        stack_say(service_replica_name(why, first).text, text_at(first, "Message"));
+    else if ((first = json_array_get(at(why, "Reasons"), 0)) != NULL)
         stack_say(service, text_at(first, "Message"));
 }
 

@@ -1,10 +1,11 @@
-/* Serves what Docker lacks: the outcome of a service's change, its history, rollbacks to it, promotion, and
- * suspension. */
+/* Serves what Docker lacks: the outcome of a service's change, its history, rollbacks to it, promotion,
+ * restarts and suspension. */
 #include "node/manager/orchestrator/revisions.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "node/daemon/api/cluster/services.h"
+#include "node/daemon/api/http/replicas.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/admission/suspend.h"
@@ -131,6 +132,20 @@ void handle_service_promote(struct request *r)
     request_admit(r, &a);
     request_commit(r, admit_service_promote(&a, &s->id, version), MHD_HTTP_OK,
                    json_pack("{s:I}", "Revision", (json_int_t)s->spec_version));
+}
+
+void handle_service_restart(struct request *r)
+{
+    struct replicas which;
+    const struct service *s = request_replicas(r, &which);
+    struct admit a = { 0 };
+
+    if (s == NULL)
+        return;
+    request_admit(r, &a);
+    request_commit(
+        r, admit_service_restart(&a, &which), MHD_HTTP_OK,
+        json_pack("{s:s,s:I}", "ID", s->id.text, "Revision", (json_int_t)s->spec_version + 1));
 }
 
 static void set_suspended(struct request *r, bool suspends)

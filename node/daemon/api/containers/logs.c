@@ -1,5 +1,5 @@
 /* node/daemon/api/containers/logs.c - Serves logs: GET /stacks/NAME/logs, /services/ID/logs,
- * /tasks/ID/logs and /containers/ID/logs.
+ * /tasks/ID/logs and /containers/ID/logs. The ID of a service may also name one of its replicas.
  *
  * One stream to the client, fed by one source per task (the program brings them from whatever
  * node they run on) or by the runtime for a container of this host. When the client is slow all
@@ -20,6 +20,7 @@
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "node/daemon/api/containers/log_details.h"
+#include "node/daemon/api/http/replicas.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "node/shared/object/sidecar.h"
@@ -61,8 +62,8 @@ struct log_request {
     struct list waiting, lost;
     size_t count, read_count; /* of `sources`; those that are not followed */
     int outcome;
-    struct id service; /* none: not of a service */
-    const char *stack; /* NULL: not of a stack */
+    struct replicas of; /* its service is none if the log is not of a service */
+    const char *stack;  /* NULL: not of a stack */
 };
 
 /* --- Records to bytes ----------------------------------------------------------------------- */
@@ -156,9 +157,15 @@ static void on_record(void *owner, enum stream_source stream, wall_ns time, stru
 
 /* --- Sources -------------------------------------------------------------------------------- */
 
+/* The tasks of one replica have run one after the other, and their logs are sent in that order. */
+static size_t reads_max(const struct log_request *l)
+{
+    return replicas_are_all(&l->of) ? READS_AT_ONCE : 1;
+}
+
 static bool is_endless(const struct log_request *l)
 {
-    return l->options.follow && (l->stack != NULL || !id_is_none(&l->service));
+    return l->options.follow && (l->stack != NULL || !id_is_none(&l->of.service_id));
 }
 
 static bool is_done(const struct log_request *l)
@@ -334,7 +341,7 @@ static void open_waiting(struct request *r)
     struct log_request *l = r->state;
     struct list *link;
 
-    while (l->read_count < READS_AT_ONCE && !r->stream.ended &&
+    while (l->read_count < reads_max(l) && !r->stream.ended &&
            (link = list_pop_front(&l->waiting)) != NULL)
         open_source(CONTAINER_OF(link, struct source, link));
 }
@@ -471,7 +478,7 @@ static void open_lost(struct request *r)
         if (l->closing || store_task(store, &s->of_task) == NULL ||
             store_node(store, &s->node) == NULL)
             free_source(s);
-        else if (s->is_followed || l->read_count < READS_AT_ONCE)
+        else if (s->is_followed || l->read_count < reads_max(l))
             open_source(s);
     }
     request_release(r);
@@ -591,16 +598,49 @@ static void open_service(struct request *r, const struct service *s)
     }
 }
 
+static int compare_ages(const void *left, const void *right)
+{
+    const struct task *a = *(const struct task *const *)left,
+                      *b = *(const struct task *const *)right;
+
+    return (a->created_at > b->created_at) - (a->created_at < b->created_at);
+}
+
+static void open_replica(struct request *r, const struct replicas *which)
+{
+    const struct store *store = request_store(r);
+    const struct task **tasks = calloc(store_count(store, OBJECT_TASK), sizeof(*tasks));
+    struct store_iter it;
+    size_t count = 0;
+
+    if (tasks == NULL) {
+        stream_fail(r, -ENOMEM, NULL);
+        return;
+    }
+    STORE_EACH_OF_SERVICE (&it, store, &which->service_id, t) {
+        if (replicas_have(which, t) && has_logs(t) && !is_lost(store, t))
+            tasks[count++] = t;
+    }
+    qsort((void *)tasks, count, sizeof(*tasks), compare_ages);
+    for (size_t i = 0; i < count; i++)
+        open_task(r, tasks[i]);
+    free((void *)tasks);
+}
+
 void handle_service_logs(struct request *r)
 {
-    const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
+    struct replicas which;
+    const struct service *s = request_replicas(r, &which);
     struct log_request *l = s != NULL ? begin_with_marks(r, is_tty(&s->spec.task)) : NULL;
 
     if (l == NULL)
         return;
-    l->service = s->id;
+    l->of = which;
     request_hold(r); /* sources may end at once */
-    open_service(r, s);
+    if (replicas_are_all(&which))
+        open_service(r, s);
+    else
+        open_replica(r, &which);
     if (is_done(l))
         finish(r);
     request_release(r);
@@ -676,7 +716,7 @@ void logs_on_task(struct api *api, const struct task *task)
             !l->options.follow || request_store(r) == NULL || is_lost(request_store(r), task))
             continue;
         l->has_begun = true;
-        if ((!id_is_none(&l->service) && id_equal(&l->service, &task->service_id)) ||
+        if (replicas_have(&l->of, task) ||
             is_of_stack(store_service(request_store(r), &task->service_id), l->stack))
             open_task(r, task);
     }

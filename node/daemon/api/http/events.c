@@ -37,6 +37,7 @@ void events_deinit(struct events *e)
 {
     past_events_deinit(&e->past);
     json_decref(e->listed_at);
+    json_decref(e->task_counts);
 }
 
 /* Without memory it is not kept. */
@@ -378,14 +379,31 @@ static void events_claim(struct api *api, const struct volume *old, const struct
         publish_claim(api, claim_action(old, new), v);
 }
 
+/* Without memory it is not counted. */
+static void count(struct events *e, const struct task *t, const char *what)
+{
+    json_t *counts;
+
+    if (e->task_counts == NULL)
+        e->task_counts = json_object();
+    if (json_object_get(e->task_counts, t->service_id.text) == NULL)
+        (void)json_object_set_new(e->task_counts, t->service_id.text, json_object());
+    counts = json_object_get(e->task_counts, t->service_id.text);
+    (void)json_object_set_new(counts, what,
+                              json_integer(json_integer_value(json_object_get(counts, what)) + 1));
+}
+
 static void count_task(struct events *e, const struct task *old, const struct task *t)
 {
     if (t == NULL || old == NULL || old->status.state == t->status.state)
         return;
-    e->restarts += t->restart_count > 0 && old->status.state < TASK_RUNNING &&
-                   t->status.state >= TASK_RUNNING && t->status.container != NULL;
-    e->failed_tasks += t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED;
-    e->oom_kills += t->status.state == TASK_FAILED && task_was_out_of_memory(t);
+    if (t->restart_count > 0 && old->status.state < TASK_RUNNING &&
+        t->status.state >= TASK_RUNNING && t->status.container != NULL)
+        count(e, t, "restarts");
+    if (t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED)
+        count(e, t, "failures");
+    if (t->status.state == TASK_FAILED && task_was_out_of_memory(t))
+        count(e, t, "oom_kills");
 }
 
 void events_object(struct api *api, const struct store_change *c)
@@ -396,6 +414,8 @@ void events_object(struct api *api, const struct store_change *c)
 
     if (c->kind == OBJECT_TASK)
         count_task(&api->events, object_task(c->before), object_task(c->after));
+    if (c->kind == OBJECT_SERVICE && c->after == NULL)
+        (void)json_object_del(api->events.task_counts, o->id.text); /* it may have none */
     if (c->kind == OBJECT_VOLUME) {
         events_claim(api, object_volume(c->before), object_volume(c->after));
         return;

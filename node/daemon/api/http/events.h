@@ -16,7 +16,8 @@ struct store_change;
 struct events {
     struct past_events past;
     json_t *listed_at; /* a viewer's ID -> when it last listed the containers; may be NULL */
-    uint64_t failed_tasks, oom_kills, restarts; /* in the cluster, since this daemon started */
+    /* Since this daemon started: a service's ID -> "failures", "oom_kills", "restarts"; may be NULL. */
+    json_t *task_counts;
 };
 
 void events_deinit(struct events *e);

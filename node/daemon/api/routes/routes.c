@@ -100,6 +100,7 @@ static const struct route routes[] = {
     { "GET", "services/*/history", ROUTE_MANAGER, handle_service_history, ACCESS_READ },
     { "POST", "services/*/rollback", ROUTE_MANAGER, handle_service_rollback, ACCESS_ADMIN },
     { "POST", "services/*/promote", ROUTE_MANAGER, handle_service_promote, ACCESS_ADMIN },
+    { "POST", "services/*/restart", ROUTE_MANAGER, handle_service_restart, ACCESS_ADMIN },
     { "POST", "services/*/suspend", ROUTE_MANAGER, handle_service_suspend, ACCESS_ADMIN },
     { "POST", "services/*/resume", ROUTE_MANAGER, handle_service_resume, ACCESS_ADMIN },
     { "POST", "services/*/refresh", ROUTE_MANAGER, handle_service_refresh, ACCESS_ADMIN },

@@ -350,14 +350,30 @@ static void print_protected(struct metrics *m, const struct volume *v, const cha
     PRINT(m, ",by=\"%s\"} %d\n", by, works);
 }
 
-static void print_counts(struct metrics *m, const struct events *e, const struct history *h)
+static void print_counts(struct metrics *m, const struct store *s, const struct events *e,
+                         const struct history *h)
 {
-    counter(m, "shoal_task_failures_total", "Tasks that have failed or were rejected.",
-            e->failed_tasks);
-    counter(m, "shoal_task_oom_kills_total", "Tasks that were killed for lack of memory.",
-            e->oom_kills);
-    counter(m, "shoal_task_restarts_total", "Tasks that were started again by a restart policy.",
-            e->restarts);
+    static const char *const columns[][3] = {
+        { "shoal_task_failures_total", "Tasks that have failed or were rejected.", "failures" },
+        { "shoal_task_oom_kills_total", "Tasks that were killed for lack of memory.", "oom_kills" },
+        { "shoal_task_restarts_total", "Tasks that were started again by a restart policy.",
+          "restarts" },
+    };
+    struct store_iter it;
+
+    for (size_t i = 0; i < ARRAY_LEN(columns); i++) {
+        describe(m, columns[i][0], "counter", columns[i][1]);
+        STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+            const json_t *counts = json_object_get(e->task_counts, service->id.text);
+
+            if (service->pending_delete)
+                continue; /* a new one may have its name */
+            PRINT(m, "%s{service=", columns[i][0]);
+            quote(m, service->spec.name);
+            PRINT(m, "} %lld\n",
+                  (long long)json_integer_value(json_object_get(counts, columns[i][2])));
+        }
+    }
     counter(m, "shoal_leader_changes_total", "Leaders that this manager has seen elected.",
             h == NULL ? 0 : h->leaders);
 }
@@ -477,7 +493,7 @@ void handle_metrics(struct request *r)
             print_backups(&m, store);
             print_trials(&m, store);
             print_protection(&m, store);
-            print_counts(&m, &r->api->events, request_history(r));
+            print_counts(&m, store, &r->api->events, request_history(r));
             rc = print_operations(&m, store);
         }
 #ifdef SHOAL_DCHECK

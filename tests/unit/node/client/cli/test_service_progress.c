@@ -49,19 +49,20 @@ TEST(test_the_table_has_dockers_words)
 /* Five tasks download an image, and one has no node. */
 static void show(struct progress_display *d, const char *download, mono_ns now)
 {
-    json_t *slots = json_pack("[{s:s,s:s}]", "Code", "no_suitable_node", "Message", "no\033 node");
-    json_t *why = json_pack("{s:o}", "Places", slots), *reasons;
+    json_t *slots = json_pack("[{s:s,s:s,s:s}]", "Node", "h1", "Code", "no_suitable_node",
+                              "Message", "no\033 node");
+    json_t *why = json_pack("{s:s,s:o}", "Name", "db", "Places", slots), *reasons;
 
     for (int i = 0; i < 5; i++)
-        json_array_append_new(
-            slots, json_pack("{s:s,s:s}", "Code", "waits_for_node", "Message", download));
+        json_array_append_new(slots, json_pack("{s:i,s:s,s:s}", "Slot", i + 2, "Code",
+                                               "waits_for_node", "Message", download));
     reasons = service_progress_reasons(why);
     progress_display_show(d, "0 of 6", reasons, now);
     json_decref(reasons);
     json_decref(why);
 }
 
-#define FIRST_LINES "0 of 6\n  1 task: no\\x1b node\n"
+#define FIRST_LINES "0 of 6\n  db on h1: no\\x1b node\n"
 
 TEST(test_a_pipe_gets_each_reason_once_and_new_figures_seldom)
 {
@@ -71,7 +72,7 @@ TEST(test_a_pipe_gets_each_reason_once_and_new_figures_seldom)
     show(&d, "1 MB", 0);
     show(&d, "2 MB", PROGRESS_REPEAT_NS - 1);
     show(&d, "3 MB", PROGRESS_REPEAT_NS);
-    assert_string_equal(text, FIRST_LINES "  5 tasks: 1 MB\n  5 tasks: 3 MB\n");
+    assert_string_equal(text, FIRST_LINES "  db.2 (and 4 more): 1 MB\n  db.2 (and 4 more): 3 MB\n");
     progress_display_deinit(&d);
     fclose(d.out);
 }
@@ -83,8 +84,8 @@ TEST(test_a_terminal_is_updated_in_place_also_where_lines_wrap)
 
     show(&d, "1 MB", 0);
     show(&d, "2 MB", 1);
-    assert_string_equal(text, FIRST_LINES "  5 tasks: 1 MB\n\033[4A\033[J" FIRST_LINES
-                                          "  5 tasks: 2 MB\n");
+    assert_string_equal(text, FIRST_LINES "  db.2 (and 4 more): 1 MB\n\033[5A\033[J" FIRST_LINES
+                                          "  db.2 (and 4 more): 2 MB\n");
     progress_display_deinit(&d);
     fclose(d.out);
 }

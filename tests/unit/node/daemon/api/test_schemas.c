@@ -102,6 +102,8 @@ static const struct own_route {
     { "POST /services/{id}/refresh", "Check the tag that it follows, within about 10 s", "202", .out.more = "RefreshAt" },
     { "POST /services/{id}/promote", "Continue after canaries; 409 unless they have run for the monitor time",
       .query = "version!", .out.more = "Revision:integer" },
+    { "POST /services/{id}/restart", "Replace its tasks as an update does, or only that of a replica such as `db.2`",
+      .out.more = "ID Revision:integer" },
     { "POST /services/{id}/suspend", "Stop its tasks without a change of its spec, until it is resumed or updated", .status = "204" },
     { "POST /services/{id}/resume", "Start the tasks of a suspended service", .status = "204" },
     { "GET /services/{id}/task", "The running task that stands for it: its primary, or that of the lowest slot; 409 if none runs",

@@ -414,7 +414,8 @@ static bool may_have_left_slots(const struct census *c)
 {
     if (revision_present(c->s) == NULL || is_revert(c->s))
         return update_ignores_failures(c->s);
-    return update_tolerates_failures(c->s) || c->done < c->wanted;
+    return update_tolerates_failures(c->s) ||
+           (c->done < c->wanted && !revision_restarts_one_replica(c->s));
 }
 
 static void evaluate_update(struct plan *p, const struct census *c, struct change_outcome *v)

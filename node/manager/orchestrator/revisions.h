@@ -11,6 +11,13 @@
 const struct revision *revision_find(const struct service *s, uint64_t number);
 const struct revision *revision_present(const struct service *s);
 
+static inline bool revision_restarts_one_replica(const struct service *s)
+{
+    const struct revision *r = revision_present(s);
+
+    return r != NULL && r->cause == REVISION_RESTART && r->carries_on;
+}
+
 /* A text that was cut inside a character could not be stored. */
 void revision_mend_text(char *text);
 

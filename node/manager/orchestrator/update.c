@@ -286,6 +286,7 @@ struct record {
     bool has_succeeded; /* a new task has exited with 0, as it should */
     bool had_node;      /* an old task occupied a node when the update began */
     bool ever_had_node; /* an old task was assigned to a node at any time */
+    bool takes_part;    /* it is being replaced; a restart of one replica ignores the other slots */
 };
 
 static int compare_with_slot(const void *task, const void *slot)
@@ -320,6 +321,10 @@ static struct record *read_records(struct plan *p, const struct service *s,
         if (slot == NULL)
             continue;
         r = &all[slot - slots->items];
+        r->takes_part |=
+            (t->is_restart_wanted && (task_is_live(t) || update_began_with(p, s, t))) ||
+            (t->succession.cause == REPLACE_UPDATE &&
+             (task_is_live(t) || t->spec_version == s->spec_version));
         if (t->spec_version != s->spec_version) {
             r->had_node = r->had_node || update_began_with(p, s, t);
             r->ever_had_node = r->ever_had_node || !id_is_none(&t->node_id);
@@ -393,6 +398,10 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     const struct task *t = plan_get_task(p, &slot->live);
     const struct update_config *c = config_of(s);
 
+    if (!r->takes_part && revision_restarts_one_replica(s) && !is_dirty(p, s, slot)) {
+        out->total += t != NULL;
+        return;
+    }
     out->failed += r->has_failed;
     if (t == NULL || !is_available(p, s, slot))
         return;

@@ -17,6 +17,7 @@
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/orchestrator/slot_facts.h"
 #include "node/manager/scheduler/constraint.h"
+#include "node/manager/scheduler/share.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/compose_view.h"
@@ -386,7 +387,7 @@ static void place_tasks(struct plan *p, struct allocator *a, struct schedule **s
         if (*s == NULL)
             *s = schedule_new(p);
         allocate_task(a, p, &id);
-        if (*s != NULL)
+        if (*s != NULL && !share_defer(*s, p, plan_get_task(p, &id)))
             schedule_task(*s, p, &id);
         if (waits_as_before(p, &id))
             p->steps = steps; /* a task that still waits costs no step */

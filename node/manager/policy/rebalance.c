@@ -6,8 +6,10 @@
 #include <string.h>
 
 #include "node/manager/orchestrator/replace.h"
+#include "node/manager/plan/leave.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/policy/best_move.h"
+#include "node/manager/scheduler/fit.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
 
@@ -15,6 +17,7 @@
 #define RETRY_NS          (2 * NS_PER_S) /* before a service that is not steady is examined again */
 #define FAILURE_MEMORY_NS (INT64_C(3600) * 1000000000)
 #define EXAMINED_MAX      32 /* services in a pass */
+#define PARTNERS_MAX      32 /* tasks that are examined for one exchange */
 #define ARRIVING_MAX      4  /* moved tasks that start on one node at the same time */
 
 /* --- Which services, and when */
@@ -178,24 +181,39 @@ static bool is_crowded(const struct plan *p, const struct id *node)
     return arriving >= ARRIVING_MAX;
 }
 
-/* Begins to replace a task of the move's source by a task on its target. Returns the new task,
- * which has no addresses yet, or NULL if no task can move. */
+/* Returns the task of the service that may leave that node, or NULL. */
+static const struct task *find_mover(struct plan *p, const struct service *s, const struct id *node)
+{
+    const struct slots slots = slots_of(p, s);
+
+    for (size_t i = slots.count; i-- > 0;) {
+        const struct task *t = plan_get_task(p, &slots.items[i].live);
+
+        if (t != NULL && id_is_none(&slots.items[i].older) && id_equal(&t->node_id, node))
+            return t;
+    }
+    return NULL;
+}
+
+/* Begins to replace `old` by a task on the node `to`. With `to` NULL, `old` stops first to make room,
+ * and the scheduler chooses another node. Returns the new task, which has no addresses yet. */
 static const struct task *start_move(struct plan *p, const struct service *s,
-                                     const struct balance_move *move)
+                                     const struct task *old, const struct id *to)
 {
     struct slots slots = slots_of(p, s);
 
     for (size_t i = slots.count; i-- > 0;) {
         struct slot *slot = &slots.items[i];
-        const struct task *old = plan_get_task(p, &slot->live);
         struct task *t;
 
-        if (old == NULL || !id_is_none(&slot->older) || !id_equal(&old->node_id, &move->from->id))
+        if (old == NULL || !id_equal(&slot->live, &old->id))
             continue;
         replace_begin(p, s, slot, REPLACE_REBALANCE);
+        if (to == NULL)
+            task_shut(p, &slot->older, TASK_SHUTDOWN);
         t = p->err == 0 ? plan_edit_task(p, &slot->live) : NULL;
         if (t != NULL) {
-            t->node_id = move->to->id;
+            t->node_id = to == NULL ? (struct id){} : *to;
             t->rebalanced = true;
         }
         return t;
@@ -203,16 +221,157 @@ static const struct task *start_move(struct plan *p, const struct service *s,
     return NULL;
 }
 
+/* The service's next task, which borrows from it. */
+static struct task probe_of(const struct service *s)
+{
+    return (struct task){ .service_id = s->id,
+                          .spec_version = s->spec_version,
+                          .spec = s->spec.task,
+                          .labels = s->spec.labels,
+                          .ports = s->endpoint.ports };
+}
+
+/* --- Exchanges between full nodes
+ *
+ * An exchange improves the spread of one service, and leaves that of its partner no worse. So any
+ * series of exchanges and moves ends. */
+
+/* As describe_nodes(), but a node takes tasks even if it has no room. */
+static struct balance_node *describe_full_nodes(const struct rebalancer *r, struct plan *p,
+                                                struct schedule *schedule, const struct service *s,
+                                                size_t *out_count)
+{
+    const struct task probe = probe_of(s);
+    const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    const struct filter_results v = schedule_filter_results(schedule, p, &probe);
+    struct balance_node *nodes;
+
+    for (size_t i = 0; i < v.count; i++)
+        if (v.items[i].filter == FILTER_RESOURCES &&
+            schedule_allows(s->spec.task.placement, v.items[i].node))
+            v.items[i].filter = FILTER_COUNT;
+    nodes = describe_nodes(r, p, s, &v, &tasks);
+    if (nodes == NULL)
+        p->err = -ENOMEM;
+    *out_count = nodes == NULL ? 0 : v.count;
+    return nodes;
+}
+
+/* Whether the partner's task `t` may go to the node `to`: afterwards, the way back would be no gain. */
+static bool loses_nothing(const struct rebalancer *r, struct plan *p, struct schedule *schedule,
+                          const struct service *s, const struct task *t, const struct id *to)
+{
+    size_t count;
+    struct balance_node *nodes = describe_full_nodes(r, p, schedule, s, &count);
+    bool is_welcome = false;
+
+    for (struct balance_node *n = nodes; n != NULL && n < nodes + count; n++) {
+        n->gives = id_equal(&n->id, to);
+        is_welcome = is_welcome || (n->gives && n->takes);
+        n->takes = id_equal(&n->id, &t->node_id);
+        n->tasks = n->tasks + n->gives - n->takes;
+    }
+    is_welcome = is_welcome && !balance_choose(nodes, count, &(struct balance_move){});
+    free(nodes);
+    return is_welcome;
+}
+
+/* Whether an exchange has stopped one of its tasks, only for the successor to return to that node. */
+static bool has_exchanged_in_vain(struct plan *p, const struct service *s)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t) {
+        const struct task *old = t->rebalanced ? plan_get_task(p, &t->succession.old_id) : NULL;
+
+        if (old != NULL && task_is_live(t) && id_equal(&old->node_id, &t->node_id))
+            return true;
+    }
+    return false;
+}
+
+struct search {
+    unsigned examined;
+    mono_ns wait; /* until a suitable partner is steady */
+};
+
+/* Returns a task on the node `to` that can change places with `mover`, or NULL. */
+static const struct task *find_partner(const struct rebalancer *r, struct plan *p,
+                                       struct schedule *schedule, const struct task *mover,
+                                       const struct id *to, struct search *search)
+{
+    const struct task probe = probe_of(plan_get_service(p, &mover->service_id));
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, to, stored) {
+        const struct task *t = plan_get_task(p, &stored->id);
+        const struct service *s = plan_get_service(p, &stored->service_id);
+        struct tasks_view tasks;
+        struct task other;
+        mono_ns wait;
+
+        if (t == NULL || s == NULL || !task_is_live(t) || t->status.state != TASK_RUNNING ||
+            t->spec.resources == NULL || t->spec.resources->reservations == NULL ||
+            id_equal(&s->id, &mover->service_id) || !may_move(s))
+            continue;
+        if (search->examined++ >= PARTNERS_MAX)
+            break;
+        t = find_mover(p, s, to);
+        other = probe_of(s);
+        if (t == NULL || !schedule_fits_instead(schedule, p, &probe, t) ||
+            !schedule_fits_instead(schedule, p, &other, mover) || has_exchanged_in_vain(p, s) ||
+            !loses_nothing(r, p, schedule, s, t, &mover->node_id))
+            continue;
+        tasks = plan_tasks_of_service(p, &s->id);
+        wait = unsteady_for(p, s, &tasks);
+        if (wait == 0)
+            return t;
+        search->wait = MIN(search->wait, wait);
+    }
+    return NULL;
+}
+
+/* Both tasks stop first. Each service has other replicas, which are all ready. Returns as examine(). */
+static mono_ns exchange(const struct rebalancer *r, struct plan *p, struct schedule *schedule,
+                        const struct service *s)
+{
+    struct search search = { .wait = MONO_NEVER };
+    const struct task *mover = NULL, *partner = NULL;
+    struct balance_move move;
+    size_t count;
+    struct balance_node *nodes = describe_full_nodes(r, p, schedule, s, &count);
+
+    while (partner == NULL && nodes != NULL && search.examined++ < PARTNERS_MAX &&
+           balance_choose(nodes, count, &move) &&
+           (mover = find_mover(p, s, &move.from->id)) != NULL) {
+        partner = find_partner(r, p, schedule, mover, &move.to->id, &search);
+        nodes[move.to - nodes].takes = false;
+    }
+    free(nodes);
+    if (partner == NULL)
+        return search.wait;
+    (void)start_move(p, s, mover, NULL); /* p->err says if it failed */
+    (void)start_move(p, plan_get_service(p, &partner->service_id), partner, NULL);
+    p->effort = PLAN_EFFORT_MAX; /* the next move must see these two */
+    return RETRY_NS;
+}
+
+/* --- Examining a service */
+
+static bool has_full_node(const struct filter_results *v)
+{
+    for (size_t i = 0; i < v->count; i++)
+        if (v->items[i].filter == FILTER_RESOURCES)
+            return true;
+    return false;
+}
+
 /* Starts a move if that would even out the service. Returns the time until the service is to be
  * examined again, or MONO_NEVER if there is nothing to do. */
 static mono_ns examine(const struct rebalancer *r, struct plan *p, struct schedule **schedule,
                        const struct service *s, const struct task **out_started)
 {
-    const struct task probe = { .service_id = s->id,
-                                .spec_version = s->spec_version,
-                                .spec = s->spec.task,
-                                .labels = s->spec.labels,
-                                .ports = s->endpoint.ports };
+    const struct task probe = probe_of(s);
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
     mono_ns wait = unsteady_for(p, s, &tasks);
     struct balance_node *nodes;
@@ -231,9 +390,11 @@ static mono_ns examine(const struct rebalancer *r, struct plan *p, struct schedu
     if (nodes == NULL)
         p->err = -ENOMEM;
     else if (!balance_choose(nodes, results.count, &move))
-        wait = MONO_NEVER;
+        wait = has_full_node(&results) && !has_exchanged_in_vain(p, s)
+                   ? exchange(r, p, *schedule, s)
+                   : MONO_NEVER;
     else if (!is_crowded(p, &move.to->id))
-        *out_started = start_move(p, s, &move);
+        *out_started = start_move(p, s, find_mover(p, s, &move.from->id), &move.to->id);
     free(nodes);
     return wait;
 }

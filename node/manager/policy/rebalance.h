@@ -26,7 +26,7 @@ struct rebalancer {
 void rebalancer_clear(struct rebalancer *r);
 void rebalancer_changed(struct rebalancer *r, const struct store_change *c);
 
-/* After the services were reconciled: starts at most one move. Returns when it is due again. */
+/* After the services were reconciled: starts at most one move, or one exchange between full nodes. Returns when it is due again. */
 mono_ns rebalancer_pass(struct rebalancer *r, struct plan *p, struct allocator *a,
                         struct schedule **schedule);
 

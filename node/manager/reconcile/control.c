@@ -31,6 +31,7 @@
 #include "node/manager/reconcile/report_bounds.h"
 #include "node/manager/reconcile/times.h"
 #include "node/manager/reconcile/work_queue.h"
+#include "node/manager/scheduler/share.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/hooks.h"
@@ -504,6 +505,9 @@ static void merge_status(struct control *c, struct plan *p, const struct id *nod
     }
     if (status.state >= TASK_RUNNING && t->running_since == 0 && status.state == TASK_RUNNING)
         t->running_since = status.timestamp;
+    /* The tasks that wait get their share of its room in this pass, together with its successor. */
+    if (task_holds_resources(t) && task_state_is_terminal(status.state))
+        work_queue_add_blocked(&c->services);
     fields_deinit(&task_status_type, &t->status);
     t->status = status;
 }
@@ -711,24 +715,41 @@ static void reconcile_one(struct control *c, struct plan *p, struct schedule **s
         work_queue_wait(&c->services, service, wait);
 }
 
+static bool yields(void *queue, const struct id *service)
+{
+    return work_queue_yield(queue, service);
+}
+
 static void reconcile_services(struct control *c, struct plan *p)
 {
+    const struct share_host host = { .ctx = &c->services,
+                                     .yields = yields,
+                                     .on_placed = lease_reconcile };
     struct schedule *schedule = NULL;
-    struct id service;
+    struct id service, last = {};
 
     if (!c->is_queue_complete)
         complete_queue(c, p->store);
     slot_caches_follow_nodes(&c->slots, p);
     if (c->all_dirty)
         work_queue_add_all(&c->services);
+    if (p->changed[OBJECT_NODE].count > 0) /* it may take tasks again */
+        work_queue_add_blocked(&c->services);
     work_queue_add_expired(&c->services, p->now.mono);
     if (c->reports_went_last) /* applying the reports brings the next pass */
         return;
     while (p->err == 0 && work_queue_take(&c->services, &service)) {
-        reconcile_one(c, p, &schedule, &service);
+        if (id_is_none(&last) && share_comes_last(p, plan_get_service(p, &service)))
+            last = service;
+        else
+            reconcile_one(c, p, &schedule, &service);
         if (!plan_has_time(p))
             break;
     }
+    share_out(schedule, p, &host);
+    if (!id_is_none(&last))
+        reconcile_one(c, p, &schedule, &last);
+    share_out(schedule, p, &host); /* that service may have stopped its only task */
     policies_pass(&c->policies, p, c->allocator, &schedule);
 }
 

@@ -10,7 +10,7 @@
 struct entry {
     struct id id;
     struct list link; /* in `due`, in `blocked`, or in no list */
-    bool is_due;
+    bool is_due, has_yielded;
     struct heap_node deadline;
 };
 
@@ -88,6 +88,16 @@ bool work_queue_take(struct work_queue *q, struct id *service)
     return true;
 }
 
+bool work_queue_yield(struct work_queue *q, const struct id *service)
+{
+    struct entry *e = omap_get(&q->services, id_slice(service));
+
+    e->has_yielded = !e->has_yielded && !list_is_empty(&q->due);
+    if (e->has_yielded)
+        enqueue(q, e);
+    return e->has_yielded;
+}
+
 void work_queue_wait(struct work_queue *q, const struct id *service, struct work_queue_wait wait)
 {
     struct entry *e = omap_get(&q->services, id_slice(service));
@@ -97,6 +107,8 @@ void work_queue_wait(struct work_queue *q, const struct id *service, struct work
         heap_set(&q->deadlines, &e->deadline, wait.deadline);
     if (wait.is_blocked)
         list_push_back(&q->blocked, &e->link);
+    else
+        e->has_yielded = false;
 }
 
 void work_queue_forget(struct work_queue *q, const struct id *service)

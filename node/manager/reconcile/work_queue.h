@@ -27,6 +27,10 @@ void work_queue_add_expired(struct work_queue *q, mono_ns now);
 /* Takes the first of the queue. False: it is empty. */
 bool work_queue_take(struct work_queue *q, struct id *service);
 
+/* Lets the services in the queue go before one that was taken, which enters the queue again. Returns
+ * false instead if the queue is empty, or if the service has yielded the last time. */
+bool work_queue_yield(struct work_queue *q, const struct id *service);
+
 /* What a service that was taken waits for. */
 struct work_queue_wait {
     mono_ns deadline;

@@ -83,6 +83,7 @@ struct home {
     /* The node has pre-pulled the task's images: see node/manager/orchestrator/prepull.h. */
     bool has_images;
     bool ignores_drain; /* see volume_outlasts_drain() */
+    bool returns; /* it takes back the room of its predecessor, whatever the ranking: see share.h */
     /* The task counts in the home's service_tasks, so that other slots do not take its place. */
     bool is_kept;
 };
@@ -105,7 +106,8 @@ struct schedule {
     struct block *blocks;
     size_t block_count;
     size_t preferences;
-    const struct candidate *shunned; /* the node that the task being placed avoids */
+    const struct candidate *shunned;               /* the node that the task being placed avoids */
+    struct contender *contenders, *last_contender; /* share.c */
     bool has_served_waiting;
     bool has_standby_room; /* on some candidate */
 };
@@ -117,6 +119,9 @@ static inline const struct resources *reservations(const struct task *t)
 
 /* schedule.c: returns the candidate for the node, or NULL if there is no such node. */
 struct candidate *schedule_candidate(struct schedule *s, const struct id *node);
+/* Counts the tasks of the task's service, finds their homes, and rates the nodes for its spec. */
+void schedule_prepare(struct schedule *s, struct plan *p, const struct task *t);
+bool candidate_keeps_failing(const struct candidate *c); /* it ranks last for that spec */
 void candidate_count_task(struct candidate *c, const struct task *t);
 void candidate_add_arrival(struct plan *p, struct candidate *c, const struct task *t);
 

@@ -86,3 +86,14 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
         claim_room(p, h->candidate, &c, t);
     return how;
 }
+
+bool schedule_fits_instead(struct schedule *s, struct plan *p, const struct task *t,
+                           const struct task *leaving)
+{
+    const struct home h = { .predecessor_id = leaving->id };
+    struct candidate c;
+
+    schedule_prepare(s, p, t);
+    c = *schedule_candidate(s, &leaving->node_id);
+    return fits_after_stops(p, t, &h, STOPS_FIRST, &c);
+}

@@ -403,7 +403,7 @@ static void count_spec_failures(struct schedule *s, struct plan *p, const struct
     }
 }
 
-static bool keeps_failing(const struct candidate *c)
+bool candidate_keeps_failing(const struct candidate *c)
 {
     return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors || c->lacks_program ||
            c->is_avoided;
@@ -501,7 +501,7 @@ static void avoid_listed_nodes(struct schedule *s, const struct service *service
             s->candidates[i].spec_failed += RECENT_FAILURES_MAX;
 }
 
-static void prepare(struct schedule *s, struct plan *p, const struct task *t)
+void schedule_prepare(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct placement *placement = t->spec.placement;
     bool uses_access;
@@ -538,19 +538,20 @@ struct filter_results schedule_filter_results(struct schedule *s, struct plan *p
         p->err = -ENOMEM;
         return v;
     }
-    prepare(s, p, t);
+    schedule_prepare(s, p, t);
     home_set_kept(s, home_of(s, t), /*is_kept=*/false);
     for (size_t i = 0; i < s->candidate_count; i++) {
         const struct candidate *c = &s->candidates[i];
         const struct reserved left = failover_room_left(c, t);
 
         if (may_go_to(t, c))
-            v.items[v.count++] = (struct filter_result){ .node = c->node,
-                                                         .filter = refusal(p, t, c),
-                                                         .keeps_failing = keeps_failing(c),
-                                                         .generic = c->generic,
-                                                         .cpus_left = left.cpus,
-                                                         .memory_left = left.memory };
+            v.items[v.count++] =
+                (struct filter_result){ .node = c->node,
+                                        .filter = refusal(p, t, c),
+                                        .keeps_failing = candidate_keeps_failing(c),
+                                        .generic = c->generic,
+                                        .cpus_left = left.cpus,
+                                        .memory_left = left.memory };
     }
     return v;
 }
@@ -575,8 +576,8 @@ static int compare_shares(const struct schedule *s, const struct candidate *a,
     size_t x = a->service_tasks - a->replaced, y = b->service_tasks - b->replaced;
     const int order = s->holders == NULL ? 0 : compare_holders(s, a, b);
 
-    if (keeps_failing(a) != keeps_failing(b))
-        return keeps_failing(a) ? 1 : -1;
+    if (candidate_keeps_failing(a) != candidate_keeps_failing(b))
+        return candidate_keeps_failing(a) ? 1 : -1;
     if (order != 0)
         return order;
     for (size_t d = 0; d < s->preferences; d++)
@@ -682,7 +683,7 @@ struct choice {
 static bool is_worth_moving(const struct schedule *s, const struct home *h,
                             const struct candidate *to)
 {
-    if (h->has_volume || to == NULL)
+    if (h->has_volume || h->returns || to == NULL)
         return false;
     return (h->has_images ? compare_shares(s, to, h->candidate)
                           : compare_loads(s, to, h->candidate)) < 0;
@@ -695,6 +696,27 @@ static bool is_held_by_binds(const struct home *h)
            !node_is_down(h->candidate->node) && !node_is_drained(h->candidate->node);
 }
 
+/* For a task that the rebalancer exchanges for another: returns the best node other than the one that
+ * it leaves, also if the task has to wait there until the other task has stopped. */
+static struct choice choose_for_exchange(struct schedule *s, struct plan *p, const struct task *t,
+                                         const struct id *left)
+{
+    struct choice best = { .how = MOVES };
+
+    for (struct candidate *c = s->candidates; c < s->candidates + s->candidate_count; c++) {
+        struct choice here = { .candidate = c };
+
+        if (id_equal(&c->node->id, left) ||
+            (best.candidate != NULL && !is_better(s, c, best.candidate)))
+            continue;
+        here.how = room_at_home(p, t, &(struct home){ .candidate = c, .predecessor_stops = true },
+                                &here.refusal);
+        if (here.how != MOVES)
+            best = here;
+    }
+    return best;
+}
+
 /* Chooses the task's node. With a claim, only the holder is possible. The holder of a cache is
  * merely tried first, in the same way as a home. `h` is passed by value because it is changed
  * here. */
@@ -702,8 +724,16 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
                                  struct home h, const struct tying_volumes *tying)
 {
     const struct volume *v = tying->volume != NULL ? tying->volume : tying->cache;
+    const struct task *old =
+        t->rebalanced && v == NULL ? plan_get_task(p, &h.predecessor_id) : NULL;
     struct choice c = { .how = MOVES, .refusal = FILTER_READY };
 
+    if (old != NULL && !task_is_live(old)) {
+        const struct choice other = choose_for_exchange(s, p, t, &old->node_id);
+
+        if (other.candidate != NULL)
+            return other;
+    }
     if (tying->volume == NULL && is_held_by_binds(&h)) {
         h.has_volume = true;
         c.how = room_at_home(p, t, &h, &c.refusal);
@@ -867,7 +897,7 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
 
     if (task_wait_for_move(p, t))
         return;
-    prepare(s, p, t);
+    schedule_prepare(s, p, t);
     if (schedule_hold_for_stray(p, t))
         return;
     home = home_of(s, t);

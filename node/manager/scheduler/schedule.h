@@ -76,6 +76,10 @@ struct filter_results {
 struct filter_results schedule_filter_results(struct schedule *s, struct plan *p,
                                               const struct task *t);
 
+/* Whether the node of `leaving` would take `t` once that task has ended. `t` need not be stored. */
+bool schedule_fits_instead(struct schedule *s, struct plan *p, const struct task *t,
+                           const struct task *leaving);
+
 /* The stored task that uses a host port which `t` needs, and that port; NULL: they are free. */
 const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
                                         const struct port **port);

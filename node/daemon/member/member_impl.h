@@ -81,9 +81,11 @@ enum leave_step { LEAVE_DEMOTING, LEAVE_LET_GO, LEAVE_STOPPING };
 
 struct departure {
     uv_timer_t timer;
-    mono_ns since;
+    mono_ns since;    /* of the present phase */
     member_done done; /* NULL: none is in progress */
     void *owner;
+    bool awaits_tasks; /* after the managers' drain, it stops the other tasks and waits for all */
+    bool is_stopping;  /* that phase has begun */
 };
 
 struct leave {
@@ -313,6 +315,8 @@ void member_abandon(struct member *m, int err);
 NODISCARD bool member_enroll_is_over(struct member *m);
 
 /* member_depart.c */
+/* As member_depart(), but it also stops the remaining tasks, and is done when they have exited. */
+void departure_with_tasks(struct member *m, member_done done, void *owner);
 void departure_end(struct member *m, int err);
 
 /* member_init.c, member_recover.c, member_join.c, member_leave.c: events for them */

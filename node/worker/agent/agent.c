@@ -71,8 +71,10 @@ struct agent {
     mono_ns stops_at; /* stops that wait for the routing of this host; 0: none does */
 
     bool started;
-    bool is_answered; /* the rows are the managers', not only the saved ones */
+    bool is_answered;        /* the rows are the managers', not only the saved ones */
+    const char *stop_reason; /* not NULL: all tasks stop, and none starts */
     bool shutting_down;
+    bool says_goodbye;     /* the managers may take the node for down */
     bool has_sent_goodbye; /* on this connection */
     bool connected;
     mono_ns disconnected_at;
@@ -484,11 +486,57 @@ bool agent_may_depart(const struct agent *a, mono_ns waited)
     return true;
 }
 
+void agent_stop_tasks(struct agent *a, const char *reason)
+{
+    a->stop_reason = reason;
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n))
+        runner_cut_off(omap_value(n), reason);
+}
+
+static mono_ns grace_of(const struct task *t)
+{
+    const struct task_container *c = t->spec.container;
+
+    if (t->stop_grace != NULL)
+        return (mono_ns)*t->stop_grace;
+    return (mono_ns)(c != NULL && c->stop_grace_period != NULL ? *c->stop_grace_period
+                                                               : STOP_GRACE_DEFAULT_NS);
+}
+
+bool agent_tasks_have_stopped(const struct agent *a, mono_ns waited)
+{
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        const struct runner *tr = omap_value(n);
+
+        if (tr->task != NULL && runner_is_active(tr) &&
+            waited < mono_after(grace_of(tr->task), DEPART_STOP_NS))
+            return false;
+    }
+    return true;
+}
+
+static bool uses_networks(const struct agent *a)
+{
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        const struct runner *tr = omap_value(n);
+
+        if (tr->task != NULL && tr->task->attachments.count > 0 && runner_is_active(tr))
+            return true;
+    }
+    return false;
+}
+
 void agent_shut_down(struct agent *a)
 {
     a->shutting_down = true;
-    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n))
-        runner_cut_off(omap_value(n), shut_down_text);
+    agent_stop_tasks(a, shut_down_text);
+}
+
+/* The other nodes forget the addresses of a node that is down. */
+bool agent_says_goodbye(struct agent *a)
+{
+    a->says_goodbye = a->says_goodbye || (a->shutting_down && !uses_networks(a));
+    return a->says_goodbye;
 }
 
 void agent_acknowledged(struct agent *a, uint64_t sequence)
@@ -592,7 +640,7 @@ static bool must_leave_first(struct agent *a, struct runner *tr, mono_ns now)
 {
     if (tr->leaves_with == 0)
         tr->leaves_with = a->asked;
-    if (tr->leaves_with <= a->routed || a->shutting_down || runner_is_ending(tr) ||
+    if (tr->leaves_with <= a->routed || a->stop_reason != NULL || runner_is_ending(tr) ||
         tr->cut_off != NULL || (tr->task != NULL && tr->task->attachments.count == 0))
         return false;
     if (a->stops_at == 0)
@@ -660,9 +708,9 @@ static int step_runner(struct agent *a, struct runner *tr, mono_ns now, wall_ns 
     int kind, rc;
 
     if (tr->task == NULL && (a->rows.version == 0 || !a->is_answered))
-        return 0;         /* no assignment yet: running containers stay */
-    if (a->shutting_down) /* one that was assigned since */
-        runner_cut_off(tr, shut_down_text);
+        return 0;               /* no assignment yet: running containers stay */
+    if (a->stop_reason != NULL) /* one that was assigned since */
+        runner_cut_off(tr, a->stop_reason);
     if (cut_off_at(a, tr) <= now)
         runner_cut_off(tr, "no manager was reachable");
     if (awaits_answer(a, tr))
@@ -771,8 +819,8 @@ static int build_report(struct agent *a, struct report *out)
 
 static int make_report(struct agent *a, mono_ns now, struct agent_output *out)
 {
-    struct report report = { .sequence = a->sequence + 1, .stopping = a->shutting_down };
-    bool owes_goodbye = a->shutting_down && !a->has_sent_goodbye;
+    struct report report = { .sequence = a->sequence + 1, .stopping = agent_says_goodbye(a) };
+    bool owes_goodbye = report.stopping && !a->has_sent_goodbye;
     int rc;
 
     if (!a->connected)
@@ -796,7 +844,7 @@ static int make_report(struct agent *a, mono_ns now, struct agent_output *out)
     }
     report.routed = a->owes_routed ? a->routed : 0;
     a->owes_routed = false;
-    a->has_sent_goodbye = a->shutting_down;
+    a->has_sent_goodbye = report.stopping;
     a->report_at = mono_after(now, REPORT_INTERVAL_NS);
     if (report.tasks.count >= ASSIGNED_MAX)
         out->deadline_ns = MIN(out->deadline_ns, a->report_at); /* for the rest */
@@ -810,6 +858,7 @@ const struct report *agent_last_report(struct agent *a)
 {
     struct agent_output out = { 0 };
 
+    a->says_goodbye = a->shutting_down;
     if (a->shutting_down) /* without memory, failure detection notices it */
         IGNORE(make_report(a, a->report_at, &out));
     return out.report;

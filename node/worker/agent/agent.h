@@ -180,9 +180,15 @@ bool agent_leases_kept(struct agent *a, bool are_enforced, mono_ns now);
  * waited long enough. */
 bool agent_may_depart(const struct agent *a, mono_ns waited);
 
-/* The host is shutting down: reports it to the managers, reports every task as shut down whatever
- * its exit code, and starts nothing any more. Cannot be undone. */
+/* Stops every task, reports it as shut down whatever its exit code, and starts nothing any more. Networks
+ * stay. Borrows `reason` for good. Cannot be undone. */
+void agent_stop_tasks(struct agent *a, const char *reason);
+/* `waited` after that call: no task runs any more, except those that have long outlasted their grace period. */
+bool agent_tasks_have_stopped(const struct agent *a, mono_ns waited);
+
+/* The host is shutting down: as agent_stop_tasks(). The managers get a goodbye once no task on a network runs. */
 void agent_shut_down(struct agent *a);
+bool agent_says_goodbye(struct agent *a); /* whether that time has come */
 
 /* For a driver that closes before the next pass, or before the next report is due: what the managers have not
  * yet been told of a shutdown. NULL: nothing. Borrowed until the next call of any function here. */

@@ -235,7 +235,7 @@ static void send_hello(struct agent_driver *d)
 void agent_driver_connected(struct agent_driver *d)
 {
     agent_connected(d->agent, uv_hrtime());
-    if (d->phase != AGENT_SHUTTING_DOWN) /* else its goodbye is all that a manager needs */
+    if (!agent_says_goodbye(d->agent)) /* else its goodbye is all that a manager needs */
         send_hello(d);
     wake(d);
 }
@@ -261,6 +261,17 @@ void agent_driver_reachable(struct agent_driver *d, const struct id *node, bool 
 bool agent_driver_may_depart(const struct agent_driver *d, mono_ns waited)
 {
     return agent_may_depart(d->agent, waited);
+}
+
+void agent_driver_stop_tasks(struct agent_driver *d, const char *reason)
+{
+    agent_stop_tasks(d->agent, reason);
+    wake(d);
+}
+
+bool agent_driver_tasks_have_stopped(const struct agent_driver *d, mono_ns waited)
+{
+    return agent_tasks_have_stopped(d->agent, waited);
 }
 
 void agent_driver_shut_down(struct agent_driver *d)

@@ -75,7 +75,10 @@ void agent_driver_disconnected(struct agent_driver *d);
 NODISCARD int agent_driver_frame(struct agent_driver *d, const struct dispatch *frame);
 void agent_driver_container_event(struct agent_driver *d, enum container_event_kind kind,
                                   const struct container_info *info);
-bool agent_driver_may_depart(const struct agent_driver *d, mono_ns waited); /* see agent.h */
+/* For these three, see agent.h. */
+bool agent_driver_may_depart(const struct agent_driver *d, mono_ns waited);
+void agent_driver_stop_tasks(struct agent_driver *d, const char *reason);
+bool agent_driver_tasks_have_stopped(const struct agent_driver *d, mono_ns waited);
 /* Reports the shutdown to the managers, stops all tasks and starts no more. Only
  * agent_driver_close() may follow. */
 void agent_driver_shut_down(struct agent_driver *d);

@@ -15,7 +15,7 @@
 #include "node/worker/peer/deadline.h"
 
 #define WAIT_MS    5000
-#define LEAVING_NS (90 * NS_PER_S) /* longer than a node takes to stop its tasks */
+#define LEAVING_NS (90 * NS_PER_S) /* one that takes longer is marked as departing */
 #define SILENCE_NS (60 * NS_PER_S) /* longer than an election or the restart of a manager */
 
 /* --- The leader */

@@ -1,10 +1,10 @@
-/* node/daemon/member/leave/member_leave.c - Takes this node out of its cluster. After member_depart(), a worker
- * stops its remaining tasks, then leaves. A manager is first demoted, while it can still vote for
+/* node/daemon/member/leave/member_leave.c - Takes this node out of its cluster. Once its tasks have exited
+ * (member_depart.c), a worker removes their containers, then leaves. A manager is first demoted, while it can still vote for
  * that:
  *
  *     LEAVE_DEMOTING   its role in the store becomes worker; refused for the last manager
  *     LEAVE_LET_GO     the leader, if need be a new one, removes it from raft's members
- *     LEAVE_STOPPING   its containers stop
+ *     LEAVE_STOPPING   its containers and networks are removed
  *
  * Then every part is closed and its state deleted. A manager that left without a demotion would
  * still count as a voter: the other one of two could not commit its removal. The last manager waits
@@ -34,7 +34,7 @@ static bool is_too_late(const struct member *m)
     return uv_hrtime() >= m->leave.deadline;
 }
 
-/*  --- The tasks: stopped by an empty assignment */
+/*  --- The containers: removed by an empty assignment */
 
 static void begin_stopping(struct member *m)
 {
@@ -207,7 +207,7 @@ static void on_quorum_checked(void *owner, int err, UNUSED const struct errmsg *
     else if (err != ERR_UNAVAILABLE && member_manager(m) != NULL && costs_majority(m, &why))
         m->leave.done(m->leave.owner, ERR_INVALID, why.text);
     else
-        member_depart(m, on_departed, m);
+        departure_with_tasks(m, on_departed, m);
 }
 
 void member_leave(struct member *m, enum member_leave_how how, member_done done, void *owner)
@@ -236,5 +236,5 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     if (m->leave.is_checking)
         manager_read(m->manager, on_quorum_checked, m);
     else
-        member_depart(m, on_departed, m);
+        departure_with_tasks(m, on_departed, m);
 }

@@ -41,8 +41,8 @@ static bool stays_up(const struct search *q, const struct id *node)
 {
     const struct node *n = store_node(q->store, node);
 
-    return n != NULL && !node_is_down(n) && !is_among(q->leaving, node) &&
-           !is_among(q->silent, node);
+    return n != NULL && !node_is_down(n) && !n->description.is_departing &&
+           !is_among(q->leaving, node) && !is_among(q->silent, node);
 }
 
 /* --- Volumes */

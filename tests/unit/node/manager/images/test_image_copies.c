@@ -410,6 +410,7 @@ TEST(test_the_last_copy_of_a_volume_is_found)
         { "a mirror in sync", MIRRORED(h1, h2) IN_SYNC, "" },
         { "a mirror that lags", MIRRORED(h1, h2), "volume " },
         { "a mirror that is down", MIRRORED(h1, h2) IN_SYNC "h2.state=down", "volume " },
+        { "a mirror that is leaving", MIRRORED(h1, h2) IN_SYNC "h2.is_departing", "volume " },
         { "the mirror of a holder that is up", MIRRORED(h2, h1) IN_SYNC, "" },
         { "the mirror of a lost holder", MIRRORED(h2, h1) "h2.state=down", "volume " },
         { "the standby copy of a lost holder",

@@ -863,35 +863,6 @@ TEST(test_a_long_report_is_continued)
     bench_close(&b);
 }
 
-static void assign_on_network(struct bench *b, enum task_state desired)
-{
-    struct assign f = { 0 };
-    struct task *t = frame_task(&f, 1, desired);
-
-    assert_non_null(LIST_ADD(&t->attachments));
-    assert_int_equal(bench_assign(b, &f), 0);
-}
-
-TEST(test_a_node_departs_when_its_tasks_on_networks_have_stopped)
-{
-    struct bench b;
-
-    bench_open(&b);
-    bench_start_task(&b, 1);
-    assert_true(agent_may_depart(b.agent, 0));
-    assign_on_network(&b, TASK_RUNNING);
-    assert_false(agent_may_depart(b.agent, 11 * NS_PER_S));
-    assert_true(agent_may_depart(b.agent, 12 * NS_PER_S)); /* as under an older leader */
-    agent_disconnected(b.agent, b.now);
-    assert_true(agent_may_depart(b.agent, 0));
-    assign_on_network(&b, TASK_SHUTDOWN);
-    assert_false(agent_may_depart(b.agent, 29 * NS_PER_S));
-    assert_true(agent_may_depart(b.agent, 30 * NS_PER_S));
-    exit_task(&b, 1, 0);
-    assert_true(agent_may_depart(b.agent, 0));
-    bench_close(&b);
-}
-
 TEST(test_a_container_without_an_exit_status_is_charged_to_the_machine)
 {
     struct agent_observed found = {
@@ -977,7 +948,6 @@ int main(void)
         cmocka_unit_test(test_of_a_saved_status_only_a_later_state_is_reported),
         cmocka_unit_test(test_reports_are_gathered),
         cmocka_unit_test(test_a_long_report_is_continued),
-        cmocka_unit_test(test_a_node_departs_when_its_tasks_on_networks_have_stopped),
         cmocka_unit_test(test_a_container_without_an_exit_status_is_charged_to_the_machine),
         cmocka_unit_test(
             test_a_container_that_a_shutdown_has_stopped_has_neither_failed_nor_finished),

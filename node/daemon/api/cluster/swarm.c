@@ -178,6 +178,18 @@ void handle_swarm_join(struct request *r)
     fields_deinit(&swarm_join_type, &msg);
 }
 
+/* Docker's words, for which scripts look. */
+#define LEAVES_AS_MANAGER \
+    "You are attempting to leave the swarm on a node that is participating as a manager. "
+
+static bool has_other_manager(const struct api_status *st)
+{
+    for (size_t i = 0; i < st->remote_count; i++)
+        if (!id_equal(&st->remotes[i].node_id, &st->node_id))
+            return true;
+    return false;
+}
+
 void handle_swarm_leave(struct request *r)
 {
     const struct api_backend *b = &r->api->cfg.backend;
@@ -195,10 +207,15 @@ void handle_swarm_leave(struct request *r)
     else if (st.membership == API_LOCKED && !forced)
         no = "Swarm is encrypted and locked. Unlock it with `docker swarm unlock` first, or leave "
              "with `--force`.";
+    else if (st.is_manager && !forced && has_other_manager(&st))
+        no = LEAVES_AS_MANAGER
+            "The other managers keep the cluster's state. Run `shoal node retire` for this node on "
+            "one of them, or `shoal node demote` and then this command again. `--force` leaves at "
+            "once.";
     else if (st.is_manager && !forced)
-        no = "You are attempting to leave the swarm on a node that is participating as a manager. "
-             "Removing the last manager erases all current state of the swarm. Use `--force` to "
-             "ignore this message. ";
+        no = LEAVES_AS_MANAGER
+            "Removing the last manager erases all current state of the swarm. To keep it, promote "
+            "another node first. Use `--force` to ignore this message.";
     if (no != NULL) {
         reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "%s", no);
         return;

@@ -221,10 +221,9 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
         return;
     }
     if (is_manager && how != LEAVE_FORCED) {
-        done(owner, ERR_FORBIDDEN,
-             "You are attempting to leave the swarm on a node that is participating as a manager. "
-             "Removing the last manager erases all current state of the swarm. Use `--force` to "
-             "ignore this message. ");
+        done(
+            owner, ERR_FORBIDDEN,
+            "This node is still a manager. Wait until its demotion is complete, or use `--force`.");
         return;
     }
     if (m->departure.done != NULL || m->leave.is_checking) {

@@ -111,9 +111,39 @@ static int check_may_demote(struct admit *a, const struct node *n)
                   node_name(n));
 }
 
+/* A machine that was reinstalled quickly joins before its former node is known to be down. */
+static bool succeeds(const struct node *new, const struct node *old)
+{
+    const struct str_list *a = &new->description.link_addrs, *b = &old->description.link_addrs;
+
+    return !str_is_empty(new->description.hostname) &&
+           strcmp(new->description.hostname, str_or_empty(old->description.hostname)) == 0 &&
+           (node_is_down(old) ||
+            (a->count > 0 && b->count > 0 && strcmp(a->items[0], b->items[0]) == 0));
+}
+
+static int rename_predecessors(struct admit *a, const struct node *new)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, old) {
+        char name[NODE_FORMER_NAME_MAX];
+        struct node renamed = *old; /* borrowed */
+
+        if (rc < 0 || !str_is_empty(old->spec.name) || !succeeds(new, old) ||
+            !node_former_name(old, name))
+            continue;
+        renamed.spec.name = name;
+        rc = transaction_update(a->out, OBJECT_NODE, node_object(&renamed));
+    }
+    return rc;
+}
+
 int admit_node_join(struct admit *a, const struct node *node)
 {
     struct node new = *node; /* borrowed */
+    int rc;
 
     if (store_removal(a->store, &node->id) != NULL)
         return refuse(a, ERR_REMOVED, "node %s was removed from the cluster", node->id.text);
@@ -126,7 +156,8 @@ int admit_node_join(struct admit *a, const struct node *node)
     if (node->spec.role == ROLE_MANAGER && check_room_for_manager(a) < 0)
         return ERR_INVALID;
     new.spec_since = 1;
-    return transaction_create(a->out, OBJECT_NODE, node_object(&new));
+    rc = rename_predecessors(a, node);
+    return rc < 0 ? rc : transaction_create(a->out, OBJECT_NODE, node_object(&new));
 }
 
 static int check_may_unpause(struct admit *a)

@@ -1,6 +1,7 @@
 /* Answers questions about the nodes in the store. */
 #include "node/manager/plan/nodes.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/previous/previous.h"
@@ -51,7 +52,37 @@ bool node_has_address(const struct node *n, const char *address)
     return address[0] != '\0' && strcmp(str_or_empty(n->status.addr), address) == 0;
 }
 
+#define FORMER_MARK   "-old-"
+#define FORMER_ID_LEN 5
+
+bool node_former_name(const struct node *n, char out[NODE_FORMER_NAME_MAX])
+{
+    return snprintf(out, NODE_FORMER_NAME_MAX, "%s" FORMER_MARK "%.*s",
+                    str_or_empty(n->description.hostname), FORMER_ID_LEN,
+                    n->id.text) < NODE_FORMER_NAME_MAX;
+}
+
+bool node_has_successor(const struct node *n)
+{
+    char former[NODE_FORMER_NAME_MAX];
+
+    return !str_is_empty(n->spec.name) && node_former_name(n, former) &&
+           strcmp(n->spec.name, former) == 0;
+}
+
+bool node_is_called(const struct node *n, const char *name)
+{
+    const char *own = str_or(n->description.hostname, n->id.text);
+    const size_t len = strlen(own), mark_len = strlen(FORMER_MARK);
+
+    return strncmp(name, own, len) == 0 &&
+           (name[len] == '\0' || (strncmp(name + len, FORMER_MARK, mark_len) == 0 &&
+                                  strlen(name + len) == mark_len + FORMER_ID_LEN));
+}
+
 const char *node_name(const struct node *n)
 {
+    if (n->status.state != NODE_READY && node_has_successor(n))
+        return n->spec.name;
     return str_or(n->description.hostname, n->id.text);
 }

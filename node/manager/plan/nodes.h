@@ -25,7 +25,15 @@ enum disk_room node_room_for(const struct node *n, uint64_t bytes);
 /* Whether the node has reported `address`, given without a port, as one of its own addresses. */
 bool node_has_address(const struct node *n, const char *address);
 
-/* Its host name, or else its id. Borrowed. */
+/* A lost node gets this name, such as "h3-old-k2x9f", when another machine joins under its host name. */
+#define NODE_FORMER_NAME_MAX 64
+bool node_former_name(const struct node *n, char out[NODE_FORMER_NAME_MAX]); /* false: too long */
+bool node_has_successor(const struct node *n); /* it has got that name */
+
+/* Whether `name`, a result of node_name(), is that of a node with the same host name. */
+bool node_is_called(const struct node *n, const char *name);
+
+/* Its host name, or else its id. A node that has its former name goes by that unless it is ready. Borrowed. */
 const char *node_name(const struct node *n);
 
 /* After a node comes back up, it waits this long before taking over work from nodes that are still

@@ -86,12 +86,20 @@ static const struct object *find_hostname(const struct store *s, const char *nam
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        if (str_is_empty(n->description.hostname) || strcmp(n->description.hostname, name) != 0)
+        if (name[0] == '\0' || (strcmp(str_or_empty(n->description.hostname), name) != 0 &&
+                                strcmp(str_or_empty(n->spec.name), name) != 0))
             continue;
         *ambiguous = *ambiguous || found != NULL;
         found = n;
     }
     return node_object(found);
+}
+
+static const char *state_note(const struct node *n)
+{
+    if (n == NULL || n->status.state == NODE_UNKNOWN)
+        return "";
+    return n->status.state == NODE_READY ? " (ready)" : " (down)";
 }
 
 static int list_candidates(const struct store *s, unsigned kind, const char *reference,
@@ -113,9 +121,9 @@ static int list_candidates(const struct store *s, unsigned kind, const char *ref
             continue;
         if (count++ == LISTED_MAX)
             return errmsg_set(err, ERR_CONFLICT, "%s and more", so_far.text);
-        (void)errmsg_set(err, 0, "%s%s %s%s%.64s", so_far.text, count > 1 ? "," : "", o->id.text,
+        (void)errmsg_set(err, 0, "%s%s %s%s%.64s%s", so_far.text, count > 1 ? "," : "", o->id.text,
                          n == NULL ? "" : " at ",
-                         n == NULL ? "" : str_or(n->status.addr, "no address"));
+                         n == NULL ? "" : str_or(n->status.addr, "no address"), state_note(n));
     }
     return ERR_CONFLICT;
 }

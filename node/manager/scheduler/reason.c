@@ -118,11 +118,10 @@ void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refus
 
 void schedule_set_waiting(struct plan *p, const struct id *task_id, const struct node *n)
 {
-    const char *name = n->description.hostname;
     struct task *t = plan_edit_task(p, task_id);
     char text[512];
 
-    (void)snprintf(text, sizeof(text), WAITING "%s", str_or(name, n->id.text));
+    (void)snprintf(text, sizeof(text), WAITING "%s", node_name(n));
     if (t != NULL && str_set(&t->status.err, text) < 0)
         p->err = -ENOMEM;
 }

@@ -135,7 +135,7 @@ static void tie_unbound(const struct question *q, struct tying_volumes *tying,
 {
     if (!wanted_chooses_holder(q->w))
         return;
-    if (q->own != NULL && strcmp(node_name(q->own), v->node_name) != 0)
+    if (q->own != NULL && !node_is_called(q->own, v->node_name))
         add_copy(q, tying, &q->own->id, NEEDS);
     follow(q, tying, v);
 }

@@ -21,6 +21,7 @@
 #include "node/daemon/api/http/upgraded.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/orchestrator/one_off.h"
+#include "node/manager/plan/nodes.h"
 #include "node/shared/object/compose_view.h"
 #include "runtime/change.h"
 
@@ -94,7 +95,7 @@ static const char *node_title(const struct exec *e)
 {
     const struct node *n = other_node(e);
 
-    return n == NULL ? e->node.text : str_or(n->description.hostname, e->node.text);
+    return n == NULL ? e->node.text : node_name(n);
 }
 
 static void on_detach(struct upgraded *upgraded)

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/previous/previous.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/claim.h"
@@ -138,9 +139,9 @@ static const struct node *find_heir(const struct plan *p, const struct volume *v
         const struct node_volume *copy = n == NULL ? NULL : node_copy(n, v->name);
 
         if (n == NULL || n->status.state != NODE_READY ||
-            (volume_is_folder(v) ? strcmp(node_name(n), v->node_name) != 0 || !has_folder(n, v)
+            (volume_is_folder(v) ? !node_is_called(n, v->node_name) || !has_folder(n, v)
                                  : copy == NULL || copy->made_at != v->made_at) ||
-            (holder != NULL && strcmp(node_name(n), node_name(holder)) != 0))
+            (holder != NULL && !node_is_called(n, node_name(holder))))
             continue;
         if (heir != NULL)
             return NULL;
@@ -201,6 +202,21 @@ static void follow_first_fill(struct plan *p, const struct volume *v)
     }
 }
 
+/* Messages about a volume use the name in its claim. The last release would not find an heir by this one. */
+static void follow_name(struct plan *p, const struct volume *seen)
+{
+    const struct node *holder = seen == NULL ? NULL : plan_get_node(p, &seen->node_id);
+    struct volume *v;
+
+    if (holder == NULL || !node_has_successor(holder) ||
+        strcmp(str_or_empty(seen->node_name), node_name(holder)) == 0 ||
+        previous_may_run(cluster_version(p->store)))
+        return;
+    v = plan_edit_volume(p, &seen->id);
+    if (v != NULL && str_set(&v->node_name, node_name(holder)) < 0)
+        p->err = -ENOMEM;
+}
+
 void volumes_follow_nodes(struct plan *p)
 {
     struct store_iter it;
@@ -212,8 +228,10 @@ void volumes_follow_nodes(struct plan *p)
         STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
             volumes_follow_tasks(p, &s->id);
     slot_claims_follow(p);
-    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored)
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         follow_first_fill(p, stored);
+        follow_name(p, plan_get_volume(p, &stored->id));
+    }
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         const struct volume *v = plan_get_volume(p, &stored->id);
         const struct node *holder = v == NULL ? NULL : plan_get_node(p, &v->node_id);

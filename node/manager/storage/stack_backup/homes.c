@@ -60,7 +60,7 @@ static void find_home(const struct store *s, struct stack_manifest *m, const str
         return;
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         if ((!must_be_same || id_equal(&n->id, &v->node_id) ||
-             strcmp(node_name(n), str_or_empty(v->node_name)) == 0) &&
+             node_is_called(n, str_or_empty(v->node_name))) &&
             (best == nullptr || n->description.disk_room > best->description.disk_room) &&
             suits(m, &v->node_id, n))
             best = n;

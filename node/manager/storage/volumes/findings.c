@@ -163,7 +163,7 @@ static bool is_safe_on_holder(const struct store *s, const struct volume *v)
 /* What the holder's machine listed before it joined again is no second copy. */
 static bool is_former_self(const struct node *n, const struct volume *v)
 {
-    return n->status.state != NODE_READY && strcmp(node_name(n), v->node_name) == 0;
+    return n->status.state != NODE_READY && node_is_called(n, v->node_name);
 }
 
 /* Returns a task that is meant to run on node `n` with a volume of that name, or NULL. */

@@ -672,6 +672,35 @@ TEST(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again)
     }
 }
 
+TEST(test_a_claim_names_a_dead_namesake_as_such_and_still_follows_its_volume)
+{
+    const uint8_t bits[ID_RANDOM_LEN] = { 77 };
+    struct node again = { .id = id_from_random(bits), .description.hostname = (char[]){ "h2" } };
+    char former[NODE_FORMER_NAME_MAX];
+    struct world w;
+    struct id id;
+
+    world_init(&w, 3);
+    id = create_on_h2(&w, DATA);
+    list_volume(&w, &w.nodes[1], LISTED(.size = 7));
+    lose_h2(&w);
+    assert_int_equal(world_apply(&w, admit_node_join(world_admit(&w), &again)), 0);
+    (void)world_settle(&w);
+    (void)snprintf(former, sizeof(former), "h2-old-%.5s", w.nodes[1].text);
+    assert_string_equal(claim_of(&w, "data")->node_name, former);
+
+    again = *store_node(w.store, &w.nodes[2]); /* borrows; this one is ready, and has the data */
+    again.description.hostname = (char[]){ "h2" };
+    assert_int_equal(
+        world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE, node_object(&again))),
+        0);
+    list_volume(&w, &w.nodes[2], LISTED(.size = 7));
+    pass(&w, 15);
+    assert_runs_on(&w, &id, 2);
+    assert_string_equal(claim_of(&w, "data")->node_name, "h2");
+    world_deinit(&w);
+}
+
 TEST(test_a_grown_service_keeps_its_claim_without_a_history)
 {
     struct cluster_spec spec = { .orchestration.task_history = &(int64_t){ 0 } };
@@ -738,6 +767,7 @@ int main(void)
         cmocka_unit_test(test_new_services_that_are_pinned_apart_each_get_a_volume),
         cmocka_unit_test(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data),
         cmocka_unit_test(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again),
+        cmocka_unit_test(test_a_claim_names_a_dead_namesake_as_such_and_still_follows_its_volume),
         cmocka_unit_test(test_a_grown_service_keeps_its_claim_without_a_history),
         cmocka_unit_test(test_a_new_size_alone_is_told_from_other_changes_of_a_node),
     };

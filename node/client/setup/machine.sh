@@ -157,7 +157,7 @@ step_dial() {
     print_facts
 }
 
-step_join() {
-    relay node join --token-stdin ${ADVERTISE:+--advertise-addr "$ADVERTISE"} ${AVAILABILITY:+--availability "$AVAILABILITY"} "$MANAGER" || exit
+step_join() { # [--label KEY=VALUE]..
+    relay node join --token-stdin "$@" ${ADVERTISE:+--advertise-addr "$ADVERTISE"} ${AVAILABILITY:+--availability "$AVAILABILITY"} "$MANAGER" || exit
     print_facts
 }

@@ -108,6 +108,7 @@ static void log_in(struct run *r, struct setup_machine *m, const struct api_url 
                                   .advertise = address_of(r, m),
                                   .name = m->new_name,
                                   .availability = r->setup.only_votes ? "drain" : "",
+                                  .labels = r->request->labels,
                                   .firewall = setup_firewall(&r->setup, m) };
     struct target *t = target_of(r, m);
     struct login *l = &t->login;
@@ -143,11 +144,11 @@ static void log_in(struct run *r, struct setup_machine *m, const struct api_url 
 static void join(struct run *r, struct setup_machine *m)
 {
     bool is_manager = r->request->goal == SETUP_MANAGERS;
-    json_auto_t *answer = NULL;
+    json_auto_t *body = json_pack("{s:o}", "Labels", pairs_of(r->request->labels)), *answer = NULL;
     struct errmsg why;
     int status = client_try(r->client, "POST",
                             is_manager ? "/swarm/token?role=manager" : "/swarm/token?role=worker",
-                            NULL, &answer, why.text, sizeof(why.text));
+                            body, &answer, why.text, sizeof(why.text));
 
     if (exit_of(status) != EXIT_OK) {
         (void)errmsg_prefix(&why, status, "the manager gave no join token");

@@ -13,6 +13,8 @@ struct setup_request {
     size_t count;
     bool only_votes; /* SETUP_MANAGERS: the new managers join drained, so they run no tasks */
     bool keeps_firewall;
+    const struct str_list
+        *labels;           /* KEY=VALUE, for the nodes that join; NULL for the first manager */
     const char *package;   /* a file, folder or URL; NULL: see packages_open_default() */
     const char *advertise; /* "": chosen for each machine */
     const char *manager;   /* the address of the client's node, which the machines join */

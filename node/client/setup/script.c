@@ -18,6 +18,14 @@ static void put_variable(struct buf *out, const char *name, const char *value)
     buf_put_byte(out, '\n');
 }
 
+void script_put_labels(const struct str_list *labels, struct buf *out)
+{
+    for (size_t i = 0; labels != NULL && i < labels->count; i++) {
+        buf_put_str(out, " --label ");
+        text_put_shell_word(out, labels->items[i]);
+    }
+}
+
 void script_write(const char *step, const struct script_variables *v, struct buf *out)
 {
     put_variable(out, "INSTALLER", release_installer());
@@ -29,7 +37,9 @@ void script_write(const char *step, const struct script_variables *v, struct buf
     put_variable(out, "FIREWALL", v->firewall);
     put_variable(out, "AVAILABILITY", v->availability);
     buf_put_str(out, machine_text);
-    buf_putf(out, "step_%s\n", step);
+    buf_putf(out, "step_%s", step);
+    script_put_labels(v->labels, out);
+    buf_put_byte(out, '\n');
 }
 
 /* All login shells agree on single quotes. dd reads single bytes so that it takes none of the data. */

@@ -260,6 +260,7 @@ struct member {
     bool serving; /* runtime ready, agent started */
     bool closing_manager;
     enum availability joins_as;
+    bool joins_with_labels;
     struct enroll *enroll;        /* a join or renewal in progress */
     struct cluster_record record; /* as last told */
     bool has_record;

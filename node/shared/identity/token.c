@@ -118,6 +118,29 @@ bool token_is_for_root(const struct join_token *t, const uint8_t root[CLUSTER_KE
     return sodium_memcmp(digest, t->root_digest, sizeof(digest)) == 0;
 }
 
+static void hash_text(crypto_generichash_state *state, const char *text)
+{
+    (void)crypto_generichash_update(state, (const uint8_t *)text, strlen(text) + 1);
+}
+
+/* The hash fails only for wrong lengths. */
+void token_secret_for_labels(const uint8_t manager[TOKEN_SECRET_LEN],
+                             const uint8_t worker[TOKEN_SECRET_LEN], const struct str_map *labels,
+                             uint8_t out[TOKEN_SECRET_LEN])
+{
+    crypto_generichash_state state;
+
+    (void)crypto_generichash_init(&state, manager, TOKEN_SECRET_LEN, TOKEN_SECRET_LEN);
+    hash_text(&state, "shoal labels 1");
+    (void)crypto_generichash_update(&state, worker, TOKEN_SECRET_LEN);
+    for (size_t i = 0; i < labels->count; i++) {
+        hash_text(&state, labels->items[i].key);
+        hash_text(&state, str_or_empty(labels->items[i].value));
+    }
+    (void)crypto_generichash_final(&state, out, TOKEN_SECRET_LEN);
+    sodium_memzero(&state, sizeof(state));
+}
+
 bool token_secret_equal(const uint8_t a[TOKEN_SECRET_LEN], const uint8_t b[TOKEN_SECRET_LEN])
 {
     return sodium_memcmp(a, b, TOKEN_SECRET_LEN) == 0;

@@ -34,6 +34,12 @@ NODISCARD int token_parse(struct slice text, struct join_token *out);
 /* Whether the token was made for this root. */
 bool token_is_for_root(const struct join_token *t, const uint8_t root[CLUSTER_KEY_LEN]);
 
+/* Labels decide which secrets a node gets, so a worker may join with labels only by this secret, which is made
+ * for exactly these labels from the secrets of both roles. A worker cannot make it, and either rotation revokes it. */
+void token_secret_for_labels(const uint8_t manager[TOKEN_SECRET_LEN],
+                             const uint8_t worker[TOKEN_SECRET_LEN], const struct str_map *labels,
+                             uint8_t out[TOKEN_SECRET_LEN]);
+
 /* In constant time. */
 bool token_secret_equal(const uint8_t a[TOKEN_SECRET_LEN], const uint8_t b[TOKEN_SECRET_LEN]);
 

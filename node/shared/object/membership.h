@@ -29,6 +29,7 @@ struct join_params {
     const char *const *remotes;                 /* "host:2377" */
     size_t remote_count;
     const char *token;
+    struct str_map labels; /* of the node; borrowed */
     enum availability availability;
 };
 

@@ -48,6 +48,8 @@ struct enroll {
     struct join_token token;
     struct buf description;
     uint32_t availability;
+    uint8_t labels[ENROLL_LABELS_LEN_MAX];
+    size_t labels_len;
 
     uv_getaddrinfo_t resolve;
     bool is_resolving;
@@ -97,6 +99,7 @@ static void fill_grant(const struct enroll_answer *a, struct enroll_grant *g)
     g->gossip_keys = bytes_slice(&a->gossip_keys);
     g->data_port = a->data_port;
     g->availability = a->availability;
+    g->has_labels = a->has_labels;
     g->manager_count = MIN(a->managers.count, ENROLL_MANAGERS_MAX);
     for (size_t i = 0; i < g->manager_count; i++) {
         g->managers[i].node = a->managers.items[i].node;
@@ -253,7 +256,8 @@ static void on_open(void *ctx, struct conn *c)
 static size_t next_frame(void *ctx, struct conn *c, uint8_t *out)
 {
     struct enroll *e = ctx;
-    struct enroll_request r = { .availability = e->availability };
+    struct enroll_request r = { .availability = e->availability,
+                                .labels = { .ptr = e->labels, .len = e->labels_len } };
     struct errmsg err;
     struct buf body;
     size_t len = 0;
@@ -444,7 +448,8 @@ static int check_config(const struct enroll_config *cfg)
     uint16_t port;
 
     if (cfg->address_count == 0 || cfg->address_count > ADDRESSES_MAX ||
-        cfg->description.len > ENROLL_DESCRIPTION_LEN_MAX)
+        cfg->description.len > ENROLL_DESCRIPTION_LEN_MAX ||
+        cfg->labels.len > ENROLL_LABELS_LEN_MAX)
         return ERR_INVALID;
     if ((cfg->kind == ENROLL_JOIN) != (cfg->token != NULL) ||
         (cfg->kind == ENROLL_RENEW && !cfg->identity->is_member))
@@ -461,6 +466,9 @@ static void copy_config(struct enroll *e, const struct enroll_config *cfg)
 {
     e->kind = cfg->kind;
     e->availability = cfg->availability;
+    e->labels_len = cfg->labels.len;
+    if (e->labels_len > 0)
+        memcpy(e->labels, cfg->labels.ptr, e->labels_len);
     e->give_up_at = mono_after(uv_hrtime(), cfg->patience);
     e->address_count = cfg->address_count;
     for (size_t i = 0; i < cfg->address_count; i++)

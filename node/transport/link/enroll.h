@@ -27,6 +27,7 @@
 #include "node/transport/link/link.h"
 
 #define ENROLL_DESCRIPTION_LEN_MAX 8192
+#define ENROLL_LABELS_LEN_MAX      4096
 #define ENROLL_GOSSIP_KEYS_LEN_MAX 1024
 #define ENROLL_MANAGERS_MAX        16
 /* The code of a refusal by a manager that is busy, or whose leader has changed. */
@@ -48,6 +49,7 @@ struct link_enrollment {
     const struct cert *cert;          /* RENEW: signed by a trusted root, in date or in grace */
     struct slice description;         /* of the node, opaque here */
     uint32_t availability;            /* JOIN: what the node asks for; opaque here */
+    struct slice labels;              /* likewise */
 };
 
 struct enroll_manager {
@@ -61,6 +63,7 @@ struct enroll_grant {
     struct slice gossip_keys; /* opaque here; secret */
     unsigned data_port;       /* of the cluster's container traffic; 0: not known */
     uint32_t availability;    /* as requested; 0 from a manager that does not know of it */
+    bool has_labels;          /* likewise */
     size_t manager_count;
     struct enroll_manager managers[ENROLL_MANAGERS_MAX];
 };
@@ -87,6 +90,7 @@ struct enroll_config {
     const struct join_token *token;  /* JOIN only */
     struct slice description;
     uint32_t availability; /* JOIN only */
+    struct slice labels;   /* JOIN only */
     mono_ns patience;      /* for so long it asks again while managers are busy; 0: once */
 };
 

@@ -80,6 +80,7 @@ static void ask(struct links *l, struct enrollment *e, const struct enroll_reque
         .cert = e->kind == ENROLL_RENEW ? &e->cert : NULL,
         .description = bytes_slice(&r->description),
         .availability = r->availability,
+        .labels = bytes_slice(&r->labels),
     };
 
     memcpy(request.identity_key, r->identity_key, CLUSTER_KEY_LEN);
@@ -161,6 +162,7 @@ static int fill_answer(const struct enroll_grant *g, struct enroll_answer *a)
     a->cert = g->cert;
     a->data_port = g->data_port;
     a->availability = g->availability;
+    a->has_labels = g->has_labels;
     if (rc == 0)
         rc = bytes_set(&a->gossip_keys, g->gossip_keys);
     for (size_t i = 0; rc == 0 && i < g->manager_count; i++) {

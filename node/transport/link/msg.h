@@ -42,7 +42,8 @@ FIELDS_STRUCT(link_hello, LINK_HELLO_FIELDS);
     X(S, 2, FIXED, SIZE(CLUSTER_KEY_LEN), identity_key, NULL, REQUIRED)                      \
     X(S, 3, FIXED, SIZE(CLUSTER_SIGNATURE_LEN), signature, NULL, REQUIRED)                   \
     X(S, 4, BYTES, LEN(ENROLL_DESCRIPTION_LEN_MAX), description, NULL, OPTIONAL)             \
-    X(S, 5, U32, ANY, availability, NULL, OPTIONAL) /* joiner only */
+    X(S, 5, U32, ANY, availability, NULL, OPTIONAL)                    /* joiner only */     \
+    X(S, 6, BYTES, LEN(ENROLL_LABELS_LEN_MAX), labels, NULL, OPTIONAL) /* joiner only */
 FIELDS_STRUCT(enroll_request, ENROLL_REQUEST_FIELDS);
 
 #define ENROLL_PEER_FIELDS(X, S)           \
@@ -57,7 +58,8 @@ FIELDS_STRUCT(enroll_peer, ENROLL_PEER_FIELDS);
     X(S, 3, BYTES, LEN(ENROLL_GOSSIP_KEYS_LEN_MAX), gossip_keys, NULL, SECRET(OPTIONAL)) \
     X(S, 4, LIST, OF(enroll_peer, ENROLL_MANAGERS_MAX), managers, NULL, OPTIONAL)        \
     X(S, 5, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL)                             \
-    X(S, 6, U32, ANY, availability, NULL, OPTIONAL)
+    X(S, 6, U32, ANY, availability, NULL, OPTIONAL)                                      \
+    X(S, 7, BOOL, ANY, has_labels, NULL, OPTIONAL)
 FIELDS_STRUCT(enroll_answer, ENROLL_ANSWER_FIELDS);
 
 /* Body of FRAME_REFUSE. */

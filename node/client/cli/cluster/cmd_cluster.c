@@ -15,6 +15,7 @@
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/prompt.h"
 #include "node/client/cli/spec/labels.h"
+#include "node/client/setup/script.h"
 
 static const struct option_def init_options[] = {
     { .name = "name",
@@ -58,6 +59,11 @@ static const struct option_def join_options[] = {
       .kind = OPTION_FLAG,
       .help = "join as a manager that votes in leader elections and does not run tasks; needs the "
               "manager token" },
+    { .name = "label",
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .help =
+          "label of this node; a worker needs a token from `shoal token` with the same labels" },
     OPTIONS_END,
 };
 
@@ -74,6 +80,10 @@ static const struct option_def token_options[] = {
     { .name = "rotate",
       .kind = OPTION_FLAG,
       .help = "replace the token; the old one stops working immediately" },
+    { .name = "label",
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .help = "print a token for nodes that join with this label" },
     OPTIONS_END,
 };
 
@@ -117,8 +127,10 @@ static const struct option_def update_options[] = {
     OPTIONS_END,
 };
 
-static void print_join_command(struct invocation *in, const char *role, const char *token)
+static void print_join_command(struct invocation *in, const char *role, const char *token,
+                               const struct str_list *labels)
 {
+    struct buf options;
     json_auto_t *info = get_json(in, "/info");
     const json_t *managers = at(info, "Swarm.RemoteManagers");
     const char *node = text_at(info, "Swarm.NodeID"), *addr = "";
@@ -126,10 +138,14 @@ static void print_join_command(struct invocation *in, const char *role, const ch
     for (size_t i = 0; i < json_array_size(managers); i++)
         if (strcmp(text_at(json_array_get(managers, i), "NodeID"), node) == 0 || *addr == '\0')
             addr = text_at(json_array_get(managers, i), "Addr");
+    buf_init(&options, MIB);
+    script_put_labels(labels, &options);
+    buf_put_byte(&options, '\0');
     printable_printf(
         stdout,
-        "To add a %s to this cluster, run on the new node:\n\n    shoal join --token %s %s\n\n",
-        role, token, addr);
+        "To add a %s to this cluster, run on the new node:\n\n    shoal join --token %s%s %s\n\n",
+        role, token, buf_error(&options) < 0 ? "" : (const char *)options.ptr, addr);
+    buf_deinit(&options);
 }
 
 static void show_unlock_key(const char *key, bool quiet)
@@ -200,7 +216,8 @@ static int run_init(struct invocation *in)
                      str_or_empty(json_string_value(id)));
     swarm = get_json(in, "/swarm");
     if (swarm != NULL) {
-        print_join_command(in, "worker", text_at(swarm, "JoinTokens.Worker"));
+        print_join_command(in, "worker", text_at(swarm, "JoinTokens.Worker"),
+                           &(struct str_list){ 0 });
         (void)printf("`shoal token manager` prints the command for a manager.\n");
     }
     return args_flag(&in->args, "autolock") ? print_unlock_key(in, /*quiet=*/false) : EXIT_OK;
@@ -233,6 +250,9 @@ static int run_join(struct invocation *in)
         return EXIT_USAGE;
     }
     json_put_text(&b, "JoinToken", args_text(&in->args, "token", token));
+    spec_labels_warn(args_list(&in->args, "label"), LABEL_ON_NODE);
+    if (args_given(&in->args, "label"))
+        json_put(&b, "Labels", pairs_of(args_list(&in->args, "label")));
     json_put(&b, "RemoteAddrs", positional_json(&in->args, 0));
     body = entry_body(&b, &in->args, only_votes ? "drain" : "");
     if (exit_of(call(in, "POST", body, &answer, "/swarm/join")) != EXIT_OK)
@@ -311,8 +331,24 @@ static int post_query(struct invocation *in, const char *query)
     return post_spec(in, swarm, query);
 }
 
+/* NULL after an error, which has been printed. The caller owns the answer. */
+static json_t *get_labelled_token(struct invocation *in, const char *role,
+                                  const struct str_list *labels)
+{
+    json_auto_t *body = json_pack("{s:o}", "Labels", pairs_of(labels)), *answer = NULL;
+
+    spec_labels_warn(labels, LABEL_ON_NODE);
+    if (exit_of(call(in, "POST", body, &answer, "/swarm/token?role=%s", role)) != EXIT_OK)
+        return NULL;
+    if (at(answer, "LastingToken") != NULL)
+        return json_incref(answer);
+    (void)fputs("shoal: token: the manager's version does not know --label; upgrade it\n", stderr);
+    return NULL;
+}
+
 static int run_token(struct invocation *in)
 {
+    const struct str_list *labels = args_list(&in->args, "label");
     const char *role = in->args.positional[0];
     json_auto_t *swarm = NULL;
     const char *token;
@@ -325,11 +361,12 @@ static int run_token(struct invocation *in)
         post_query(in, strcmp(role, "manager") == 0 ? "&rotateManagerToken=true"
                                                     : "&rotateWorkerToken=true") != EXIT_OK)
         return EXIT_ERROR;
-    swarm = get_json(in, "/swarm");
+    swarm = labels->count > 0 ? get_labelled_token(in, role, labels) : get_json(in, "/swarm");
     if (swarm == NULL)
         return EXIT_ERROR;
-    token =
-        text_at(swarm, strcmp(role, "manager") == 0 ? "JoinTokens.Manager" : "JoinTokens.Worker");
+    token = text_at(swarm, labels->count > 0              ? "LastingToken"
+                           : strcmp(role, "manager") == 0 ? "JoinTokens.Manager"
+                                                          : "JoinTokens.Worker");
     if (*token == '\0') {
         (void)fputs("shoal: token: only the role admin sees join tokens; ask an admin\n", stderr);
         return EXIT_ERROR;
@@ -337,7 +374,7 @@ static int run_token(struct invocation *in)
     if (args_flag(&in->args, "quiet"))
         printable_printf(stdout, "%s\n", token);
     else
-        print_join_command(in, role, token);
+        print_join_command(in, role, token, labels);
     return EXIT_OK;
 }
 

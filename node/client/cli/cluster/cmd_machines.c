@@ -9,6 +9,7 @@
 #include "node/client/cli/client/destination.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/labels.h"
 #include "node/client/setup/run.h"
 
 const struct option_def package_options[] = {
@@ -31,6 +32,10 @@ static const struct option_def add_options[] = {
       .placeholder = "ADDR",
       .help = "interface through which other nodes reach each machine; may be an address if you "
               "add only one machine" },
+    { .name = "label",
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .help = "label with which each new node joins" },
     { .include = package_options },
     OPTIONS_END,
 };
@@ -124,6 +129,8 @@ static int run_add(struct invocation *in)
     }
     info = get_json(in, "/info");
     setup.only_votes = only_votes;
+    setup.labels = args_list(&in->args, "label");
+    spec_labels_warn(setup.labels, LABEL_ON_NODE);
     setup.info = info;
     setup.manager = info == NULL ? NULL : entrance_of(info);
     if (setup.manager != NULL && cli_context_load(&known) == 0) {

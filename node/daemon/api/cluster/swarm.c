@@ -172,6 +172,7 @@ void handle_swarm_join(struct request *r)
                 .remotes = (const char *const *)msg.remote_addrs.items,
                 .remote_count = msg.remote_addrs.count,
                 .token = msg.join_token,
+                .labels = msg.labels,
                 .availability = msg.availability,
             },
             on_done, r);
@@ -318,26 +319,37 @@ void handle_swarm_single_use_token(struct request *r)
     const struct cluster *c = store_the_cluster(request_store(r));
     const char *role = str_or_empty(request_query(r, "role"));
     bool is_manager = strcmp(role, "manager") == 0;
-    const struct bytes *lasting = NULL;
-    uint8_t nonce[SINGLE_USE_NONCE_LEN], secret[TOKEN_SECRET_LEN];
+    uint8_t nonce[SINGLE_USE_NONCE_LEN], lasting[TOKEN_SECRET_LEN], secret[TOKEN_SECRET_LEN];
+    struct swarm_token msg = { 0 };
+    struct json_builder b = { 0 };
     char expiry[TIME_TEXT_MAX];
-    json_t *token;
 
     if (!is_manager && strcmp(role, "worker") != 0) {
         reply_error(r, ERR_INVALID, "role: must be worker or manager");
         return;
     }
-    if (c != NULL)
-        lasting = is_manager ? &c->join.manager : &c->join.worker;
-    if (lasting == NULL || lasting->len != TOKEN_SECRET_LEN) {
+    if (c == NULL || c->join.manager.len != TOKEN_SECRET_LEN ||
+        c->join.worker.len != TOKEN_SECRET_LEN) {
         reply_error(r, ERR_UNAVAILABLE, "the cluster is still being created; try again");
         return;
     }
+    if (r->body.len > 0 && !request_parse(r, &swarm_token_type, &msg))
+        return;
+    if (is_manager || msg.labels.count == 0)
+        memcpy(lasting, is_manager ? c->join.manager.ptr : c->join.worker.ptr, sizeof(lasting));
+    else
+        token_secret_for_labels(c->join.manager.ptr, c->join.worker.ptr, &msg.labels, lasting);
     randombytes_buf(nonce, sizeof(nonce));
-    time_format(single_use_make(lasting->ptr, nonce, clock_wall(), secret), expiry);
-    token = token_json(c, &(struct bytes){ .ptr = secret, .len = sizeof(secret) });
+    time_format(single_use_make(lasting, nonce, clock_wall(), secret), expiry);
+    json_put(&b, "Token", token_json(c, &(struct bytes){ .ptr = secret, .len = sizeof(secret) }));
+    json_put_text(&b, "ExpiresAt", expiry);
+    if (msg.labels.count > 0)
+        json_put(&b, "LastingToken",
+                 token_json(c, &(struct bytes){ .ptr = lasting, .len = sizeof(lasting) }));
     sodium_memzero(secret, sizeof(secret));
-    reply_json(r, MHD_HTTP_OK, json_pack("{s:o,s:s}", "Token", token, "ExpiresAt", expiry));
+    sodium_memzero(lasting, sizeof(lasting));
+    fields_deinit(&swarm_token_type, &msg);
+    reply_json(r, MHD_HTTP_OK, json_built(&b));
 }
 
 /* --- Updates: settings, secrets and the root CA key, in any combination */

@@ -26,8 +26,13 @@ FIELDS_STRUCT(swarm_init, SWARM_INIT_FIELDS);
     X(S, 3, STR, LEN(256), data_addr, "DataPathAddr", OPTIONAL)                  \
     X(S, 4, LIST_STR, COUNT_LEN(64, 256), remote_addrs, "RemoteAddrs", REQUIRED) \
     X(S, 5, STR, LEN(256), join_token, "JoinToken", SECRET(OPTIONAL))            \
-    X(S, 6, ENUM, availability, availability, "Availability", OPTIONAL)
+    X(S, 6, ENUM, availability, availability, "Availability", OPTIONAL)          \
+    X(S, 7, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)
 FIELDS_STRUCT(swarm_join, SWARM_JOIN_FIELDS);
+
+#define SWARM_TOKEN_FIELDS(X, S) \
+    X(S, 1, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)
+FIELDS_STRUCT(swarm_token, SWARM_TOKEN_FIELDS);
 
 #define SWARM_UNLOCK_FIELDS(X, S) X(S, 1, STR, LEN(1, 256), key, "UnlockKey", SECRET(REQUIRED))
 FIELDS_STRUCT(swarm_unlock, SWARM_UNLOCK_FIELDS);

@@ -17,6 +17,9 @@
 #define WRONG_TOKEN                                                                             \
     "a valid join token is necessary, and this one is not valid any more: get the current one " \
     "with `shoal token` on a manager"
+#define WRONG_LABELS                                                                              \
+    "this join token is not valid for these labels: `shoal token worker --label KEY=VALUE` on a " \
+    "manager prints a command with a token that is"
 
 int cert_sign(const struct cluster *cluster, struct cert *cert)
 {
@@ -37,7 +40,8 @@ int cert_sign(const struct cluster *cluster, struct cert *cert)
 struct enrolment {
     struct member *member;
     struct enrolment *next;         /* that shares a read with it */
-    struct link_enrollment request; /* without address and certificate */
+    struct link_enrollment request; /* without address, certificate and labels */
+    struct node_spec wish;          /* has the request's labels */
     struct enroll_grant grant;
     uint8_t description[]; /* of the request */
 };
@@ -87,6 +91,7 @@ static void grant_or_refuse(struct enrolment *e, int err, const char *why)
             log_warn("enroll", "cannot send a certificate: %s", err_text(rc));
     }
     sodium_memzero(e->request.secret, sizeof(e->request.secret));
+    fields_deinit(&node_spec_type, &e->wish);
     free(e);
 }
 
@@ -130,14 +135,24 @@ static int check_secret(const struct bytes *lasting, const uint8_t secret[TOKEN_
 }
 
 /*   ERR_UNAUTHENTICATED, ERR_EXPIRED */
-static int entitlement_of(const struct cluster *cluster, const uint8_t secret[TOKEN_SECRET_LEN],
+static int entitlement_of(const struct cluster *cluster, const struct enrolment *e,
                           struct entitlement *out)
 {
-    int rc = check_secret(&cluster->join.manager, secret, &out->is_single_use);
+    const struct bytes *manager = &cluster->join.manager, *worker = &cluster->join.worker;
+    uint8_t labelled[TOKEN_SECRET_LEN];
+    int rc = check_secret(manager, e->request.secret, &out->is_single_use);
 
     out->role = rc == ERR_UNAUTHENTICATED ? ROLE_WORKER : ROLE_MANAGER;
-    if (out->role == ROLE_WORKER)
-        rc = check_secret(&cluster->join.worker, secret, &out->is_single_use);
+    if (out->role == ROLE_MANAGER)
+        return rc;
+    if (e->wish.labels.count == 0)
+        return check_secret(worker, e->request.secret, &out->is_single_use);
+    if (manager->len != TOKEN_SECRET_LEN || worker->len != TOKEN_SECRET_LEN)
+        return ERR_UNAUTHENTICATED;
+    token_secret_for_labels(manager->ptr, worker->ptr, &e->wish.labels, labelled);
+    rc = check_secret(&(struct bytes){ .ptr = labelled, .len = sizeof(labelled) },
+                      e->request.secret, &out->is_single_use);
+    sodium_memzero(labelled, sizeof(labelled));
     return rc;
 }
 
@@ -214,16 +229,19 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
     struct admit admit;
     int rc;
 
-    rc = entitlement_of(cluster, request->secret, &to);
+    rc = entitlement_of(cluster, e, &to);
     if (rc == ERR_EXPIRED)
         return errmsg_set(why, ERR_UNAUTHENTICATED,
                           "this join token has expired after %d minutes: get a new token",
                           SINGLE_USE_MINUTES);
     if (rc < 0)
-        return errmsg_set(why, rc, WRONG_TOKEN);
+        return errmsg_set(why, rc, "%s", e->wish.labels.count > 0 ? WRONG_LABELS : WRONG_TOKEN);
     if (request->availability > AVAILABILITY_DRAIN)
         return errmsg_set(why, ERR_INVALID, "availability: must be active, pause or drain");
     rc = make_node(request, to, &node);
+    for (size_t i = 0; rc == 0 && i < e->wish.labels.count; i++)
+        rc = str_map_set(&node.spec.labels, e->wish.labels.items[i].key,
+                         str_or_empty(e->wish.labels.items[i].value));
     if (rc == 0 && to.is_single_use)
         rc = check_unused(manager_store(member_manager(m)), &node, why);
     if (rc == 0)
@@ -233,6 +251,7 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
         e->grant.cert.node = node.id;
         e->grant.cert.role = to.role;
         e->grant.availability = request->availability;
+        e->grant.has_labels = e->wish.labels.count > 0;
         rc = cert_sign(cluster, &e->grant.cert);
         memcpy(node.description.issuer, e->grant.cert.issuer, CLUSTER_KEY_LEN);
     }
@@ -330,7 +349,7 @@ static void read_for_join(struct member *m, struct enrolment *e)
     const struct cluster *cluster = store_the_cluster(manager_store(member_manager(m)));
     struct entitlement to;
 
-    if (entitlement_of(cluster, e->request.secret, &to) == 0) {
+    if (entitlement_of(cluster, e, &to) == 0) {
         manager_read(member_manager(m), on_up_to_date, e);
     } else if (!m->doubted.is_reading) {
         m->doubted.is_reading = true;
@@ -366,7 +385,11 @@ void enroll_on_request(void *ctx, const struct link_enrollment *request)
     e->request.description.ptr = e->description;
     if (request->description.len > 0)
         memcpy(e->description, request->description.ptr, request->description.len);
-    if (request->kind == ENROLL_JOIN)
+    e->request.labels = (struct slice){ 0 };
+    if (request->labels.len > 0 &&
+        fields_decode(&node_spec_type, request->labels, &e->wish, NULL) < 0)
+        grant_or_refuse(e, ERR_INVALID, "the node's labels are not valid");
+    else if (request->kind == ENROLL_JOIN)
         read_for_join(m, e);
     else
         renew(m, request, e);

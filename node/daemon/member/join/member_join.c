@@ -90,6 +90,10 @@ static void on_granted(void *ctx, const struct enroll_result *result)
             m, ERR_UNSUPPORTED,
             "This node joined, but is active: the manager's version ignores --availability. Set "
             "the availability with `shoal node update --availability`.");
+    else if (m->joins_with_labels && !result->grant->has_labels)
+        member_finish(m, ERR_UNSUPPORTED,
+                      "This node joined, but has no labels: the manager's version ignores --label. "
+                      "Set them with `shoal node update --label-add`.");
 }
 
 /* A recovery is the only other request that waits while the node is active. */
@@ -143,7 +147,7 @@ static int start_join(struct member *m, const struct join_params *join)
 {
     struct node_description description;
     struct join_token token;
-    struct buf bytes;
+    struct buf bytes, labels;
     int rc = token_parse(slice_of_str(join->token), &token);
 
     if (rc < 0) {
@@ -153,7 +157,16 @@ static int start_join(struct member *m, const struct join_params *join)
         return ERR_INVALID;
     }
     buf_init(&bytes, ENROLL_DESCRIPTION_LEN_MAX);
-    rc = member_describe(m, &description);
+    buf_init(&labels, ENROLL_LABELS_LEN_MAX);
+    if (join->labels.count > 0)
+        rc = fields_encode(&node_spec_type, &(struct node_spec){ .labels = join->labels }, &labels,
+                           NULL);
+    if (rc == ERR_TOO_LARGE)
+        (void)snprintf(m->error, sizeof(m->error),
+                       "the labels exceed %d bytes; add the others later with `shoal node update`",
+                       ENROLL_LABELS_LEN_MAX);
+    if (rc == 0)
+        rc = member_describe(m, &description);
     if (rc == 0) {
         rc = fields_encode(&node_description_type, &description, &bytes, NULL);
         fields_deinit(&node_description_type, &description);
@@ -166,10 +179,12 @@ static int start_join(struct member *m, const struct join_params *join)
                                                    .identity = &m->identity,
                                                    .token = &token,
                                                    .availability = join->availability,
+                                                   .labels = buf_slice(&labels),
                                                    .patience = JOIN_PATIENCE_NS,
                                                    .description = buf_slice(&bytes) },
                           on_granted, m, &m->enroll);
     buf_deinit(&bytes);
+    buf_deinit(&labels);
     sodium_memzero(&token, sizeof(token));
     return rc;
 }
@@ -182,6 +197,7 @@ void member_join(struct member *m, const struct join_params *join, member_done d
         return;
     m->file.raft_id = 0;
     m->joins_as = join->availability;
+    m->joins_with_labels = join->labels.count > 0;
     rc = member_set_addresses(m, &(struct member_address_request){ .advertise = join->advertise,
                                                                    .listen = join->listen,
                                                                    .data_addr = join->data_addr });

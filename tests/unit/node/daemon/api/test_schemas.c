@@ -24,7 +24,7 @@ extern const struct fields adopt_body_type, backup_request_type, cluster_health_
     maintenance_request_type, maintenance_type, mirror_request_type, next_version_type, notice_type,
     operation_type, receiver_type, revision_type, rotated_type, service_spec_type, service_why_type,
     service_run_type, issuer_type, survival_type, stack_content_type, stack_request_type,
-    stack_type, state_summary_type, volume_type;
+    stack_type, state_summary_type, swarm_token_type, volume_type;
 /* NOLINTEND(readability-redundant-declaration) */
 
 struct body {
@@ -55,7 +55,8 @@ static const struct own_route {
     { "GET /metrics", "The metrics, in the format of Prometheus", .out.media = "text/plain" },
     { "GET /log-level", "The daemon's log level", .out.more = "Level" },
     { "POST /log-level", "Change it until the daemon restarts", .query = "level!", .out.more = "Level" },
-    { "POST /swarm/token", "Make a join token for one use", .query = "role!", .out.more = "Token ExpiresAt" },
+    { "POST /swarm/token", "Make a join token for one use; with `Labels` also a lasting one, both for a node with those labels",
+      .query = "role!", .in.type = &swarm_token_type, .out.more = "Token ExpiresAt LastingToken" },
     { "GET /swarm/recovery", "What a recovery from this manager would keep", .out.type = &state_summary_type },
     { "GET /swarm/takeover", "Whether the survivor of two machines may take over, and with which copies", .out.type = &takeover_type },
     { "POST /swarm/takeover", "Take over; answers when each volume is in service or has failed", .out.type = &takeover_type },

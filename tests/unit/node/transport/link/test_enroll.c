@@ -529,11 +529,13 @@ TEST(test_a_configuration_that_cannot_work)
         const char *why;
         struct enroll_config cfg;
     } cases[] = {
-        { "no address", { ENROLL_JOIN, good, 0, &joiner, &token, { NULL, 0 }, 0, 0 } },
-        { "an address that is none", { ENROLL_JOIN, bad, 1, &joiner, &token, { NULL, 0 }, 0, 0 } },
-        { "joining without a token", { ENROLL_JOIN, good, 1, &joiner, NULL, { NULL, 0 }, 0, 0 } },
+        { "no address", { ENROLL_JOIN, good, 0, &joiner, &token, { NULL, 0 }, 0, {}, 0 } },
+        { "an address that is none",
+          { ENROLL_JOIN, bad, 1, &joiner, &token, { NULL, 0 }, 0, {}, 0 } },
+        { "joining without a token",
+          { ENROLL_JOIN, good, 1, &joiner, NULL, { NULL, 0 }, 0, {}, 0 } },
         { "renewing without a certificate",
-          { ENROLL_RENEW, good, 1, &joiner, NULL, { NULL, 0 }, 0, 0 } },
+          { ENROLL_RENEW, good, 1, &joiner, NULL, { NULL, 0 }, 0, {}, 0 } },
     };
 
     start(&f, ROLE_MANAGER);

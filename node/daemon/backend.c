@@ -191,6 +191,14 @@ static int ask_volume(void *ctx, const struct id *node, const struct volume_ques
                          : peer_ask(links, node, PEER_VOLUME, question, done, owner, NULL);
 }
 
+static int ask_to_leave(void *ctx, const struct id *node, peer_answered done, void *owner)
+{
+    struct links *links = member_links(ctx);
+
+    return links == NULL ? ERR_UNAVAILABLE
+                         : peer_ask(links, node, PEER_LEAVE, NULL, done, owner, NULL);
+}
+
 static void fetch_image(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner)
 {
@@ -234,6 +242,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .exec_ops = &task_exec_ops,
                                  .task_files = task_files,
                                  .ask_volume = ask_volume,
+                                 .ask_to_leave = ask_to_leave,
                                  .fetch_image = fetch_image,
                                  .share_image = member_share_image,
                                  .service_images = member_find_service_images,

@@ -87,6 +87,11 @@ int member_serve_last_copies(UNUSED const struct peer_call *call)
     return ERR_UNSUPPORTED;
 }
 
+int member_serve_leave(UNUSED const struct peer_call *call)
+{
+    return ERR_UNSUPPORTED;
+}
+
 void hand_over_tick(UNUSED struct member *m)
 {
 }

@@ -11,7 +11,8 @@ extern const struct command cluster_commands[], node_commands[], service_command
     notify_commands[], exec_commands[], run_commands[], system_commands[], stack_commands[],
     https_commands[], backup_commands[], recover_commands[], upgrade_commands[], reboot_commands[],
     access_commands[], context_commands[], machine_commands[], operation_commands[],
-    identity_commands[], usage_commands[], point_commands[], stack_backup_commands[];
+    identity_commands[], usage_commands[], point_commands[], stack_backup_commands[],
+    retire_commands[];
 
 /* `init ssh://..`. `request` is the body of POST /swarm/init. Afterwards in->client calls that node. */
 extern const struct option_def package_options[];

@@ -160,6 +160,11 @@ struct api_backend {
                       void (*done)(void *owner, const struct id *node, int err, void *answer),
                       void *owner);
 
+    /* Asks another node to leave (manager), as peer_ask() with a peer_text. NULL: there is no way. */
+    int (*ask_to_leave)(void *ctx, const struct id *node,
+                        void (*done)(void *owner, const struct id *node, int err, void *answer),
+                        void *owner);
+
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner);

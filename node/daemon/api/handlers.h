@@ -71,6 +71,7 @@ void handle_node_list(struct request *r);
 void handle_node_inspect(struct request *r);
 void handle_node_update(struct request *r);
 void handle_node_remove(struct request *r);
+void handle_node_leave(struct request *r);
 /* maintenance.c */
 void handle_maintenance_file(struct request *r);
 void handle_maintenance_begin(struct request *r);

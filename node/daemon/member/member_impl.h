@@ -209,6 +209,8 @@ struct member {
     struct observations observations;
     struct leaving_nodes asked_leaves, permitted_leaves;
     struct hand_over hand_over;
+    struct errmsg leave_refusal;                  /* of a leave that a manager has asked for ... */
+    mono_ns leave_refused_at;                     /* ... and when; 0: it has been told */
     const struct served *https;                   /* borrowed; may be NULL */
     const struct history *history;                /* the same */
     const struct node_usage *usage;               /* the same */
@@ -370,7 +372,8 @@ bool own_images_take_tags(struct member *m);
 void own_images_on_registry_answer(void *member, const char *image);
 void own_images_close(struct member *m);
 
-/* member_hand_over.c: the handler of PEER_HAND_OVER, and the worker's side */
+/* member_hand_over.c: the handlers of PEER_HAND_OVER and PEER_LEAVE, and the worker's side */
+NODISCARD int member_serve_leave(const struct peer_call *call);
 NODISCARD int member_serve_last_copies(const struct peer_call *call);
 void hand_over_tick(struct member *m);
 void hand_over_close(struct member *m);

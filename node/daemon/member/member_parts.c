@@ -510,6 +510,7 @@ int member_activate(struct member *m)
                                            .service_images = member_list_service_images,
                                            .volume_needs = member_list_volume_needs,
                                            .serve_last_copies = member_serve_last_copies,
+                                           .serve_leave = member_serve_leave,
                                            .read_grant = member_read_grant,
                                            .serve_history = serve_history,
                                            .serve_tokens = member_serve_tokens,

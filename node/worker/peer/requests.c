@@ -91,6 +91,11 @@ static int serve_last_copies(const struct peer_call *call)
     return s->serve_last_copies == NULL ? ERR_UNAVAILABLE : s->serve_last_copies(call);
 }
 
+static int serve_leave(const struct peer_call *call)
+{
+    return call->server->serve_leave == NULL ? ERR_UNAVAILABLE : call->server->serve_leave(call);
+}
+
 const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_IMAGE] = { "image", LINK_BLOBS, false, &peer_text_type, &peer_text_type,
                      images_serve_image },
@@ -134,6 +139,7 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                             serve_needs },
     [PEER_HAND_OVER] = { "hand-over", LINK_BLOBS, false, &hand_over_request_type,
                          &hand_over_answer_type, serve_last_copies },
+    [PEER_LEAVE] = { "leave", LINK_EXEC, true, NULL, &peer_text_type, serve_leave },
     [PEER_HISTORY] = { "history", LINK_LOGS, true, &history_type, &history_type, serve_history },
     [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
     [PEER_TASK_API] = { "task-api", LINK_BLOBS, false, &task_api_request_type, NULL,

@@ -44,6 +44,7 @@ enum peer_request {
     PEER_DOCKER_VOLUMES,
     PEER_MIRROR,
     PEER_HAND_OVER,
+    PEER_LEAVE,
     PEER_VIEW,
     PEER_VIEW_RELAY,
     PEER_VIEW_CONTAINER,
@@ -164,6 +165,7 @@ struct peer_server {
     int (*serve_history)(const struct peer_call *call);
     int (*serve_tokens)(const struct peer_call *call);
     int (*serve_last_copies)(const struct peer_call *call); /* PEER_HAND_OVER */
+    int (*serve_leave)(const struct peer_call *call);
     int (*serve_copy)(const struct peer_call *call);
     int (*read_points)(struct copier *c, const struct id *copy, const struct files_call *call);
     struct task_api *task_api; /* node/worker/task_api/task_api.h; NULL: none */

@@ -49,6 +49,18 @@ expect_success 'third: ready as a voter' laptop shoal node add --voter ssh://thi
 expect_success 'h3 +ready +drain +reachable' laptop shoal node ls
 expect_success 'third: .*a member already' laptop shoal node add --voter ssh://third
 
+say "-- the manager that the client talks to is retired, and returns with labels"
+expect_success '"Name": "h1"' laptop shoal info
+expect_success 'h1 is retired' laptop shoal node retire h1
+expect_prints 'ssh://admin@h2?sudo ssh://third' managers
+expect_match_within 30 '"LocalNodeState": "inactive"' shoal 1 info
+expect_exit 0 laptop shoal node add --label "note=it's \$new" ssh://root@h1:2222
+expect_success '"note": "it.s .new"' laptop shoal node inspect h1
+expect_exit 0 laptop shoal node promote h1
+expect_match_within 60 'h1 +ready +active +reachable' laptop shoal node ls
+expect_exit 0 laptop shoal node add --manager ssh://root@h1:2222
+laptop sh -c 'jq ".Managers |= [last] + .[:-1]" .config/shoal/cluster.json >reordered && cat reordered >.config/shoal/cluster.json'
+
 say "-- a named node has priority, and commands about this machine stay here"
 expect_success '"Name": "h3"' laptop shoal --host ssh://third info
 expect_success '"Name": "h3"' laptop env SHOAL_HOST=ssh://third shoal info

@@ -209,7 +209,7 @@ leave_out 5 "needs a second lost cluster; e2e/volume/backup has these commands"
 
 guide machines drain-reboot-or-replace-a-machine
 run 2
-leave_out 6 "reboots or removes a machine"
+leave_out 3 "reboots or removes a machine"
 given shoal volume move guestbook_data h3
 
 if can_mirror; then

@@ -283,6 +283,33 @@ static enum fitness try_manager(struct client *c, const struct cli_context *r, s
     return fitness;
 }
 
+void cli_context_avoid(struct client *c, const char *node_id, char **out_url)
+{
+    struct cli_context r;
+    const char *other = NULL;
+    const bool is_loaded = cli_context_load(&r) == 0;
+
+    client_set_chooser(c, NULL);
+    for (size_t i = 0; is_loaded && i < r.managers.count && (other == NULL || *out_url == NULL);
+         i++) {
+        json_auto_t *info = NULL;
+        struct buf answer;
+
+        buf_init(&answer, MIB);
+        if (client_point_at(c, r.managers.items[i]) == 0 &&
+            client_get(c, "/info", ANSWER_WAIT_S, &answer) > 0)
+            info = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
+        buf_deinit(&answer);
+        if (text_is(info, "Swarm.NodeID", node_id))
+            IGNORE(str_set(out_url, r.managers.items[i])); /* or the context keeps it */
+        else if (other == NULL && flaw_of(info, r.cluster) == NULL)
+            other = r.managers.items[i];
+    }
+    if (other == NULL || client_point_at(c, other) < 0)
+        client_set_chooser(c, cli_context_choose);
+    fields_deinit(&cli_context_type, &r);
+}
+
 /* A login may be slow everywhere: on busy machines, or because it asks the user. */
 static bool await_slow(struct client *c, const struct cli_context *r, const bool *is_slow,
                        bool is_quiet)

@@ -46,6 +46,10 @@ NODISCARD int cli_context_add(struct cli_context *r, const char *url);
 /* False: it was not there. */
 bool cli_context_drop(struct cli_context *r, const char *url);
 
+/* For a client that uses the context, before that node goes: points the client at another manager if there is
+ * one. *out_url is the node's URL in the context, or NULL; the caller owns it. */
+void cli_context_avoid(struct client *c, const char *node_id, char **out_url);
+
 /* For client_set_chooser(): the first that answers as a manager of the cluster and has a leader, or
  * else the first without a leader. One with a leader is tried first from then on. */
 bool cli_context_choose(struct client *c, bool is_quiet);

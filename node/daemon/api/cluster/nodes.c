@@ -1,8 +1,10 @@
 /* node/daemon/api/cluster/nodes.c - Answers the requests below /nodes. */
+#include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "node/daemon/api/cluster/tls_info.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
+#include "node/worker/peer/requests.h"
 
 /* The leader and reachability come from raft, not from the store. */
 static json_t *node_json_with(const struct request *r, const struct node *n,
@@ -105,6 +107,42 @@ void handle_node_update(struct request *r)
     rc = admit_node_update(&a, &n->id, version, &spec);
     fields_deinit(&node_spec_type, &spec);
     request_commit(r, rc, MHD_HTTP_OK, NULL);
+}
+
+static void on_asked_to_leave(void *owner, UNUSED const struct id *node, int err, void *answer)
+{
+    const struct peer_text *refusal = answer;
+    struct request *r = owner;
+
+    if (err == ERR_UNSUPPORTED)
+        err = errmsg_set(
+            &r->err, ERR_INVALID,
+            "the node's version is too old to leave on request; run `shoal leave` on it");
+    else if (err < 0)
+        err = errmsg_set(&r->err, ERR_UNAVAILABLE,
+                         "the node does not answer (%s); run `shoal leave` on it", err_text(err));
+    else if (!str_is_empty(refusal->text))
+        err = errmsg_set(&r->err, ERR_IN_USE, "%s", refusal->text);
+    reply_result_empty(r, err, r->err.text, MHD_HTTP_OK);
+}
+
+void handle_node_leave(struct request *r)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    const struct node *n = find_node(r);
+    int rc;
+
+    if (n == NULL)
+        return;
+    if (n->spec.role == ROLE_MANAGER) {
+        reply_error(r, ERR_INVALID, "the node is a manager; demote it first");
+        return;
+    }
+    request_hold(r);
+    rc = b->ask_to_leave == NULL ? ERR_UNAVAILABLE
+                                 : b->ask_to_leave(b->ctx, &n->id, on_asked_to_leave, r);
+    if (rc < 0)
+        on_asked_to_leave(r, &n->id, rc, NULL);
 }
 
 void handle_node_remove(struct request *r)

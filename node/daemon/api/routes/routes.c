@@ -80,6 +80,7 @@ static const struct route routes[] = {
     { "GET", "nodes", ROUTE_MANAGER, handle_node_list, ACCESS_DISCOVER },
     { "GET", "nodes/*", ROUTE_MANAGER, handle_node_inspect, ACCESS_DISCOVER },
     { "POST", "nodes/*/update", ROUTE_MANAGER, handle_node_update, ACCESS_ADMIN },
+    { "POST", "nodes/*/leave", ROUTE_MANAGER, handle_node_leave, ACCESS_ADMIN },
     { "DELETE", "nodes/*", ROUTE_MANAGER, handle_node_remove, ACCESS_ADMIN },
     { "GET", "nodes/*/volumes/*", ROUTE_MANAGER, handle_node_volume_inspect, ACCESS_READ },
     { "DELETE", "nodes/*/volumes/*", ROUTE_MANAGER, handle_node_volume_remove, ACCESS_ADMIN },

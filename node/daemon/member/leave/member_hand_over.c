@@ -17,6 +17,7 @@
 #define WAIT_MS    5000
 #define LEAVING_NS (90 * NS_PER_S) /* one that takes longer is marked as departing */
 #define SILENCE_NS (60 * NS_PER_S) /* longer than an election or the restart of a manager */
+#define REFUSAL_NS (10 * NS_PER_S) /* a later question is from another command */
 
 /* --- The leader */
 
@@ -198,4 +199,35 @@ void member_leave_unless_needed(struct member *m, member_done done, void *owner)
         m->hand_over = (struct hand_over){ .done = done, .owner = owner, .since = uv_hrtime() };
         ask(m);
     }
+}
+
+/* --- A manager asks this node to leave */
+
+static void on_ordered_leave(void *owner, int err, const char *why)
+{
+    struct member *m = owner;
+
+    if (err == 0)
+        return;
+    (void)errmsg_set(&m->leave_refusal, err, "%s", why);
+    m->leave_refused_at = uv_hrtime();
+}
+
+/* Leaving ends the link, and may take minutes. So the answer comes at once, and is empty unless an attempt
+ * has just been refused. The manager repeats its question until the node is gone. */
+int member_serve_leave(const struct peer_call *call)
+{
+    struct member *m = call->server->ctx;
+    const bool was_refused =
+        m->leave_refused_at != 0 && uv_hrtime() - m->leave_refused_at < REFUSAL_NS;
+    const bool is_leaving = m->hand_over.done != NULL || m->departure.done != NULL;
+
+    m->leave_refused_at = 0;
+    peer_reply(call->reply, 0,
+               &(struct peer_text){ .text = was_refused ? m->leave_refusal.text : NULL });
+    if (was_refused || is_leaving || m->state != MEMBER_ACTIVE || m->manager != NULL)
+        return 0;
+    log_info("member", "manager %s asks this node to leave the cluster", call->from->text);
+    member_leave_unless_needed(m, on_ordered_leave, m);
+    return 0;
 }

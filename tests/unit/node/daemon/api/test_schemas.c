@@ -112,6 +112,7 @@ static const struct own_route {
     { "POST /services/{id}/run", "Prepare a one-off command in a new container; `/exec/{Id}/start` runs it", "201",
       .in.type = &service_run_type, .out.more = "Id NodeID" },
     { "POST /services/{id}/forward", "Upgrade the connection to one with a TCP port of that task", "101", .query = "port!" },
+    { "POST /nodes/{id}/leave", "Ask a worker to leave; repeat it until the node is down, because a later answer brings a refusal", .status = "200" },
     { "GET /nodes/{id}/volumes/{name}", "A volume of any node, as `/volumes/{name}` shows it there",
       .out.more = "Name Driver Mountpoint CreatedAt Scope Labels:object Options:object" },
     { "DELETE /nodes/{id}/volumes/{name}", "Remove it, and say what that has ended and where its data is set aside", .out.more = "Protection SetAsideAs" },

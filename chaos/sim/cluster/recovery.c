@@ -11,6 +11,7 @@
 #include "chaos/sim/cluster/sim.h"
 #include "node/manager/storage/claims/needs.h"
 #include "node/manager/storage/claims/recovery.h"
+#include "node/manager/storage/claims/stray.h"
 #include "node/shared/backup/backup.h"
 
 #define VOLUME  "v0"
@@ -146,6 +147,22 @@ static int adopt(struct recovery *r)
     return rc;
 }
 
+static int adopt_stray(struct recovery *r)
+{
+    const struct stray_copy c =
+        stray_copy_awaited(r->admit.store, &(struct wanted_volume){ .name = VOLUME });
+    struct node_spec spec;
+    struct id id;
+
+    if (c.node == NULL)
+        return NOTHING;
+    if (c.node->spec.availability == AVAILABILITY_ACTIVE)
+        return admit_volume_adopt(&r->admit, VOLUME, c.name, c.node->id.text, &id);
+    spec = c.node->spec; /* borrowed */
+    spec.availability = AVAILABILITY_ACTIVE;
+    return admit_node_update(&r->admit, &c.node->id, c.node->version.index, &spec);
+}
+
 static int unbind(struct recovery *r)
 {
     const struct node *holder =
@@ -153,6 +170,9 @@ static int unbind(struct recovery *r)
     bool is_stuck = holder != NULL && holder->spec.availability != AVAILABILITY_ACTIVE &&
                     r->claim->move == NULL;
 
+    if (r->claim == NULL &&
+        r->world->healing) /* a task may wait for the decision on a stray copy */
+        return adopt_stray(r);
     return is_stuck || (r->claim != NULL && volume_is_lost(r->admit.store, r->claim))
                ? admit_volume_unbind(&r->admit, VOLUME)
                : NOTHING;

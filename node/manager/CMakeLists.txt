@@ -31,7 +31,7 @@ shoal_library(manager_stacks DIR stacks PURE FOLDERS ../storage/deploys ../stora
 shoal_library(manager_follow DIR images/follow PURE USES base node_object manager_orchestrator manager_admission
   manager_stacks)
 shoal_library(manager_maintenance DIR maintenance PURE USES base node_object node_release manager_plan manager_storage
-  manager_admission)
+  manager_orchestrator manager_admission)
 shoal_library(manager_survival DIR storage/survival PURE USES base overlaynet_address node_object node_store node_https
   manager_plan manager_findings manager_scheduler manager_orchestrator manager_policy manager_images manager_volumes
   manager_stacks)

@@ -199,6 +199,8 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
     if (spec->availability == AVAILABILITY_DRAIN && n->spec.availability != AVAILABILITY_DRAIN)
         copy.drained_at = a->wall;
     rc = fields_copy(&node_spec_type, spec, &copy.spec);
+    if (spec->availability != AVAILABILITY_DRAIN && n->spec.availability == AVAILABILITY_DRAIN)
+        str_map_remove(&copy.spec.labels, LABEL_IGNORE_QUORUM); /* it was meant for that drain */
     if (rc == 0)
         rc = transaction_update(a->out, OBJECT_NODE, node_object(&copy));
     fields_deinit(&node_type, &copy);

@@ -7,18 +7,25 @@
 
 #include "base/err.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/orchestrator/revisions.h"
 
 /* Continues "the service .."; NULL: nothing. -ENOMEM is in *rc. */
-static const char *obstacle(const struct service_spec *spec, int *rc)
+static const char *obstacle(const struct store *store, const struct service_spec *spec, int *rc)
 {
-    struct plan p = { 0 }; /* only for its error */
-    bool keeps_data = replace_keeps_data(&p, &spec->task);
+    bool keeps_data, has_members;
+    struct plan p;
 
+    plan_init(&p, store, (struct control_time){}, NULL); /* only for reading */
+    keeps_data = replace_keeps_data(&p, &spec->task);
+    has_members = service_has_members(&p, &(struct service){ .spec = *spec });
     *rc = p.err;
+    plan_deinit(&p);
     if (service_is_job(spec) || service_is_global(spec))
         return "is not replicated";
+    if (has_members)
+        return NULL;
     if (keeps_data)
         return "mounts a named volume or a writable host path";
     if (service_uses_host_network(spec))
@@ -53,7 +60,7 @@ int check_canary_labels(struct admit *a, const struct service_spec *spec)
         return refuse(a, ERR_INVALID,
                       "label " LABEL_CANARY_CHECK " (--canary-check): " CANARY_ADDRESSES_VARIABLE
                       " would be empty, because the service has no network; add one first");
-    why = obstacle(spec, &rc);
+    why = obstacle(a->store, spec, &rc);
     if (why != NULL)
         return refuse(
             a, ERR_INVALID,

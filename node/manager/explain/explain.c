@@ -2,6 +2,7 @@
  * collects the reasons that concern the whole service. */
 #include "node/manager/explain/explain.h"
 #include "node/manager/orchestrator/canary.h"
+#include "node/manager/orchestrator/members.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -596,7 +597,7 @@ static void explain_replicas(struct explainer *e, const struct slots *slots)
         return;
     if (wanted == 0)
         explain_reason(e, WHY_SCALED_TO_ZERO, "the service is scaled to 0 tasks");
-    if (canary_is_active(e->s))
+    if (canary_is_active(e->s) && !service_has_members(&e->p, e->s))
         wanted += canary_count(&e->s->spec);
     if (live != wanted)
         explain_reason(e, WHY_WAITS_FOR_MANAGERS,

@@ -512,6 +512,7 @@ static void check_service(struct checkup *c, const struct service *s)
     check_data_versions(c, s, OBJECT_CONFIG);
     check_moves(c, &why);
     check_primary(c, &why);
+    health_check_members(c->s, c->now, s, c->out);
     fields_deinit(&service_why_type, &why);
 }
 

@@ -48,6 +48,10 @@ void explain_rules(struct explainer *e);
 void explain_problems(struct explainer *e);
 bool explain_problem_concerns(const struct service_problem *p, const struct service *s);
 
+/* members.c */
+void health_check_members(const struct store *store, wall_ns now, const struct service *s,
+                          struct cluster_health *out);
+
 /* full_socket.c: adds a finding if a container of the service mounts the daemon's socket. */
 void health_check_full_socket(const struct service *s, struct cluster_health *out);
 

@@ -2,6 +2,7 @@
  * one more if a move from it is blocked. */
 #include "node/manager/explain/impl.h"
 #include "node/manager/orchestrator/handover.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/storage/storage.h"
@@ -125,6 +126,32 @@ static void explain_folder(struct explainer *e, const struct task *t,
     say(e, WHY_MOVE_BLOCKED, t, state, why.text);
 }
 
+/* Returns whether the budget for planned stops holds the task. The move of a volume has a deadline of its own. */
+static bool explain_member(struct explainer *e, const struct task *t,
+                           const struct replacement *state)
+{
+    const struct volume *v = task_tying_volume(&e->p, t);
+    const size_t before = e->out->reasons.count;
+    const wall_ns deadline = replace_deadline(e->s, plan_get_node(&e->p, &t->node_id)->drained_at);
+    struct errmsg why;
+    enum stop_answer answer;
+
+    if (v != NULL && (v->move == NULL || v->move->copy.phase != PHASE_WAITING ||
+                      move_awaits_shorter_pause(v->move)))
+        return false;
+    answer = members_allow_stop(&e->p, t, &why);
+    if (answer == STOP_ALLOWED)
+        return false;
+    say(e,
+        v == NULL && answer == STOP_REFUSED && deadline != 0 && deadline <= e->p.now.wall
+            ? WHY_MOVE_BLOCKED
+            : WHY_MOVING,
+        t, state, why.text);
+    if (e->out->reasons.count > before)
+        explain_text(e, &e->out->reasons.items[before].err, "%s", why.text);
+    return true;
+}
+
 static void explain_unmoved(struct explainer *e, const struct task *t)
 {
     const struct node *n = plan_get_node(&e->p, &t->node_id);
@@ -136,6 +163,10 @@ static void explain_unmoved(struct explainer *e, const struct task *t)
         return;
     if (jobs_may_finish(&e->p, e->s, t))
         say(e, WHY_MOVING, t, &state, "the job is left to finish");
+    else if (task_reboots_in_place(&e->p, t))
+        say(e, WHY_MOVING, t, &state, "it stays there during the reboot");
+    else if (explain_member(e, t, &state))
+        return;
     else if (handover_of(&e->p, t) == HANDOVER_STAY)
         (folder_of(e, t) != NULL ? explain_folder : explain_tied)(e, t, &state);
     else if (state.cause == REPLACE_DRAIN && slot_claims_delay_drain(&e->p, e->s, t))

@@ -33,10 +33,9 @@ static void explain_running(struct explainer *e, const struct slots *slots, enum
     r->since = e->s->update_status->started_at;
     if (!is_monitored) {
         explain_text(
-            e, &r->message,
-            "%.*s: %zu of %zu tasks not updated yet; %zu updated task%s still being monitored",
-            EXPLAIN_ERR(e->s->update_status->message), at.dirty, at.total, at.busy,
-            at.busy == 1 ? "" : "s");
+            e, &r->message, "%.*s: %zu of %zu tasks are updated, and %zu %s being replaced",
+            EXPLAIN_ERR(e->s->update_status->message), at.total - MIN(at.dirty + at.busy, at.total),
+            at.total, at.busy, at.busy == 1 ? "is" : "are");
         return;
     }
     r->until = at.settles_at;

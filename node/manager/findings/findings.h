@@ -36,6 +36,9 @@
     "move its files into the holder's volume; then scale the service to 0, delete the emptied " \
     "volume on "                                                                                \
     "that node, and scale the service back"
+#define TO_SPREAD_MEMBERS                                                                     \
+    "add a node that suits the service, or make one active again; Shoal then moves a member " \
+    "there, unless rebalancing is off"
 #define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes a backup now"
 #define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings the data back"
 #define TO_AWAIT_DATA "no backup can be made until the volume's data is back"
@@ -250,6 +253,10 @@
     F(FINDING_TOKEN_NOT_RENEWED, "token_not_renewed", SEVERITY_WARNING, \
       "A node cannot renew the OIDC token of a task.", \
       "fix the cause before the token expires; the node keeps retrying") \
+    F(FINDING_MAJORITY_TOGETHER, "members_together", SEVERITY_WARNING, \
+      "Members of a service share a machine, whose loss would cost their majority.", TO_SPREAD_MEMBERS) \
+    F(FINDING_MEMBERS_TOGETHER, "members_together", SEVERITY_NOTE, \
+      "Members of a service share a machine, and a majority is on others.", TO_SPREAD_MEMBERS) \
     F(FINDING_MOVE_BLOCKED, "move_blocked", SEVERITY_WARNING, "A task cannot leave its node.", \
       "`shoal service why` has the details; make room on another node, scale the service down, " \
       "or undo the change of the node") \

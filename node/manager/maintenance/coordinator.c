@@ -6,8 +6,8 @@
  *        `-> refused                  no node was changed
  *
  * Invariants:
- *   - Workers come first, then followers, then the leader. In a reboot, the nodes' volumes
- *     take precedence over that order: see struct burden.
+ *   - Workers come first, then followers, then the leader. In a reboot, the nodes' primaries and
+ *     volumes take precedence over that order: see struct burden.
  *   - Nodes go one at a time. Workers upgrade in parallel only once their release file has been
  *     installed successfully on another node.
  *   - After a failure no further node begins, and the run ends when the nodes in progress
@@ -22,6 +22,8 @@
 #include "base/invariant.h"
 #include "node/manager/maintenance/impl.h"
 #include "node/manager/maintenance/request.h"
+#include "node/manager/orchestrator/members.h"
+#include "node/manager/plan/leave.h"
 #include "node/manager/storage/storage.h"
 
 /* --- Watches */
@@ -137,6 +139,7 @@ static bool may_run_in_parallel(const struct round *r, const struct node_step *v
  * only once if it can go to a node that has rebooted already. So nodes without volumes come
  * first, and the node of a mirror comes before the holder. */
 struct burden {
+    bool has_primary;     /* its role passes on only once if the other members have rebooted */
     size_t early_mirrors; /* its volumes whose mirror is on a node that has yet to reboot */
     size_t volumes;
     enum rank rank;
@@ -149,6 +152,10 @@ static struct burden burden_of(struct round *r, const struct node_step *v)
 
     if (r->next.action != MAINTENANCE_REBOOT)
         return b;
+    STORE_EACH_OF_NODE (&it, r->store, &v->node_id, t)
+        b.has_primary = b.has_primary ||
+                        (task_is_primary(&r->view, t) &&
+                         service_has_members(&r->view, store_service(r->store, &t->service_id)));
     STORE_EACH (&it, r->store, OBJECT_VOLUME, struct volume, volume) {
         const struct node_step *mirror;
 
@@ -164,6 +171,8 @@ static struct burden burden_of(struct round *r, const struct node_step *v)
 
 static bool is_lighter(const struct burden *a, const struct burden *b)
 {
+    if (a->has_primary != b->has_primary)
+        return b->has_primary;
     if (a->early_mirrors != b->early_mirrors)
         return a->early_mirrors < b->early_mirrors;
     return a->volumes != b->volumes ? a->volumes < b->volumes : a->rank < b->rank;
@@ -171,10 +180,11 @@ static bool is_lighter(const struct burden *a, const struct burden *b)
 
 static struct node_step *first_waiting(struct round *r)
 {
-    struct burden best = { SIZE_MAX, SIZE_MAX, RANK_NONE };
+    struct burden best = { true, SIZE_MAX, SIZE_MAX, RANK_NONE };
     struct node_step *first = NULL;
 
-    for (size_t i = 0; i < r->next.steps.count && (best.volumes > 0 || best.rank != RANK_WORKER);
+    for (size_t i = 0; i < r->next.steps.count &&
+                       (best.has_primary || best.volumes > 0 || best.rank != RANK_WORKER);
          i++) {
         struct node_step *v = &r->next.steps.items[i];
         struct burden b;
@@ -346,7 +356,10 @@ int coordinator_pass(struct coordinator *c, const struct coordinator_host *host,
     if (follow(c, m, host->now) < 0 || fields_copy(&maintenance_type, m, &r.next) < 0)
         return -ENOMEM;
     r.watches = c->watches;
+    plan_init(&r.view, a->store, (struct control_time){ .wall = a->wall }, NULL);
     advance(&r);
+    r.err = r.err < 0 ? r.err : r.view.err;
+    plan_deinit(&r.view);
     check_invariants(&r, m);
     if (r.err == 0 && !fields_equal(&maintenance_type, m, &r.next))
         r.err = transaction_update(a->out, OBJECT_MAINTENANCE, maintenance_object(&r.next));

@@ -18,6 +18,7 @@ struct watch {
     size_t tasks;        /* that a drain had left */
     uint64_t least_left; /* the lowest answer of displaced_left(); 0: none yet */
     mono_ns lacked_at;   /* the last time at which that was not 0 */
+    bool awaits_members; /* the step's message says why */
     struct maintenance_answer answer;
     mono_ns heard_at;
 };
@@ -26,6 +27,7 @@ struct round {
     const struct coordinator_host *host;
     struct admit *admit;
     const struct store *store;
+    struct plan view; /* of the store; only for reading */
     struct watch *watches;
     struct maintenance next; /* a copy of the stored run, changed by this pass */
     int err;

@@ -4,13 +4,15 @@
  *     reboot    waiting -> draining -> rebooting -> resuming -> done
  *
  * Fetching and draining can be cancelled without harm. A manager begins installing or rebooting only
- * while the other managers can do without it. Each phase has a time limit, which begins again when
+ * while the other managers can do without it, and any node only while the budget of members.h
+ * allows the stop of its tasks. Each phase has a time limit, which begins again when
  * the leader changes. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
 #include "node/manager/maintenance/impl.h"
+#include "node/manager/orchestrator/members.h"
 
 #define PHASE_MINUTES    15
 #define PHASE_NS         (PHASE_MINUTES * 60 * NS_PER_S)
@@ -116,6 +118,42 @@ static bool may_stop(struct round *r, struct node_step *v, struct watch *w, cons
     return false;
 }
 
+static bool has_member(struct round *r, const struct id *node)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, r->store, node, t)
+        if (task_is_live(t) &&
+            service_has_members(&r->view, store_service(r->store, &t->service_id)))
+            return true;
+    return false;
+}
+
+/* Returns whether a member on the node has to keep running, and says why in the step's message. Workers upgrade in
+ * parallel, and the store does not yet show those that begin in this round. */
+static bool awaits_members(struct round *r, struct node_step *v, struct watch *w)
+{
+    const struct service *s;
+    struct errmsg why;
+    bool waits = !r->next.is_forced &&
+                 members_allow_stops_on(&r->view, &v->node_id, NULL, &s, &why) != STOP_ALLOWED;
+
+    for (size_t i = 0; i < r->next.steps.count && !waits && !r->next.is_forced; i++) {
+        const struct node_step *other = &r->next.steps.items[i];
+
+        waits = other->phase == NODE_STEP_INSTALLING && has_member(r, &v->node_id) &&
+                has_member(r, &other->node_id);
+        if (waits)
+            errmsg_set(&why, 0, "node %s has members too, and is being upgraded", other->name);
+    }
+    if (waits || w->awaits_members)
+        node_step_enter(r, v, v->phase, waits ? why.text : "");
+    if (waits)
+        w->stuck_since = r->host->now;
+    w->awaits_members = waits;
+    return waits;
+}
+
 static bool may_run(const struct task *t)
 {
     return t->status.state >= TASK_ASSIGNED && !task_state_is_terminal(t->status.state);
@@ -143,14 +181,14 @@ struct remains {
     const struct task *stuck; /* one of the tasks, if none of them can leave; else NULL */
 };
 
-static struct remains remains_of(const struct round *r, const struct node *n)
+static struct remains remains_of(struct round *r, const struct node *n)
 {
     struct remains left = { 0 };
     struct store_iter it;
     bool is_moving = false;
 
     STORE_EACH_OF_NODE (&it, r->store, &n->id, t)
-        if (may_run(t)) {
+        if (may_run(t) && !task_reboots_in_place(&r->view, t)) {
             left.tasks++;
             left.stuck = t;
             is_moving = is_moving || is_on_its_way(r, t);
@@ -190,6 +228,8 @@ static void drain(struct round *r, struct node_step *v, struct watch *w, const s
     is_stuck = r->host->now - w->stuck_since >= STUCK_NS;
     if (n->spec.availability != AVAILABILITY_DRAIN) {
         node_step_give_up(r, v, "a user has ended the drain");
+    } else if (awaits_members(r, v, w)) {
+        return;
     } else if (left.stuck != NULL && is_stuck && !r->next.is_forced) {
         refuse_outage(r, v, left.stuck);
     } else if ((is_stuck || (left.tasks == 0 && !left.is_copying)) && is_fresh(r, w) &&
@@ -252,7 +292,9 @@ static void time_out(struct round *r, struct node_step *v, const struct watch *w
         what = "the tasks have not left the node; see `shoal doctor`";
     if (v->phase == NODE_STEP_RESUMING)
         what = str_or(v->message, "the tasks of the node have not started");
-    (void)snprintf(why, sizeof(why), "after %d minutes %s%s", PHASE_MINUTES, what,
+    if (w->awaits_members)
+        what = v->message;
+    (void)snprintf(why, sizeof(why), "after %d minutes %.560s%s", PHASE_MINUTES, what,
                    v->phase == NODE_STEP_RESUMING ? "; see `shoal doctor`" : "");
     node_step_give_up(r, v, why);
 }
@@ -277,7 +319,8 @@ void node_step_continue(struct round *r, struct node_step *v, struct watch *w)
         drain(r, v, w, n);
     else if (v->phase == NODE_STEP_RESUMING)
         resume(r, v, w);
-    else if (outcome == COMMAND_DONE && v->phase == NODE_STEP_FETCHING && may_stop(r, v, w, n))
+    else if (outcome == COMMAND_DONE && v->phase == NODE_STEP_FETCHING &&
+             !awaits_members(r, v, w) && may_stop(r, v, w, n))
         node_step_enter(r, v, NODE_STEP_INSTALLING, "");
     else if (outcome == COMMAND_DONE && !can_leave && node_step_sees_ready(r, w))
         leave(r, v, v->phase == NODE_STEP_REBOOTING ? NODE_STEP_RESUMING : NODE_STEP_DONE, "");

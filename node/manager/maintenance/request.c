@@ -43,8 +43,8 @@ int maintenance_check_idle(const struct store *s, struct errmsg *why)
 
 static int take_files(struct admit *a, const struct maintenance_request *r, struct maintenance *m)
 {
-    if (r->files.count == 0 || r->nodes.count > 0 || r->is_forced)
-        return refuse(a, ERR_INVALID, "an upgrade needs Files, and takes neither Nodes nor Force");
+    if (r->files.count == 0 || r->nodes.count > 0)
+        return refuse(a, ERR_INVALID, "an upgrade needs Files, and takes no Nodes");
     for (size_t i = 0; i < r->files.count; i++) {
         const struct maintenance_file *f = &r->files.items[i];
         struct maintenance_file *copy;

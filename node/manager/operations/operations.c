@@ -267,6 +267,7 @@ static int derive_stack_backup(struct walk *w, const struct object *o, struct op
 struct drain {
     struct drain_remains left;
     struct volume_list volumes; /* shallow copies */
+    struct errmsg member;       /* one that keeps a task from leaving for now */
 };
 
 static struct drain *drain_of(const struct walk *w, const struct id *node)
@@ -282,9 +283,11 @@ static int note_blocked(const struct walk *w, const struct id *service)
 
     for (size_t i = 0; rc == 0 && i < why.reasons.count; i++) {
         const struct why_reason *r = &why.reasons.items[i];
-        struct drain *d = r->code == WHY_MOVE_BLOCKED ? drain_of(w, &r->node_id) : NULL;
+        struct drain *d = drain_of(w, &r->node_id);
 
-        if (d == NULL)
+        if (d != NULL && r->code == WHY_MOVING && !str_is_empty(r->err))
+            errmsg_set(&d->member, 0, "%s", r->err);
+        if (d == NULL || r->code != WHY_MOVE_BLOCKED)
             continue;
         (void)snprintf(line, sizeof(line), "service %s: %s; `shoal service why %s` has the details",
                        why.name, r->message, why.name);
@@ -358,6 +361,8 @@ static int derive_drain(struct walk *w, const struct object *o, struct operation
     if (operation_of_drain(op, n, d == NULL ? &(struct drain_remains){ 0 } : &d->left,
                            w->view.now) < 0)
         return -ENOMEM;
+    if (op->state == OUTCOME_IN_PROGRESS && d != NULL && d->member.text[0] != '\0')
+        return operation_say(op, op->state, "%s; %s", str_or_empty(op->message), d->member.text);
     return op->state == OUTCOME_DONE ? operation_add_copies(&w->view, n, op) : 0;
 }
 

@@ -5,8 +5,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/prepull.h"
 #include "node/manager/orchestrator/replace.h"
+#include "node/manager/scheduler/successor.h"
 
 uint64_t canary_count(const struct service_spec *spec)
 {
@@ -32,9 +34,9 @@ int canary_promote(struct service *s, wall_ns now)
 
 /* --- The two groups */
 
-enum group { OLD_TASKS, CANARIES, STALE_CANARIES /* of an outdated spec */ };
+enum side { OLD_TASKS, CANARIES, STALE_CANARIES /* of an outdated spec */ };
 
-static enum group group_of(struct plan *p, const struct service *s, const struct task *t)
+static enum side side_of(struct plan *p, const struct service *s, const struct task *t)
 {
     if (t->spec_version <= s->canary->base_version)
         return OLD_TASKS;
@@ -42,14 +44,14 @@ static enum group group_of(struct plan *p, const struct service *s, const struct
 }
 
 /* Returns copies of the slots whose live task belongs to `group`. */
-static struct slots slots_in(struct plan *p, const struct service *s, enum group group)
+static struct slots slots_in(struct plan *p, const struct service *s, enum side group)
 {
     struct slots all = slots_of(p, s), some = { .items = all.items };
 
     for (size_t i = 0; i < all.count; i++) {
         const struct task *t = plan_get_task(p, &all.items[i].live);
 
-        if (t != NULL && group_of(p, s, t) == group)
+        if (t != NULL && side_of(p, s, t) == group)
             some.items[some.count++] = all.items[i];
     }
     return some;
@@ -59,14 +61,14 @@ static void remove_stale(struct plan *p, const struct service *s)
 {
     struct slots stale = slots_in(p, s, STALE_CANARIES);
 
-    if (stale.count > 0)
+    if (stale.count > 0 && !service_has_members(p, s)) /* members are updated in place */
         scale_down(p, s, &stale, stale.count);
 }
 
 /* Keeps `wanted` tasks of the group running. `as` is the service with the spec that the group's
  * tasks must have, which for the old tasks is the previous spec. */
 static void keep_group(struct plan *p, const struct service *s, const struct service *as,
-                       enum group group, uint64_t wanted)
+                       enum side group, uint64_t wanted)
 {
     struct slots slots = slots_in(p, s, group);
 
@@ -80,6 +82,29 @@ static void keep_group(struct plan *p, const struct service *s, const struct ser
         service_open_slots(p, as, &all, UINT64_MAX, wanted - slots.count);
     }
     migrate_tasks(p, as, &slots);
+}
+
+/* Makes one more member a canary in place, if one is due: first a canary of an outdated spec, then a member that
+ * does not serve, and last the primary. */
+static void convert_member(struct plan *p, const struct service *s)
+{
+    struct slots from = slots_in(p, s, STALE_CANARIES);
+    struct slot *best = NULL;
+    int best_rank = 0;
+
+    if (from.count == 0 && slots_in(p, s, CANARIES).count < canary_count(&s->spec))
+        from = slots_in(p, s, OLD_TASKS);
+    for (size_t i = 0; i < from.count; i++) {
+        const struct task *t = plan_get_task(p, &from.items[i].live);
+        const int rank = task_is_ready(t) + task_is_primary(p, t);
+
+        if (best == NULL || rank <= best_rank) {
+            best = &from.items[i];
+            best_rank = rank;
+        }
+    }
+    if (best != NULL && update_state_of(s) == UPDATE_UPDATING && !update_awaits_nodes(p, s))
+        (void)update_slot(p, s, best);
 }
 
 void canary_finish(struct plan *p, const struct service *s)
@@ -116,7 +141,7 @@ static bool has_failed(struct plan *p, const struct service *s)
                       t->status.timestamp > s->update_status->started_at;
 
         if ((task_has_failed(&t->status) || task_completed_within(t, run_expected)) && is_new &&
-            group_of(p, s, t) == CANARIES)
+            side_of(p, s, t) == CANARIES)
             return true;
     }
     return false;
@@ -151,6 +176,15 @@ static void hold(struct plan *p, const struct id *id)
         p->err = -ENOMEM;
 }
 
+static struct errmsg overdue(const struct service *s)
+{
+    struct errmsg cause;
+
+    errmsg_set(&cause, 0, "due to no progress within the deadline: %s",
+               str_or(update_obstacle(s), "canaries do not run"));
+    return cause;
+}
+
 static void judge(struct plan *p, const struct service *s)
 {
     struct slots canaries = slots_in(p, s, CANARIES);
@@ -175,7 +209,7 @@ static void judge(struct plan *p, const struct service *s)
     else if (all_proven(p, s, &canaries))
         hold(p, &s->id);
     else if (deadline != 0 && plan_is_due(p, deadline))
-        update_fail(p, s, action, "due to no progress within the deadline: canaries do not run");
+        update_fail(p, s, action, overdue(s).text);
 }
 
 void canary_reconcile(struct plan *p, const struct service *s)
@@ -188,8 +222,19 @@ void canary_reconcile(struct plan *p, const struct service *s)
     old.spec = *s->previous_spec;
     old.spec_version = s->canary->base_version;
     remove_stale(p, s);
-    keep_group(p, s, &old, OLD_TASKS, service_replicas(&s->spec));
-    keep_group(p, s, s, CANARIES, canary_count(&s->spec));
+    if (service_has_members(p, s)) {
+        const uint64_t replicas = service_replicas(&s->spec),
+                       canaries = MIN(slots_in(p, s, CANARIES).count, replicas),
+                       converted = canaries + slots_in(p, s, STALE_CANARIES).count;
+
+        keep_group(p, s, &old, OLD_TASKS, replicas - MIN(converted, replicas));
+        keep_group(p, s, s, CANARIES, canaries);
+        convert_member(p, s);
+        s = plan_get_service(p, &id);
+    } else {
+        keep_group(p, s, &old, OLD_TASKS, service_replicas(&s->spec));
+        keep_group(p, s, s, CANARIES, canary_count(&s->spec));
+    }
     if (!s->canary->is_proven)
         canary_check_remove(p, s); /* a check can only be left from an earlier revision */
     if (s->update_status == NULL)

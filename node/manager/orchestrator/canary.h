@@ -6,6 +6,7 @@
  *
  * Meanwhile the service has two groups of slots, told apart by their tasks' spec_version. The old group
  * is kept as if the service still had its previous spec, so restarts, drains and lost nodes work in both.
+ * A service with members (members.h) gets no further slots: some of its members become the canaries.
  * The check command runs as a job of its own, whose outcome decides. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_CANARY_H
 #define NODE_MANAGER_ORCHESTRATOR_CANARY_H

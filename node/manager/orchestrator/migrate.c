@@ -3,7 +3,9 @@
  *
  * A stop-first move takes a replica out of service, so only as many run at a time as the service's
  * update parallelism allows. Start-first moves and jobs need no limit. Moves for a node that shuts
- * down or has a bad condition, or for a volume, cannot wait and ignore the limit. */
+ * down or has a bad condition, or for a volume, cannot wait and ignore the limit. A member also
+ * asks the budget of members.h, which the move of a volume has done already. */
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/replace.h"
 
 /* Returns whether the slot counts against the limit, because its new task does not serve yet. A
@@ -66,6 +68,10 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
         if (id_is_none(&slot->older) && room == 0 && cause != REPLACE_SHUTDOWN &&
             cause != REPLACE_VOLUME &&
             !replace_starts_first(p, s, plan_get_task(p, &slot->live), cause))
+            continue;
+        if (id_is_none(&slot->older) && (cause == REPLACE_DRAIN || cause == REPLACE_MISFIT) &&
+            members_allow_stop(p, plan_get_task(p, &slot->live), &(struct errmsg){}) !=
+                STOP_ALLOWED)
             continue;
         if (!plan_step(p))
             return;

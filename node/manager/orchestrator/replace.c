@@ -26,6 +26,7 @@
 
 #include "node/manager/orchestrator/handover.h"
 #include "node/manager/orchestrator/leases.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/owed_ports.h"
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
@@ -97,7 +98,8 @@ enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *
     if (cause == REPLACE_CONDITION)
         return cause;
     if (cause == REPLACE_NO_CAUSE || jobs_may_finish(p, s, t) ||
-        (cause == REPLACE_DRAIN && slot_claims_delay_drain(p, s, t)) ||
+        (cause == REPLACE_DRAIN &&
+         (slot_claims_delay_drain(p, s, t) || task_reboots_in_place(p, t))) ||
         (cause != REPLACE_SHUTDOWN && handover_of(p, t) == HANDOVER_STAY))
         return REPLACE_NO_CAUSE;
     return cause;
@@ -178,6 +180,7 @@ static struct task *add_successor(struct plan *p, const struct service *s, struc
     if (t == NULL)
         return NULL;
     owed_ports_pass_on(p, s, plan_get_task(p, &old), t);
+    t->follows_run = task_slot_has_run(plan_get_task(p, &old)) && service_has_members(p, s);
     slot->live = t->id;
     slot->live_is_dead = false;
     slot->count++;
@@ -415,7 +418,10 @@ static enum replace_outcome outcome_of(struct plan *p, const struct service *s,
         return REPLACE_DONE;
     if (r->cause == REPLACE_REBALANCE)
         return outcome_of_rebalance(p, s, t, r->deadline);
-    return has_passed(p, r->deadline) ? REPLACE_OVERDUE : REPLACE_OPEN;
+    return has_passed(p, r->deadline) &&
+                   members_allow_stop(p, old, &(struct errmsg){}) == STOP_ALLOWED
+               ? REPLACE_OVERDUE
+               : REPLACE_OPEN;
 }
 
 static bool is_by_choice(enum replace_cause cause)

@@ -9,8 +9,12 @@
  *
  * Within a rank, a slot on the node that the scheduler would choose last is removed first, which
  * keeps the tasks spread. The highest slot number breaks a tie. Among tied slots only the number
- * counts, so that the slots that remain are the lowest, and keep their volumes. */
+ * counts, so that the slots that remain are the lowest, and keep their volumes.
+ *
+ * If a host name, a variable or a mount has the slot's number, the highest slots go, whatever their
+ * state: the others may be in a list of peers. */
 #include <errno.h>
+#include <string.h>
 
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/scheduler/reason.h"
@@ -24,6 +28,17 @@ struct entry {
     int rank;
     struct candidate *node; /* NULL: the task has no node */
 };
+
+static bool has_slot_in_names(const struct task_container *c)
+{
+    bool found = c != NULL && strstr(str_or_empty(c->hostname), ".Task.Slot") != NULL;
+
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
+        found = found || strstr(str_or_empty(c->mounts.items[i].source), ".Task.Slot") != NULL;
+    for (size_t i = 0; c != NULL && i < c->env.count; i++)
+        found = found || strstr(c->env.items[i], ".Task.Slot") != NULL;
+    return found;
+}
 
 static int rank_of(struct plan *p, const struct slot *slot, const struct task *t)
 {
@@ -66,6 +81,7 @@ void scale_down(struct plan *p, const struct service *s, struct slots *slots, si
 {
     struct schedule *ranking = ranking_new(p, s);
     struct entry *all = arena_alloc(&p->arena, slots->count + 1, sizeof(*all));
+    const bool is_numbered = has_slot_in_names(s->spec.task.container);
     size_t count = 0;
 
     if (all == NULL || ranking == NULL) {
@@ -79,7 +95,7 @@ void scale_down(struct plan *p, const struct service *s, struct slots *slots, si
         if (t == NULL)
             continue;
         all[count++] = (struct entry){ .slot = slot,
-                                       .rank = rank_of(p, slot, t),
+                                       .rank = is_numbered ? RANK_TIED : rank_of(p, slot, t),
                                        .node = ranking_add(ranking, &t->node_id) };
     }
     while (surplus-- > 0) {

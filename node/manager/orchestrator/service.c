@@ -10,6 +10,7 @@
 #include "node/manager/orchestrator/allow.h"
 #include "node/manager/orchestrator/canary.h"
 #include "node/manager/orchestrator/leases.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/one_off.h"
 #include "node/manager/orchestrator/outcome.h"
 #include "node/manager/orchestrator/owed_ports.h"
@@ -209,8 +210,8 @@ static void close_slot(struct plan *p, const struct service *s, struct slot *slo
     slot->older = (struct id){ "" };
 }
 
-/* Whether a drain has to leave the global task running for now. It may collect the logs of the node's
- * other tasks, or be their proxy. It does not wait for a task whose volume it would keep from moving. */
+/* Whether a drain has to leave the global task running for now. It may be a member, collect the logs of
+ * the node's other tasks, or be their proxy. It does not wait for a task whose volume it would keep from moving. */
 static bool outlasts_others(struct plan *p, const struct service *s, const struct task *own,
                             const struct node *n)
 {
@@ -222,6 +223,9 @@ static bool outlasts_others(struct plan *p, const struct service *s, const struc
         n->description.is_departing ||
         (placement != NULL && !constraints_hold(&placement->constraints, n)))
         return false;
+    if (task_reboots_in_place(p, own) ||
+        members_allow_stop(p, own, &(struct errmsg){}) != STOP_ALLOWED)
+        return true;
     for (const struct task *t = store_first_of_node(p->store, &n->id, &it); t != NULL;
          t = store_next_task(&it)) {
         if (t->slot == 0 || !task_holds_resources(t))

@@ -115,13 +115,22 @@ bool jobs_may_finish(struct plan *p, const struct service *s, const struct task 
 /* update.c: replaces dirty tasks, at most `parallelism` slots at a time. */
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots);
 
-/* update.c: for canary.c. `cause` continues Docker's sentence. */
+/* update_status.c: `cause` continues Docker's sentence. */
 void update_set_status(struct plan *p, const struct id *service_id, enum update_state state,
                        const char *message);
 void update_fail(struct plan *p, const struct service *s, enum failure_action action,
                  const char *cause);
 
-/* update.c: an update or rollback is in progress or paused, or begins when the service has its turn. */
+/* update_status.c: puts `lead`, which is UPDATE_HELD or UPDATE_WAITS, and the obstacle at the end of the update's
+ * message. An obstacle of "" removes both. */
+void update_note_obstacle(struct plan *p, const struct service *s, const char *lead,
+                          const char *obstacle);
+
+/* update.c: replaces the slot's task by one of the service's spec, unless its successor would fit nowhere or the
+ * budget of members.h refuses. It then notes the obstacle, and returns false. */
+bool update_slot(struct plan *p, const struct service *s, struct slot *slot);
+
+/* update_status.c: an update or rollback is in progress or paused, or begins when the service has its turn. */
 bool update_is_unfinished(const struct plan *p, const struct service *s);
 
 /* update.c: the task has an earlier spec, and occupied a node when the service's last update began. */

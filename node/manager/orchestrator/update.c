@@ -18,7 +18,8 @@
  *   - No further slot is replaced while `parallelism` slots are busy.
  *   - The last old task that is ready stays while a new task has yet to outlive the monitor time, unless
  *     `parallelism` covers all slots.
- *   - No task is stopped while its successor would fit on no node; the update is held.
+ *   - No task is stopped while its successor would fit on no node, or while the budget of members.h
+ *     refuses; the update is held.
  *   - A slot whose new task has failed counts once against the failure ratio, and releases its
  *     permit. A slot that had no node before the update and still finds none may also release its
  *     permit, but does not count as failed.
@@ -36,11 +37,10 @@
 #include <string.h>
 
 #include "base/invariant.h"
-#include "base/utf8.h"
 #include "node/manager/orchestrator/followed.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/prepull.h"
 #include "node/manager/orchestrator/replace.h"
-#include "node/manager/orchestrator/replica_count.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/orchestrator/slot_facts.h"
 #include "node/manager/plan/nodes.h"
@@ -49,6 +49,7 @@
 
 #define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
 #define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
+#define UNREADY_NS       (INT64_C(30) * 1000000000)
 
 /* Longer waits are cut to 100 years, so that adding one to a timestamp cannot overflow. */
 #define WAIT_MAX (INT64_C(100) * 365 * 24 * 3600 * 1000000000)
@@ -57,27 +58,17 @@ static const struct update_config defaults = { .parallelism = 1 };
 static const struct update_config unattended = { .parallelism = 1,
                                                  .failure_action = FAILURE_ROLLBACK };
 
-static enum update_state state_of(const struct service *s)
-{
-    return s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
-}
-
 bool update_is_running(const struct service *s)
 {
-    return s != NULL && (state_of(s) == UPDATE_UPDATING || state_of(s) == UPDATE_ROLLBACK_STARTED);
-}
-
-static bool is_rolling_back(const struct service *s)
-{
-    return s->update_status != NULL && (s->update_status->state == UPDATE_ROLLBACK_STARTED ||
-                                        s->update_status->state == UPDATE_ROLLBACK_PAUSED);
+    return s != NULL &&
+           (update_state_of(s) == UPDATE_UPDATING || update_state_of(s) == UPDATE_ROLLBACK_STARTED);
 }
 
 /* Returns the settings of the update, or of the rollback during a rollback. A service that follows
  * its tag is updated while no user watches, so its default is to roll back on failure. */
 static const struct update_config *config_of(const struct service *s)
 {
-    const struct update_config *c = is_rolling_back(s) ? s->spec.rollback : s->spec.update;
+    const struct update_config *c = update_is_rolling_back(s) ? s->spec.rollback : s->spec.update;
 
     return c != NULL ? c : follow_is_wanted(&s->spec) ? &unattended : &defaults;
 }
@@ -513,136 +504,6 @@ struct update_progress update_measure(struct plan *p, const struct service *s,
     return out;
 }
 
-/* --- Status */
-
-bool update_is_unfinished(const struct plan *p, const struct service *s)
-{
-    enum update_state state = state_of(s);
-    struct store_iter it;
-
-    if (state != UPDATE_NONE)
-        return state != UPDATE_COMPLETED && state != UPDATE_ROLLBACK_COMPLETED;
-    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
-        if (task_is_live(t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
-            return !service_is_job(&s->spec);
-    return false;
-}
-
-void update_set_status(struct plan *p, const struct id *service_id, enum update_state state,
-                       const char *message)
-{
-    struct service *s = plan_edit_service(p, service_id);
-
-    if (s == NULL)
-        return;
-    if (s->update_status == NULL)
-        s->update_status = calloc(1, sizeof(*s->update_status));
-    if (s->update_status == NULL || str_set(&s->update_status->message, message) < 0) {
-        p->err = -ENOMEM;
-        return;
-    }
-    s->update_status->obstacle_at = 0;
-    if (state == UPDATE_UPDATING || state == UPDATE_ROLLBACK_STARTED) {
-        s->update_status->started_at = p->now.wall;
-        s->update_status->completed_at = 0;
-        s->update_status->progressed_at = p->now.wall;
-    } else {
-        s->update_status->completed_at = p->now.wall;
-    }
-    s->update_status->state = state;
-}
-
-/* Restores the previous spec, or pauses the update if there is none. The failed spec is discarded
- * instead of becoming the previous spec, so that no later rollback returns to it. */
-static void roll_back(struct plan *p, const struct id *service_id, const char *why)
-{
-    struct service *s = plan_edit_service(p, service_id);
-    struct change_outcome failed = { .state = OUTCOME_ROLLED_BACK };
-    struct service_spec *previous;
-
-    if (s == NULL)
-        return;
-    if (s->previous_spec == NULL) {
-        update_set_status(p, service_id, UPDATE_PAUSED, why);
-        return;
-    }
-    outcome_blame(p, s, why, &failed);
-    if (revision_begin(s, &failed,
-                       (struct revision_start){ .cause = REVISION_REVERT, .at = p->now.wall }) <
-        0) {
-        p->err = -ENOMEM;
-        return;
-    }
-    if (s->canary != NULL)
-        s->canary->is_over = true;
-    previous = s->previous_spec;
-    s->previous_spec = NULL;
-    autoscale_keep_replicas(&s->spec, previous);
-    fields_deinit(&service_spec_type, &s->spec);
-    s->spec = *previous;
-    free(previous);
-    update_set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
-}
-
-static bool is_gone(struct plan *p, unsigned kind, const char *text)
-{
-    struct id id;
-
-    return id_parse(slice_of_str(text), &id) == 0 && plan_get(p, kind, &id) == NULL;
-}
-
-/* Returns whether the spec, which may be NULL, refers to a secret or config that no longer exists.
- * The stored history of an old service can have such a spec. */
-static bool uses_deleted_data(struct plan *p, const struct service_spec *spec)
-{
-    const struct task_container *c = spec == NULL ? NULL : spec->task.container;
-
-    for (size_t i = 0; c != NULL && i < c->secrets.count; i++)
-        if (is_gone(p, OBJECT_SECRET, c->secrets.items[i].secret_id))
-            return true;
-    for (size_t i = 0; c != NULL && i < c->configs.count; i++)
-        if (is_gone(p, OBJECT_CONFIG, c->configs.items[i].config_id))
-            return true;
-    return false;
-}
-
-void update_fail(struct plan *p, const struct service *s, enum failure_action action,
-                 const char *cause)
-{
-    struct id id = s->id;
-    const char *obstacle = "";
-    char why[PREPULL_TEXT_MAX];
-
-    /* A rollback to a spec whose secret or config is gone would replace running tasks with tasks
-     * that cannot start, so pause instead. */
-    if (action == FAILURE_ROLLBACK && !is_rolling_back(s) &&
-        uses_deleted_data(p, s->previous_spec)) {
-        action = FAILURE_PAUSE;
-        obstacle =
-            " (cannot roll back: the previous spec uses a secret or config that was removed)";
-    }
-    (void)snprintf(why, sizeof(why), "%s%s %s",
-                   is_rolling_back(s)           ? "rollback paused"
-                   : action == FAILURE_ROLLBACK ? "update rolled back"
-                                                : "update paused",
-                   obstacle, cause);
-    utf8_repair(why);
-    if (!is_rolling_back(s) && action != FAILURE_CONTINUE && follow_lacks_image(p, s)) {
-        struct service *edited = plan_edit_service(p, &id);
-
-        if (edited == NULL)
-            return;
-        follow_postpone(edited, p->now.wall);
-        s = edited;
-    }
-    if (is_rolling_back(s))
-        update_set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
-    else if (action == FAILURE_PAUSE)
-        update_set_status(p, &id, UPDATE_PAUSED, why);
-    else if (action == FAILURE_ROLLBACK)
-        roll_back(p, &id, why);
-}
-
 /* --- Replacing tasks */
 
 /* The slots are replaced in this order. */
@@ -652,7 +513,8 @@ static enum rank rank_of(struct plan *p, const struct slot *slot)
 {
     const struct task *t = plan_get_task(p, &slot->live);
 
-    if (task_is_unready(t))
+    if (task_is_unready(t) || (t != NULL && slot->live_is_dead &&
+                               service_has_members(p, plan_get_service(p, &t->service_id))))
         return RANK_UNREADY;
     return task_is_primary(p, t) ? RANK_PRIMARY : RANK_READY;
 }
@@ -688,30 +550,6 @@ static bool has_unplaced_successor(struct plan *p, const struct service *s,
     return false;
 }
 
-/* Puts the obstacle at the end of the update's message, or removes it if it is "". */
-static void note_obstacle(struct plan *p, const struct service *s, const char *obstacle)
-{
-    const char *message = str_or_empty(s->update_status->message), *former = update_obstacle(s);
-    const size_t len = former == NULL
-                           ? strlen(message)
-                           : (size_t)MAX(former - message - (ptrdiff_t)strlen(UPDATE_HELD), 0);
-    char text[2 * PREPULL_TEXT_MAX];
-    struct service *edited;
-
-    if (strcmp(str_or_empty(former), obstacle) == 0)
-        return;
-    (void)snprintf(text, sizeof(text), "%.*s%s%s", (int)len, message,
-                   *obstacle == '\0' ? "" : UPDATE_HELD, obstacle);
-    utf8_repair(text);
-    edited = plan_edit_service(p, &s->id);
-    if (edited == NULL)
-        return;
-    edited->update_status->obstacle_at =
-        *obstacle == '\0' ? 0 : (uint32_t)(len + strlen(UPDATE_HELD));
-    if (str_set(&edited->update_status->message, text) < 0)
-        p->err = -ENOMEM;
-}
-
 /* Whether the slot has the last old task that serves, and the new spec is still being tried in other slots. */
 static bool is_last_resort(struct plan *p, const struct service *s, const struct slot *slot,
                            const struct update_progress *now)
@@ -723,6 +561,56 @@ static bool is_last_resort(struct plan *p, const struct service *s, const struct
            (now->proven_at == 0 ? now->busy > 0 : now->proven_at > p->now.wall);
 }
 
+/* What holds an update. */
+struct hold {
+    const char *lead; /* UPDATE_HELD or UPDATE_WAITS */
+    struct errmsg why;
+};
+
+static bool is_held(struct plan *p, const struct service *s, const struct slot *slot,
+                    struct hold *out)
+{
+    const struct task *old =
+        plan_get_task(p, id_is_none(&slot->older) ? &slot->live : &slot->older);
+    struct errmsg why;
+    const enum stop_answer answer = members_allow_stop(p, old, &why);
+
+    if (answer == STOP_REFUSED)
+        *out = (struct hold){ UPDATE_WAITS, why };
+    return answer != STOP_ALLOWED || must_hold(p, s, slot, &out->why);
+}
+
+bool update_slot(struct plan *p, const struct service *s, struct slot *slot)
+{
+    struct hold hold = { .lead = UPDATE_HELD };
+    const bool begins = !is_held(p, s, slot, &hold) && plan_step(p);
+
+    if (begins)
+        replace_begin(p, s, slot, REPLACE_UPDATE);
+    update_note_obstacle(p, s, hold.lead, hold.why.text);
+    return begins;
+}
+
+/* Members that have lost their majority may become ready only together, so one that is stuck needs no permit. A
+ * task that runs gets some time, because an election makes healthy members unready for a moment. */
+static bool revive_member(struct plan *p, const struct service *s, struct slots *slots)
+{
+    const struct members all = members_of(p, s);
+
+    for (size_t i = 0; all.count > 0 && !members_have_majority(&all) && i < slots->count; i++) {
+        struct slot *slot = &slots->items[i];
+        const struct task *t = plan_get_task(p, &slot->live);
+
+        if (is_dirty(p, s, slot) && id_is_none(&slot->older) && !task_is_ready(t) &&
+            (t->status.state != TASK_RUNNING || plan_is_due(p, t->updated_at + UNREADY_NS)) &&
+            !must_hold(p, s, slot, &(struct errmsg){}) && plan_step(p)) {
+            replace_begin(p, s, slot, REPLACE_UPDATE);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Starts to replace dirty slots until `parallelism` slots are busy. Returns whether it started any.
  *
  * Tasks that are not ready are replaced first, because they serve no requests. A primary is
@@ -730,8 +618,10 @@ static bool is_last_resort(struct plan *p, const struct service *s, const struct
 static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
                         const struct prepull *prepull, struct update_progress now)
 {
-    const size_t limit = update_parallelism(s);
-    struct errmsg obstacle = { "" }, of_unplaced = { "" };
+    const size_t limit =
+        service_has_members(p, s) && !service_ignores_quorum(s) ? 1 : update_parallelism(s);
+    struct hold hold = { .lead = UPDATE_HELD };
+    struct errmsg of_unplaced = { "" };
     bool has_begun = false;
 
     if (now.serving > 0 && now.proven_at > p->now.wall) /* its slot may be outside the focus */
@@ -754,14 +644,13 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
                 must_hold(p, s, slot, &of_unplaced))
                 continue;
             now.busy++;
-            if (prepull_holds(p, s, prepull, slot) || must_hold(p, s, slot, &obstacle) ||
-                !plan_step(p))
+            if (prepull_holds(p, s, prepull, slot) || is_held(p, s, slot, &hold) || !plan_step(p))
                 continue;
             now.serving -= task_is_ready(plan_get_task(p, &slot->live));
             replace_begin(p, s, slot, REPLACE_UPDATE);
             has_begun = true;
         }
-    note_obstacle(p, s, now.busy == 0 ? of_unplaced.text : obstacle.text);
+    update_note_obstacle(p, s, hold.lead, now.busy == 0 ? of_unplaced.text : hold.why.text);
     return has_begun;
 }
 
@@ -809,7 +698,7 @@ static void complete(struct plan *p, const struct service *s, const struct updat
         return; /* another pass follows when the nodes route to the new tasks */
     if (!plan_is_due(p, now->settles_at))
         return;
-    if (is_rolling_back(s))
+    if (update_is_rolling_back(s))
         update_set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
     else
         update_set_status(p, &id, UPDATE_COMPLETED, "update completed");
@@ -840,7 +729,12 @@ static void handle_deadline(struct plan *p, const struct service *s, const struc
     else
         (void)snprintf(what, sizeof(what), "%zu of %zu tasks do not run", now->busy, now->total);
     (void)snprintf(cause, sizeof(cause), "due to no progress within the deadline: %s", what);
-    update_fail(p, s, config_of(s)->failure_action, cause);
+    /* An update that waits for a member cannot continue, even if it tolerates failures. */
+    update_fail(p, s,
+                update_obstacle(s) != NULL && !update_lacks_node(s) && update_ignores_failures(s)
+                    ? FAILURE_PAUSE
+                    : config_of(s)->failure_action,
+                cause);
 }
 
 static void advance(struct plan *p, const struct id *id, struct slots *slots,
@@ -867,12 +761,13 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     }
     if (update_obstacle(s) != NULL && (now.dirty == 0 || now.busy >= parallelism) && now.busy > 0 &&
         !has_unplaced_successor(p, s, slots)) {
-        note_obstacle(p, s, "");
+        update_note_obstacle(p, s, "", "");
         s = plan_get_service(p, id);
     }
     if (now.dirty == 0 && now.busy == 0)
         complete(p, s, &now);
-    else if ((now.dirty > 0 && now.busy < parallelism && update_some(p, s, slots, prepull, now)) ||
+    else if ((now.dirty > 0 && now.busy > 0 && revive_member(p, s, slots)) ||
+             (now.dirty > 0 && now.busy < parallelism && update_some(p, s, slots, prepull, now)) ||
              (now.busy == 0 && prepull->has_new_commands))
         note_progress(p, id, p->now.wall);
     else if (!p->is_unfinished && is_stuck(p, s, &now))
@@ -895,7 +790,7 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
     struct update_progress now;
 
     if (!has_dirty(p, s, slots)) {
-        note_obstacle(p, s, "");
+        update_note_obstacle(p, s, "", "");
         return;
     }
     now = update_measure(p, s, slots);
@@ -908,7 +803,7 @@ static void step(struct plan *p, const struct id *service_id, struct slots *slot
     const struct service *s = plan_get_service(p, service_id);
     const struct prepull prepull = prepull_reconcile(p, s, slots);
 
-    switch (state_of(s)) {
+    switch (update_state_of(s)) {
     case UPDATE_PAUSED:
     case UPDATE_ROLLBACK_PAUSED:
         return; /* until the user changes the service */
@@ -942,7 +837,7 @@ struct summary {
 
 static struct summary summarize(const struct service *s, const struct slots *slots)
 {
-    struct summary sum = { state_of(s), s->spec_version, 0, update_parallelism(s) };
+    struct summary sum = { update_state_of(s), s->spec_version, 0, update_parallelism(s) };
 
     for (size_t i = 0; DCHECK_IS_ON && i < slots->count; i++)
         sum.tasks += slots->items[i].count;

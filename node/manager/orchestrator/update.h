@@ -24,6 +24,17 @@ int64_t update_monitor(const struct service *s);
 int64_t update_delay(const struct service *s);
 int64_t update_deadline(const struct service *s);
 
+static inline enum update_state update_state_of(const struct service *s)
+{
+    return s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+}
+
+static inline bool update_is_rolling_back(const struct service *s)
+{
+    return update_state_of(s) == UPDATE_ROLLBACK_STARTED ||
+           update_state_of(s) == UPDATE_ROLLBACK_PAUSED;
+}
+
 struct plan;
 
 /* True while the row of a task may be from before a blackout. The wait counts as progress. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/plan/nodes.h"
@@ -64,15 +65,16 @@ const char *rebalance_obstacle(const struct service_spec *spec)
 }
 
 /* Returns whether the service is rebalanced only if its label asks for that. The reasons are:
- *   - Moving a primary causes a failover.
  *   - The image of a sidecar may declare volumes, which the managers cannot see.
  *   - A stop-first move lowers the service's capacity for a while.
  *   - Clients of a dnsrr service may have cached the addresses of its tasks.
- *   - A task that is never restarted may not be meant to run twice. */
+ *   - A task that is never restarted may not be meant to run twice.
+ * Members on one machine are a greater risk than all of these. */
 static bool needs_consent(const struct service_spec *spec)
 {
-    return primary_check_is_used(&spec->task) ||
-           (spec->task.container != NULL &&
+    if (primary_check_is_used(&spec->task) || service_replicates_itself(spec))
+        return false;
+    return (spec->task.container != NULL &&
             str_map_get(&spec->task.container->labels, LABEL_SIDECARS) != NULL) ||
            (spec->update != NULL && spec->update->order == ORDER_STOP_FIRST) ||
            (spec->endpoint != NULL && spec->endpoint->mode == ENDPOINT_DNSRR) ||
@@ -181,7 +183,7 @@ static bool is_crowded(const struct plan *p, const struct id *node)
     return arriving >= ARRIVING_MAX;
 }
 
-/* Returns the task of the service that may leave that node, or NULL. */
+/* Returns the task of the service that may leave that node, or NULL. A primary stays, to spare a failover. */
 static const struct task *find_mover(struct plan *p, const struct service *s, const struct id *node)
 {
     const struct slots slots = slots_of(p, s);
@@ -189,7 +191,8 @@ static const struct task *find_mover(struct plan *p, const struct service *s, co
     for (size_t i = slots.count; i-- > 0;) {
         const struct task *t = plan_get_task(p, &slots.items[i].live);
 
-        if (t != NULL && id_is_none(&slots.items[i].older) && id_equal(&t->node_id, node))
+        if (t != NULL && id_is_none(&slots.items[i].older) && id_equal(&t->node_id, node) &&
+            !task_is_primary(p, t) && members_allow_stop(p, t, &(struct errmsg){}) == STOP_ALLOWED)
             return t;
     }
     return NULL;

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/storage.h"
@@ -14,13 +15,13 @@
 /* One more than can be changed, so that the pass notices that it is unfinished. */
 #define CANDIDATES_MAX (PARTIAL_STEPS_MAX + 1)
 
-/* Jobs, canaries, held updates, volumes and network rules have rules that span the slots. */
+/* Jobs, canaries, held updates, volumes, members and network rules have rules that span the slots. */
 static bool is_plain(struct plan *p, const struct service *s)
 {
     return !service_is_job(&s->spec) && !service_is_global(&s->spec) && !s->pending_delete &&
            update_obstacle(s) == NULL && !s->skips_run && s->canary == NULL &&
            !periodic_is_wanted(&s->spec) && allow_mode_of(&s->spec.labels) == ALLOW_OFF &&
-           !service_claims_volumes(p, s);
+           !service_claims_volumes(p, s) && !service_has_members(p, s);
 }
 
 /* --- All slots */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/previous/errors.h"
+#include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/reason.h"
@@ -23,6 +24,11 @@ const char *update_obstacle(const struct service *s)
         return NULL;
     at = u->obstacle_at != 0 ? u->obstacle_at : previous_update_obstacle_at(u->message);
     return at == 0 || at > strlen(u->message) ? NULL : u->message + at;
+}
+
+bool update_lacks_node(const struct service *s)
+{
+    return update_obstacle(s) != NULL && strstr(s->update_status->message, UPDATE_HELD) != NULL;
 }
 
 bool update_is_halted(const struct service *s)
@@ -161,11 +167,11 @@ static bool fits_anywhere(struct question *q, const struct service *s)
 
 /* Whether the volume may go where the task fits, after its holder has refused the task. A mirror takes
  * over for a task that waits. And a user who excludes the holder moves or unbinds the volume next,
- * for which the task has to stop. */
-static bool volume_may_follow(const struct question *q)
+ * for which the task has to stop. A holder that is paused or drained keeps its working task. */
+static bool volume_may_follow(const struct question *q, const struct node *holder)
 {
     return q->claim != NULL && (volume_is_mirrored(q->claim) || q->refused[FILTER_CONSTRAINT] > 0 ||
-                                q->refused[FILTER_READY] > 0);
+                                (holder != NULL && node_is_down(holder)));
 }
 
 static bool fits_alone(struct plan *p, const struct service *s, const struct task *old,
@@ -188,7 +194,7 @@ static bool fits_alone(struct plan *p, const struct service *s, const struct tas
     q.needs_no_more = needs_no_more(&q.probe, old);
     if (home != NULL && (is_tied || q.needs_no_more) && fill(&q, home))
         return true;
-    if ((!is_tied || volume_may_follow(&q)) && fits_anywhere(&q, s))
+    if ((!is_tied || volume_may_follow(&q, home)) && fits_anywhere(&q, s))
         return true;
     schedule_advise(q.refused, q.claim, why);
     return false;
@@ -245,8 +251,8 @@ static bool fits_by_exchange(struct plan *p, const struct service *s, const stru
     bool fits = false;
 
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, other)
-        if (count < PARTNERS_MAX && update_obstacle(other) != NULL &&
-            !id_equal(&other->id, &s->id) && other->update_status->state != UPDATE_PAUSED &&
+        if (count < PARTNERS_MAX && update_lacks_node(other) && !id_equal(&other->id, &s->id) &&
+            other->update_status->state != UPDATE_PAUSED &&
             other->update_status->state != UPDATE_ROLLBACK_PAUSED)
             partners[count++] = other;
     while (count > 0 && p->err == 0 && store_task(p->store, &old->id) != NULL) {

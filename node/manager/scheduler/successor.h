@@ -7,11 +7,15 @@
 
 #include "node/manager/scheduler/schedule.h"
 
-/* In the message of a held update, before the obstacle. */
-#define UPDATE_HELD "; the old tasks keep running, because a new one would have "
+/* In the message of a held update, before the obstacle. The first is for a member that is in the way. */
+#define UPDATE_WAITS "; the old tasks keep running, because "
+#define UPDATE_HELD  UPDATE_WAITS "a new one would have "
 
 /* Returns the obstacle of a held update, borrowed from its message, or NULL. `s` may be NULL. */
 const char *update_obstacle(const struct service *s);
+
+/* Whether the obstacle is that a new task would fit on no node. */
+bool update_lacks_node(const struct service *s);
 
 /* Whether the service's spec has failed or cannot run, so that repairs must not spread it. */
 bool update_is_halted(const struct service *s);

@@ -164,6 +164,7 @@ struct label_def {
     enum label_topic topic;
 
     const char *option, *placeholder;
+    const char *on;         /* the value that a flag writes, if that is not "true" */
     const char *off;        /* the option's value that removes the label; for most it is "" */
     const char *family;     /* that value also removes the other options' labels that begin so */
     const char *own_option; /* one with code of its own in cli/spec, such as for a list */
@@ -255,6 +256,9 @@ NODISCARD int labels_check_new(const struct service_spec *now, const struct serv
     X(LABEL_ZONE, LABEL_ON_NODE, "", "", "", \
       "the rack or site of the node; a volume's mirror is placed in another zone than its holder", \
       LABEL_IS_TEXT("a name")) \
+    X(LABEL_IGNORE_QUORUM, LABEL_ON_NODE, "false", "", "", \
+      "stop the node's members also while another member is missing; the end of a drain removes the label", \
+      LABEL_IS_FLAG, .own_option = "ignore-quorum") \
     \
     X(LABEL_REBALANCE, LABEL_ON_SERVICE, "", "rebalance", "", \
       "move tasks to nodes that join or return (--rebalance=false: never)", LABEL_IS_FLAG) \
@@ -265,7 +269,8 @@ NODISCARD int labels_check_new(const struct service_spec *now, const struct serv
       "the replicas copy the data among themselves, so they need a majority and no mirrors", \
       LABEL_IS_FLAG) \
     X(LABEL_IGNORE_QUORUM, LABEL_ON_SERVICE, "false", "ignore-quorum", "", \
-      "stop members for updates and drains also while another member is missing", LABEL_IS_FLAG) \
+      "stop members also while another is missing; the option writes once, which ends with the update", \
+      LABEL_IS_CHOICE("true, false or once", "true", "false", "once"), .on = "once") \
     X(LABEL_SCHEDULE, LABEL_ON_SERVICE, "", "schedule", "CRON", \
       "run as a job at these times, such as \"0 3 * * *\" or \"@every 10m\"", \
       LABEL_IS_TEXT("five fields as in crontab(5), @hourly, @daily, @weekly, @monthly, @yearly or @every TIME")) \

@@ -75,7 +75,7 @@ FIELDS_STRUCT(node_step, NODE_STEP_FIELDS);
     X(S, 11, STR, LEN(64), target, "TargetVersion", OPTIONAL)                              \
     X(S, 12, LIST, OF(maintenance_file, MAINTENANCE_FILES_MAX), files, "Files", OPTIONAL)  \
     X(S, 13, ID, ANY, source, NULL, OPTIONAL)         /* the manager that has the files */ \
-    X(S, 14, BOOL, ANY, is_forced, "Force", OPTIONAL) /* a reboot may cost the majority */
+    X(S, 14, BOOL, ANY, is_forced, "Force", OPTIONAL) /* it may cost a majority */
 FIELDS_STRUCT(maintenance, MAINTENANCE_FIELDS);
 
 #endif /* NODE_SHARED_OBJECT_MAINTENANCE_H */

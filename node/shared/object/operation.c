@@ -610,7 +610,7 @@ static bool has_failed_attempt(const struct volume *v)
  * still leave. */
 static const char *obstacle_of(const struct volume *v, int64_t idle)
 {
-    if (v->move != NULL && v->move->copy.phase == PHASE_WAITING)
+    if (move_awaits_shorter_pause(v->move))
         return "its move would pause the tasks for too long; to accept the pause, run `shoal "
                "volume move`";
     if (has_failed_attempt(v))

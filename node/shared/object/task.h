@@ -146,45 +146,46 @@ enum task_order {
     X(S, 5, BOOL, ANY, owns_share, NULL, OPTIONAL)
 FIELDS_STRUCT(task_lease, TASK_LEASE_FIELDS);
 
-#define TASK_FIELDS(X, S)                                                                     \
-    OBJECT_HEAD_FIELDS(X, S)                                                                  \
-    X(S, 5, STRUCT, task_spec, spec, "Spec", ALWAYS)                                          \
-    X(S, 6, ID, ANY, service_id, "ServiceID", OPTIONAL)                                       \
-    X(S, 7, U64, ANY, slot, "Slot", OPTIONAL) /* 0 for global services */                     \
-    X(S, 8, ID, ANY, node_id, "NodeID", OPTIONAL)                                             \
-    X(S, 9, STRUCT, task_status, status, "Status", ALWAYS)                                    \
-    X(S, 10, ENUM, task_state, desired_state, "DesiredState", ALWAYS)                         \
-    X(S, 11, LIST, OF(attachment, OBJECT_LIST_MAX), attachments, NULL, OPTIONAL)              \
-    X(S, 12, STR, LEN(OBJECT_NAME_LEN_MAX), service_name, NULL, OPTIONAL)                     \
-    X(S, 13, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)                   \
-    X(S, 14, U64, ANY, spec_version, NULL,                                                    \
-      OPTIONAL) /* of the service when the task was created */                                \
-    X(S, 15, LIST, OF(port, OBJECT_LIST_MAX), ports, NULL,                                    \
-      OPTIONAL) /* the service's, as allocated */                                             \
-    X(S, 16, TIME, ANY, start_after, NULL,                                                    \
-      OPTIONAL) /* restart delay: desired RUNNING not before */                               \
-    X(S, 17, U64, ANY, restart_count, NULL, OPTIONAL) /* of its slot in the current window */ \
-    X(S, 18, OPT, version, job_iteration, "JobIteration", OPTIONAL)                           \
-    X(S, 19, LIST, OF(generic_resource, OBJECT_LIST_MAX), assigned_generic,                   \
-      "AssignedGenericResources", OPTIONAL)                                                   \
-    X(S, 20, TIME, ANY, running_since, NULL, OPTIONAL)                                        \
-    X(S, 21, OPT_DURATION, RANGE(0, INT64_MAX), stop_grace, NULL,                             \
-      OPTIONAL) /* of its service when it was told to stop; absent: that of `spec` */         \
-    X(S, 22, ENUM, task_state, leaving, NULL,                                                 \
-      OPTIONAL) /* desired once no node routes to it; 0: it is not leaving */                 \
-    X(S, 23, TIME, ANY, leave_by, NULL, OPTIONAL) /* then whether they do or not */           \
-    X(S, 30, LIST, OF(task_volume, OBJECT_LIST_MAX), volumes, NULL, OPTIONAL)                 \
-    X(S, 36, U32, ANY, sharing, NULL, OPTIONAL) /* enum task_sharing */                       \
-    X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                  \
-    X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
-    X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
-    X(S, 46, STRUCT, task_lease, lease, NULL, OPTIONAL)                                       \
-    /* It is not running until it listens on these ports, as its predecessor did. */          \
-    X(S, 47, LIST_U64, COUNT(OBJECT_LIST_MAX), owed_ports, NULL, OPTIONAL)                    \
-    X(S, 48, BOOL, ANY, may_exchange_ports, NULL, OPTIONAL) /* for other published ports */   \
-    X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                     \
-    /* A user has asked for a restart of its replica, so an update replaces it. */            \
-    X(S, 61, BOOL, ANY, is_restart_wanted, NULL, OPTIONAL)                                    \
+#define TASK_FIELDS(X, S)                                                                         \
+    OBJECT_HEAD_FIELDS(X, S)                                                                      \
+    X(S, 5, STRUCT, task_spec, spec, "Spec", ALWAYS)                                              \
+    X(S, 6, ID, ANY, service_id, "ServiceID", OPTIONAL)                                           \
+    X(S, 7, U64, ANY, slot, "Slot", OPTIONAL) /* 0 for global services */                         \
+    X(S, 8, ID, ANY, node_id, "NodeID", OPTIONAL)                                                 \
+    X(S, 9, STRUCT, task_status, status, "Status", ALWAYS)                                        \
+    X(S, 10, ENUM, task_state, desired_state, "DesiredState", ALWAYS)                             \
+    X(S, 11, LIST, OF(attachment, OBJECT_LIST_MAX), attachments, NULL, OPTIONAL)                  \
+    X(S, 12, STR, LEN(OBJECT_NAME_LEN_MAX), service_name, NULL, OPTIONAL)                         \
+    X(S, 13, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, "Labels", OPTIONAL)                       \
+    X(S, 14, U64, ANY, spec_version, NULL,                                                        \
+      OPTIONAL) /* of the service when the task was created */                                    \
+    X(S, 15, LIST, OF(port, OBJECT_LIST_MAX), ports, NULL,                                        \
+      OPTIONAL) /* the service's, as allocated */                                                 \
+    X(S, 16, TIME, ANY, start_after, NULL,                                                        \
+      OPTIONAL) /* restart delay: desired RUNNING not before */                                   \
+    X(S, 17, U64, ANY, restart_count, NULL, OPTIONAL) /* of its slot in the current window */     \
+    X(S, 18, OPT, version, job_iteration, "JobIteration", OPTIONAL)                               \
+    X(S, 19, LIST, OF(generic_resource, OBJECT_LIST_MAX), assigned_generic,                       \
+      "AssignedGenericResources", OPTIONAL)                                                       \
+    X(S, 20, TIME, ANY, running_since, NULL, OPTIONAL)                                            \
+    X(S, 21, OPT_DURATION, RANGE(0, INT64_MAX), stop_grace, NULL,                                 \
+      OPTIONAL) /* of its service when it was told to stop; absent: that of `spec` */             \
+    X(S, 22, ENUM, task_state, leaving, NULL,                                                     \
+      OPTIONAL) /* desired once no node routes to it; 0: it is not leaving */                     \
+    X(S, 23, TIME, ANY, leave_by, NULL, OPTIONAL) /* then whether they do or not */               \
+    X(S, 30, LIST, OF(task_volume, OBJECT_LIST_MAX), volumes, NULL, OPTIONAL)                     \
+    X(S, 36, U32, ANY, sharing, NULL, OPTIONAL) /* enum task_sharing */                           \
+    X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                      \
+    X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */      \
+    X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */       \
+    X(S, 46, STRUCT, task_lease, lease, NULL, OPTIONAL)                                           \
+    /* It is not running until it listens on these ports, as its predecessor did. */              \
+    X(S, 47, LIST_U64, COUNT(OBJECT_LIST_MAX), owed_ports, NULL, OPTIONAL)                        \
+    X(S, 48, BOOL, ANY, may_exchange_ports, NULL, OPTIONAL) /* for other published ports */       \
+    X(S, 49, BOOL, ANY, follows_run, NULL, OPTIONAL)        /* an earlier task in the slot ran */ \
+    X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)                                         \
+    /* A user has asked for a restart of its replica, so an update replaces it. */                \
+    X(S, 61, BOOL, ANY, is_restart_wanted, NULL, OPTIONAL)                                        \
     X(S, 60, U32, ANY, order, NULL, OPTIONAL) /* see task_order.h */
 FIELDS_STRUCT(task, TASK_FIELDS);
 
@@ -216,6 +217,12 @@ static inline bool task_lacked_bind_source(const struct task_status *s)
 static inline enum task_state task_target(const struct task *t)
 {
     return t->leaving > t->desired_state ? t->leaving : t->desired_state;
+}
+
+/* Only members record `follows_run`. */
+static inline bool task_slot_has_run(const struct task *t)
+{
+    return t->running_since != 0 || t->follows_run;
 }
 
 /* Meant to run, or to have run. */

@@ -16,7 +16,7 @@
     E(PHASE_IDLE, 0, "idle")           /* a standby copy between two refreshes */ \
     E(PHASE_PREPARING, 1, "preparing") /* the target makes room */                \
     E(PHASE_COPYING, 2, "copying")     /* while the tasks run */                  \
-    E(PHASE_WAITING, 3, "waiting")     /* the pause would be too long */          \
+    E(PHASE_WAITING, 3, "waiting")     /* for a shorter pause, or a member */     \
     E(PHASE_STOPPING, 4, "stopping")   /* from here on no task gets a node */     \
     E(PHASE_FINAL_SYNC, 5, "last pass")                                           \
     E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
@@ -96,8 +96,14 @@ FIELDS_STRUCT(volume_copying, VOLUME_COPYING_FIELDS);
     X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)                                          \
     X(S, 12, STR, LEN(253), source, "Source", OPTIONAL) /* the target's volume to adopt */ \
     X(S, 50, STRUCT, installation, installation, NULL, OPTIONAL) /* of an adoption */      \
-    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */
+    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, "Obstacle",                               \
+      OPTIONAL) /* to stopping or installing */
 FIELDS_STRUCT(volume_move, VOLUME_MOVE_FIELDS);
+
+static inline bool move_awaits_shorter_pause(const struct volume_move *m)
+{
+    return m != NULL && m->copy.phase == PHASE_WAITING && str_is_empty(m->obstacle);
+}
 
 #define MOVE_OUTCOME_FIELDS(X, S)                                                                \
     X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                         \

@@ -32,6 +32,9 @@ static const struct option_def update_options[] = {
       .kind = OPTION_LIST,
       .placeholder = "KEY",
       .help = "remove a label of the node" },
+    { .name = "ignore-quorum",
+      .kind = OPTION_FLAG,
+      .help = "let this drain stop a member of a service also while another member is missing" },
     { .name = "wait",
       .kind = OPTION_FLAG,
       .help = "wait until the drained node runs no task; exit with 1 if one cannot leave" },
@@ -207,6 +210,10 @@ static void change_by_options(struct invocation *in, json_t *spec)
     json_decref(added);
     for (size_t i = 0; i < removed->count; i++)
         (void)json_object_del(labels, removed->items[i]);
+    if (args_flag(&in->args, "ignore-quorum"))
+        (void)json_object_set_new(labels, LABEL_IGNORE_QUORUM, json_string("true"));
+    else if (args_given(&in->args, "ignore-quorum"))
+        (void)json_object_del(labels, LABEL_IGNORE_QUORUM);
     if (args_given(&in->args, "availability"))
         (void)json_object_set_new(spec, "Availability",
                                   json_string(args_text(&in->args, "availability", "")));

@@ -18,14 +18,21 @@
 
 #define SUMS_LEN_MAX (64 * KIB)
 
-static const struct option_def upgrade_options[] = {
-    { .name = "local",
-      .kind = OPTION_FLAG,
-      .help = "send this computer's installation as an archive, instead of release files" },
+static const struct option_def run_options[] = {
     { .name = "stop",
       .kind = OPTION_FLAG,
       .help = "stop the upgrade or reboot in progress once its current nodes are done" },
     { .include = detach_options },
+    OPTIONS_END,
+};
+static const struct option_def upgrade_options[] = {
+    { .name = "local",
+      .kind = OPTION_FLAG,
+      .help = "send this computer's installation as an archive, instead of release files" },
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "upgrade a node even if one of its services misses a member" },
+    { .include = run_options },
     OPTIONS_END,
 };
 static const struct option_def reboot_options[] = {
@@ -33,9 +40,9 @@ static const struct option_def reboot_options[] = {
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
-      .help = "reboot even if tasks cannot leave a node, or the cluster has fewer than three "
-              "managers" },
-    { .include = upgrade_options },
+      .help = "reboot even if tasks cannot leave a node, a service misses a member, or the cluster "
+              "has fewer than three managers" },
+    { .include = run_options },
     OPTIONS_END,
 };
 
@@ -341,7 +348,8 @@ static int run_upgrade(struct invocation *in)
               : send_named(in, files)) ||
         !is_next_for_all_nodes(in, files))
         return EXIT_ERROR;
-    request = json_pack("{s:s,s:O}", "Action", "upgrade", "Files", files);
+    request = json_pack("{s:s,s:O,s:b}", "Action", "upgrade", "Files", files, "Force",
+                        args_flag(&in->args, "force"));
     return begin(in, request);
 }
 

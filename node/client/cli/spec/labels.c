@@ -33,7 +33,7 @@ static const char *given(const struct args *a, const struct label_def *d, enum l
     if ((d->places & place) == 0 || d->option[0] == '\0' || !args_given(a, d->option))
         return NULL;
     if (d->placeholder[0] == '\0')
-        return args_flag(a, d->option) ? "true" : "false";
+        return args_flag(a, d->option) ? str_or(d->on, "true") : "false";
     return args_text(a, d->option, NULL);
 }
 

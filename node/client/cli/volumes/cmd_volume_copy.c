@@ -475,7 +475,9 @@ static void print_status(struct invocation *in, const struct volume *v)
     } else if (!str_is_empty(v->last_move.error)) {
         printable_printf(stdout, "its last move failed: %s\n", v->last_move.error);
     }
-    if (v->move != NULL && v->move->copy.phase == PHASE_WAITING)
+    if (v->move != NULL && !str_is_empty(v->move->obstacle))
+        printable_printf(stdout, "its move is delayed: %s\n", v->move->obstacle);
+    if (move_awaits_shorter_pause(v->move))
         (void)printf("the expected pause of %.1fs is above the limit of %.0fs; run `shoal volume "
                      "move` to accept that pause\n",
                      (double)v->move->progress.pause / 1e9, (double)v->move->copy.max_pause / 1e9);

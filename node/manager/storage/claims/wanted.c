@@ -183,6 +183,11 @@ bool service_is_to_survive(const struct service_spec *spec)
     return label_is_true(&spec->labels, LABEL_SURVIVE);
 }
 
+bool service_replicates_itself(const struct service_spec *spec)
+{
+    return label_is_true(&spec->labels, LABEL_SELF_REPLICATING);
+}
+
 /* Applies the service's labels to a volume that has no size in a label of its own. */
 static void add_mirror(const struct service *s, struct wanted_volume *w)
 {
@@ -210,7 +215,8 @@ static void add_mirrors(const struct plan *p, const struct service *s, struct wa
     for (size_t i = 0; i < all->count; i++) {
         struct wanted_volume *w = &all->items[i];
 
-        w->is_to_survive = !w->is_cache && service_is_to_survive(&s->spec);
+        w->is_to_survive =
+            !w->is_cache && service_is_to_survive(&s->spec) && !service_replicates_itself(&s->spec);
         if (w->mirror_size == 0 && !w->is_cache)
             add_mirror(s, w);
         w->is_shared = w->is_of_replicas && !is_one_directory(p, w);

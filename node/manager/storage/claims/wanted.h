@@ -42,6 +42,8 @@ static inline bool wanted_leaves_own_copy(const struct wanted_volume *w)
 
 /* Whether the service has the label that `x-shoal: {survive: true}` sets. */
 bool service_is_to_survive(const struct service_spec *spec);
+/* Whether its replicas copy the data among themselves. `survive` then mirrors none of its volumes. */
+bool service_replicates_itself(const struct service_spec *spec);
 
 struct wanted_volumes {
     struct wanted_volume *items; /* borrowed from the plan's arena */

@@ -218,7 +218,8 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
         add_requester(w, &w->standby, s, interval != 0, interval == w->interval);
         w->interval = interval;
     }
-    if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL || service_is_to_survive(&s->spec))
+    if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL ||
+        (service_is_to_survive(&s->spec) && !service_replicates_itself(&s->spec)))
         w->has_mirror_label = true;
     w->points = points_wish_merge(w->points, points_wish_of(labels));
     if (write_delay != 0 && (w->write_delay == 0 || write_delay < w->write_delay))

@@ -18,6 +18,7 @@
 
 #include "base/err.h"
 #include "base/time/cron.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/replication/mirror.h"
@@ -103,7 +104,8 @@ static bool may_swap(struct plan *p, const struct group *part, const struct node
     for (size_t i = 0; i < part->service_count; i++)
         if (!may_restart(p, store_service(p->store, &part->services[i])))
             return false;
-    return part->service_count > 0 && check_move_target(p, part, to, &(struct errmsg){ "" }) == 0;
+    return part->service_count > 0 && members_of_group_on(p, part, &to->id) == 0 &&
+           check_move_target(p, part, to, &(struct errmsg){ "" }) == 0;
 }
 
 static bool is_worth_swapping(const struct pairs *all, const struct node *holder,

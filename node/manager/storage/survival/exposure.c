@@ -422,7 +422,7 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
     warn_of_mixup(&p, spec, out);
     if (is_to_survive && service_is_global(spec))
         warn_of_global_readers(&p, &s, out);
-    while (is_to_survive &&
+    while (is_to_survive && !service_replicates_itself(spec) &&
            describe_next_mount(&p, &s, NULL,
                                service_is_read_as_compose(spec) ? SKIP_BINDS : SKIP_NONE, &next,
                                &reason, &remedy))

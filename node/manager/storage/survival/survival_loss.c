@@ -19,6 +19,7 @@
 
 #include "node/manager/findings/findings.h"
 #include "node/manager/orchestrator/leases.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/orchestrator/writers.h"
@@ -28,8 +29,13 @@
 #include "node/manager/storage/survival/exposure.h"
 #include "node/manager/storage/survival/survival_impl.h"
 #include "node/manager/storage/volumes/copies.h"
+#include "node/shared/object/readiness.h"
 #include "node/shared/object/volume_mirror.h"
 
+#define TO_SAY_REPLICATES                                                                  \
+    "if the replicas copy the data among themselves, set `self-replicating: true` in the " \
+    "service's `x-shoal` (the label " LABEL_SELF_REPLICATING                               \
+    "); otherwise give the service `survive: true`"
 #define TO_LINK_MANAGERS "allow every node to connect to TCP port 2377 of every manager"
 
 /* Records the verdict for the service's stack. If the stack already has an equal or worse verdict
@@ -197,10 +203,23 @@ static struct verdict lose_mirror(const struct rehearsal *r, const struct volume
         v->name);
 }
 
+static bool is_judged_by_majority(struct rehearsal *r, const struct service *s)
+{
+    return service_has_members(&r->p, s) && service_replicates_itself(&s->spec);
+}
+
 static void record_for_users(struct rehearsal *r, const struct volume *v, struct verdict verdict)
 {
-    for (size_t i = 0; i < v->services.count; i++)
-        record(r, survival_user_of(&r->p, v, i), verdict);
+    for (size_t i = 0; i < v->services.count; i++) {
+        const struct service *s = survival_user_of(&r->p, v, i);
+        struct verdict own = verdict;
+
+        if (is_judged_by_majority(r, s) && !volume_is_mirrored(v))
+            continue;
+        if (v->mirror == NULL && service_has_members(&r->p, s))
+            errmsg_set(&own.remedy, 0, TO_SAY_REPLICATES);
+        record(r, s, own);
+    }
 }
 
 /* Judges the volumes whose holder is lost or cut off. One call handles only the volumes with the
@@ -547,6 +566,26 @@ static void place_tasks(struct rehearsal *r, struct objects_view gone)
     schedule_replacements(r);
 }
 
+/* Counts the members that serve on other nodes. A successor of the lost member would begin without data. */
+static struct verdict lose_member(struct rehearsal *r, const struct service *s,
+                                  const struct task *t)
+{
+    const struct members all = members_of(&r->p, s);
+    size_t left = 0;
+
+    for (size_t i = 0; i < all.count; i++)
+        left += all.items[i].state > MEMBER_MISSING;
+    if (!members_have_majority(&all))
+        return verdict_costing(left == 0 ? COST_DATA : COST_OUTAGE,
+                               "run at least three members, each on a machine of its own",
+                               "only %zu of the %zu members of service %s would serve", left,
+                               all.count, s->spec.name);
+    if (primary_check_is_used(&t->spec) && !t->status.primary)
+        return (struct verdict){ .cost = COST_NOTHING };
+    return verdict_costing(COST_SECONDS, "", "service %s continues with %zu of its %zu members",
+                           s->spec.name, left, all.count);
+}
+
 static void lose_tasks_of(struct rehearsal *r, const struct node *n)
 {
     struct store_iter it;
@@ -559,7 +598,8 @@ static void lose_tasks_of(struct rehearsal *r, const struct node *n)
             continue;
         record(r, s,
                on_node(r, &n->id,
-                       exposure_of_task(&r->p, s, t, &reason, &remedy)
+                       is_judged_by_majority(r, s) ? lose_member(r, s, t)
+                       : exposure_of_task(&r->p, s, t, &reason, &remedy)
                            ? verdict_costing(COST_DATA, remedy.text, "%s", reason.text)
                            : lose_service(r, s, n)));
     }

@@ -3,7 +3,7 @@
  *
  *     preparing -> copying -> stopping -> final sync -> installing -> handed over
  *                   |   ^
- *                  waiting      while the expected pause is too long
+ *                  waiting      while the expected pause is too long, or the budget of members.h refuses
  *
  * A failover to a standby copy is a move that begins at installing. A mirrored volume is copied by
  * placing its mirror on the target, and its final sync consists of unmounting it.
@@ -22,13 +22,15 @@
  *   - From stopping on, no task that mounts the volumes is assigned to a node. Its writes would be
  *     missing from the target's copy.
  *   - Only installing continues without the source, because by then the target has every write.
- *   - Copying has no time limit. Waiting ends with another round of copying. Every other phase
- *     fails at its time limit. */
+ *   - Copying has no time limit. Waiting ends with another round of copying, or for a member at its
+ *     service's progress deadline. Every other phase fails at its time limit. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/orchestrator/members.h"
+#include "node/manager/orchestrator/update.h"
 #include "node/manager/plan/invariants.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/claims/claim.h"
@@ -370,6 +372,48 @@ static int check_work(const struct plan *p, const struct volume *v, struct errms
     return c->phase == PHASE_PREPARING || !v->mirror->is_mounted;
 }
 
+/* Asks the budget for all volumes of the move, so that they give the same answer. *out_deadline is how long the
+ * move may wait; 0: for ever. */
+static bool awaits_member(struct plan *p, const struct volume *v, int64_t *out_deadline,
+                          struct errmsg *why)
+{
+    const struct group g = group_by_move(p, &v->move->id);
+
+    for (size_t i = 0; i < g.count; i++) {
+        const struct service *s;
+        const enum stop_answer answer =
+            members_allow_stops_on(p, &v->node_id, plan_get_volume(p, &g.volumes[i]), &s, why);
+
+        if (answer != STOP_ALLOWED) {
+            *out_deadline = answer == STOP_REFUSED ? update_deadline(s) : 0;
+            return true;
+        }
+    }
+    return false;
+}
+
+static void note_member(struct plan *p, const struct volume *seen, const char *text)
+{
+    struct volume *v = strcmp(str_or_empty(seen->move->obstacle), text) == 0
+                           ? NULL
+                           : plan_edit_volume(p, &seen->id);
+
+    if (v != NULL)
+        copy_set_error(p, &v->move->obstacle, text);
+}
+
+static int decide_for_member(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    int64_t deadline;
+
+    if (!awaits_member(p, v, &deadline, why))
+        return PHASE_COPYING;
+    if (deadline != 0 && plan_is_due(p, update_later(v->move->copy.since, deadline)))
+        return errmsg_prefix(why, ERR_TIMEOUT, "it has waited until the progress deadline");
+    note_member(p, v, why->text);
+    return STAY;
+}
+
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct node *source = plan_get_node(p, &v->node_id);
@@ -405,6 +449,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         if (check_mounting_target(p, &g, plan_get_node(p, &m->copy.node_id), why) < 0)
             return errmsg_prefix(why, ERR_CONFLICT, "the target");
     }
+    if (m->copy.phase == PHASE_WAITING && !move_awaits_shorter_pause(m))
+        return decide_for_member(p, v, why);
     /* Another round of copying gives a new estimate of the pause. If a user has lifted the limit,
      * there is nothing to wait for. */
     if (m->copy.phase == PHASE_WAITING)
@@ -415,7 +461,11 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     if ((rc = check_work(p, v, why)) <= 0)
         return rc < 0 ? rc : STAY;
     if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
-        return PHASE_STOPPING;
+        return awaits_member(p, v, &(int64_t){}, why) ? PHASE_WAITING : PHASE_STOPPING;
+    if (m->copy.phase == PHASE_COPYING && !m->is_drain) /* it only spreads members */
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "it would pause the tasks for longer than the label " LABEL_VOLUME_MAX_PAUSE " allows");
     /* The phases are numbered in order. A move in `copying` gets here only if its tasks would be
      * stopped for longer than `max_pause`. It then enters `waiting`, and copies again later. */
     return (int)m->copy.phase + 1;
@@ -423,6 +473,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 
 static void enter(struct plan *p, struct volume *v, int phase)
 {
+    struct errmsg why;
+
     if (phase == MOVE_HANDED_OVER) {
         if (volume_swaps(v))
             spare_end_move(p, v);
@@ -430,6 +482,11 @@ static void enter(struct plan *p, struct volume *v, int phase)
         end(p, v, NULL);
         return;
     }
+    if (phase == PHASE_COPYING)
+        str_clear(&v->move->obstacle);
+    if (phase == PHASE_WAITING && !is_pause_too_long(p, v) &&
+        awaits_member(p, v, &(int64_t){}, &why))
+        copy_set_error(p, &v->move->obstacle, why.text);
     copy_enter(p, &v->move->copy, (enum copy_phase)phase);
     if (phase == PHASE_STOPPING)
         v->move->paused_at = p->now.wall;

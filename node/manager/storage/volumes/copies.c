@@ -413,6 +413,7 @@ bool copies_reconcile(struct plan *p)
     mirrors_follow_waiting_tasks(p);
     mirrors_leave_full_holders(p);
     rebalance_in_window(p);
+    members_spread(p);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, v->id))
             concerns_tasks = true;

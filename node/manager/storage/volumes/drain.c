@@ -15,13 +15,14 @@
  *
  * Invariants:
  *   - A drain moves a volume only from a holder that is up and has the data. It never moves a
- *     cache.
+ *     cache, or the data of a member that is rebooted in place.
  *   - A drain's move waits while the expected pause exceeds the limit of any service that mounts
  *     the volumes.
  *   - The failures of one drain do not count against a later drain. */
 #include <string.h>
 
 #include "base/time/backoff.h"
+#include "node/manager/orchestrator/members.h"
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/storage/replication/mirror.h"
 
@@ -63,6 +64,7 @@ static size_t load_of(const struct plan *p, const struct node *n)
 struct rank {
     bool has_failed;    /* the last move there failed, and a retry would fail too */
     bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
+    size_t members;     /* of the same services; the swap with a mirror for a reboot ignores them */
     bool awaits_reboot; /* the node is yet to be rebooted, which would move the volume again */
     bool needs_copy;    /* false on the mirror's node, which has the data already */
     bool lacks_spare;   /* false on the spare's node, which has a part of it */
@@ -72,8 +74,8 @@ struct rank {
     size_t load;
 };
 
-static struct rank rank_of(const struct plan *p, const struct pairs *all, const struct volume *v,
-                           const struct node *n)
+static struct rank rank_of(struct plan *p, const struct pairs *all, const struct group *g,
+                           const struct volume *v, const struct node *n)
 {
     const struct volume_mirror *m = volume_is_mirrored(v) ? v->mirror : NULL;
     const struct node_step *step = reboot_step_of(p->store, &n->id);
@@ -86,6 +88,7 @@ static struct rank rank_of(const struct plan *p, const struct pairs *all, const 
         .has_failed = !has_mirror && id_equal(&n->id, &v->last_move.node_id),
         .lacks_room = m != NULL && !has_mirror &&
                       ((m->set.needs_both && !spare_is_possible(p, v)) || pair.holder_lacks_room),
+        .members = has_mirror && step != NULL ? 0 : members_of_group_on(p, g, &n->id),
         .awaits_reboot = step != NULL && step->phase == NODE_STEP_WAITING,
         .needs_copy = !has_mirror,
         .lacks_spare = !has_spare,
@@ -102,6 +105,8 @@ static bool ranks_before(const struct rank *a, const struct rank *b)
         return b->has_failed;
     if (a->lacks_room != b->lacks_room)
         return b->lacks_room;
+    if (a->members != b->members)
+        return a->members < b->members;
     if (a->awaits_reboot != b->awaits_reboot)
         return b->awaits_reboot;
     if (a->needs_copy != b->needs_copy)
@@ -134,7 +139,7 @@ const struct node *drain_choose_target(struct plan *p, const struct group *g,
             errmsg_set(why, 0, "node %s is leaving the cluster too", node_name(n));
             continue;
         }
-        rank = rank_of(p, all, v, n);
+        rank = rank_of(p, all, g, v, n);
         if (best == NULL || ranks_before(&rank, &best_rank)) {
             best = n;
             best_rank = rank;
@@ -160,8 +165,7 @@ static void note_no_target(struct plan *p, const struct volume *seen, struct err
     copy_set_error(p, &v->last_move.error, why->text);
 }
 
-/* Returns whether every volume of the group has data and is free to move. */
-static bool is_idle(const struct plan *p, const struct group *g)
+bool group_is_idle(const struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
@@ -200,7 +204,7 @@ void drain_volume(struct plan *p, const struct volume *v)
         return;
     }
     if (stops == DRAIN_FAILED_STOPS_MAX || check_copies(holder, &why) < 0 ||
-        claim_is_cache(p->store, v))
+        claim_is_cache(p->store, v) || volume_reboots_in_place(p, v))
         return;
     if (node_owes_search(holder)) /* its tasks may have further data, which has no claim yet */
         return;
@@ -208,7 +212,7 @@ void drain_volume(struct plan *p, const struct volume *v)
     if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))
         return;
     g = group_to_move(p, v);
-    if (!is_idle(p, &g))
+    if (!group_is_idle(p, &g))
         return;
     target = drain_choose_target(p, &g, v, NULL, &why);
     if (target == NULL)

@@ -68,6 +68,11 @@ void copy_set_error(struct plan *p, char **error, const char *text);
 
 /* drain.c */
 bool claim_is_cache(const struct store *s, const struct volume *v);
+/* Whether every volume of the group has data and is free to move. */
+bool group_is_idle(const struct plan *p, const struct group *g);
+
+/* spread.c: begins to move a member that shares its node, if another node has fewer. */
+void members_spread(struct plan *p);
 
 /* group.c */
 /* The volumes whose refresh or job is in `set`; if that is none, `v` alone. */

@@ -206,7 +206,7 @@ static bool sets_its_label(const struct option_def *o)
         assert_string_equal(
             str_or_empty(json_string_value(json_object_get(
                 spec_at(spec, is_inner ? "TaskTemplate.ContainerSpec.Labels" : "Labels"), d->key))),
-            value);
+            str_or(d->on, value));
         return true;
     }
     return false;

@@ -405,12 +405,15 @@ TEST(test_an_update_takes_the_primary_last_and_alone)
 
     set_primary(&w, &id, 1);
     world_change(&w, &id, 3, "db:2", &(struct update_config){ .parallelism = 0, .delay = SECOND });
-    run_all(&w);
+    for (int i = 0; i < 30 && strcmp(image_in(&w, &id, 3), "db:2") != 0; i++) {
+        world_advance(&w, SECOND);
+        run_all(&w);
+    }
     run_all(&w);
     assert_string_equal(image_in(&w, &id, 1), "db:1");
     assert_string_equal(image_in(&w, &id, 2), "db:2");
     assert_string_equal(image_in(&w, &id, 3), "db:2");
-    world_advance(&w, 2 * SECOND);
+    world_advance(&w, 6 * SECOND);
     (void)world_settle(&w);
     assert_string_equal(image_in(&w, &id, 1), "db:2");
     world_deinit(&w);

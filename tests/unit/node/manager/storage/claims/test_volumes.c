@@ -238,6 +238,9 @@ TEST(test_a_task_waits_for_a_holder_that_is_away)
     id = create_on_h2(&w, DATA);
     set_node(&w, 1, AVAILABILITY_DRAIN);
     change(&w, &id, "'TaskTemplate':{'ForceUpdate':1}");
+    assert_runs_on(&w, &id, 1); /* the update is held */
+    world_report(&w, world_task(&w, &id, 1), TASK_FAILED, 1);
+    pass(&w, 10);
     assert_waits(&w, &id, "volume_drained");
     set_node(&w, 1, AVAILABILITY_ACTIVE);
     pass(&w, 15);
@@ -716,7 +719,8 @@ TEST(test_a_grown_service_keeps_its_claim_without_a_history)
     id = create_on_h2(&w, DATA);
     change(&w, &id, SCALE(2));
     set_node(&w, 1, AVAILABILITY_PAUSE);
-    change(&w, &id, FORCE);
+    world_report(&w, world_task(&w, &id, 1), TASK_FAILED, 1);
+    pass(&w, 10);
     assert_true(id_is_none(&world_task(&w, &id, 1)->node_id));
     set_node(&w, 1, AVAILABILITY_ACTIVE);
     pass(&w, 30);

@@ -325,6 +325,7 @@ void check_change_rules(struct world *w, const struct store *store,
         }
         if (c->before == NULL || c->after == NULL)
             continue;
+        check_budget(w, store, changes, c);
         if (c->kind == OBJECT_SERVICE)
             note_service(w, object_service(c->before), object_service(c->after));
         if (c->kind == OBJECT_NODE)

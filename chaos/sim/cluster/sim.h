@@ -417,6 +417,12 @@ bool container_works(const struct computer *c,
 void shares_narrow(struct cluster_options *o);
 void shares_drill(struct world *w);
 
+/* --- members.c, budget.c: a service of three members, and the budget for planned stops */
+void members_narrow(struct cluster_options *o);
+void members_drill(struct world *w);
+void check_budget(struct world *w, const struct store *store, const struct store_changes *changes,
+                  const struct store_change *c);
+
 /* --- change_rules.c */
 void change_rules_init(struct world *w);
 void change_rules_deinit(struct world *w);

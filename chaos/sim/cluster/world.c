@@ -211,6 +211,7 @@ static struct world *world_new(const struct cluster_options *o)
     addresses_narrow(&w->options);
     mirrors_narrow(&w->options);
     shares_narrow(&w->options);
+    members_narrow(&w->options);
     receiver_narrow(&w->options);
     recovery_narrow(&w->options);
     overload_narrow(&w->options);
@@ -428,6 +429,7 @@ static void run_faults(struct world *w)
     addresses_drill(w);
     mirrors_drill(w);
     shares_drill(w);
+    members_drill(w);
 }
 
 void cluster_world_run(const struct cluster_options *o, struct cluster_result *out)

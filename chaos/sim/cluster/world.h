@@ -57,6 +57,7 @@
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another")          \
     X(mirrors, "1: the only user has a mirrored volume; 2: its steps fail")               \
     X(shares, "one more service writes to a share: 1 alone, 2 a folder per slot")         \
+    X(members, "three members are drilled: 1 with volumes, 2 without")                    \
     X(receivers, "1: the managers send notifications to a receiver")                      \
     X(takeover, "1: one of two computers is lost, and the other takes over")              \
     X(year, "so many acts of an owner, each followed by the loss of each machine")        \
@@ -85,6 +86,7 @@
     X(TALLY_DONE, "changes seen to be done")                 \
     X(TALLY_DRAINS, "drains")                                \
     X(TALLY_STOPS, "working tasks stopped")                  \
+    X(TALLY_MEMBER_STOPS, "members stopped")                 \
     X(TALLY_PREPULLS, "replacements with the image there")   \
     X(TALLY_JOBS, "changes of jobs")                         \
     X(TALLY_SCHEDULED_RUNS, "scheduled runs")                \

@@ -32,6 +32,8 @@ static bool finds(const char *text)
 
 /* --- The cost of a loss */
 
+#define REPLICATES ",'" LABEL_SELF_REPLICATING "':'true'"
+
 TEST(test_the_cost_of_losing_the_node_of_a_task)
 {
     static const struct {
@@ -49,6 +51,17 @@ TEST(test_the_cost_of_losing_the_node_of_a_task)
         { .part = { .name = "s", .task = MOUNTS(READS("a")), 3 }, "nothing" },
         { .part = { .name = "s", SURVIVES, MOUNTS(MOUNT("a")), 3 },
           "seconds: volume a fails over to h" },
+        { .part = { .name = "s", SURVIVES REPLICATES, MOUNTS(MOUNT("a{{.Task.Slot}}")), 3 },
+          "seconds: service s continues with 2 of its 3 members" },
+        { .part = { .name = "s", SURVIVES REPLICATES, MOUNTS(MOUNT("a")), 3 },
+          "seconds: service s continues with 2 of its 3 members" },
+        { .part = { .name = "s", SURVIVES REPLICATES, MOUNTS(MOUNT("a{{.Task.Slot}}")), 2 },
+          "outage: only 1 of the 2 members" },
+        { .part = { .name = "s",
+                    SURVIVES REPLICATES,
+                    MOUNTS(MOUNT("a{{.Task.Slot}}")) "," ON("node.hostname==h1"),
+                    3 },
+          "data: only 0 of the 3 members" },
         { .part = { .name = "s", SURVIVES, MOUNTS(MOUNT("a")) "," ON("node.hostname==h1") },
           "data: volume a has no mirror yet" },
         { .part = { .name = "s",

@@ -21,6 +21,7 @@
 #include "node/manager/orchestrator/prepull.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/reason.h"
+#include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/storage.h"
 #include "node/shared/object/task_order.h"
@@ -176,7 +177,9 @@ static void add_kept_volumes(struct explainer *e, struct why_reason *r, const st
             continue;
         volume_pause_errors(e->p.store, v, errors);
         volume_kept_text(e->p.store, v, kept);
-        explain_text(e, &r->message, "%s%s%s", r->message, errors, kept);
+        /* A member that returned with older data could undo what its cluster has agreed on. */
+        explain_text(e, &r->message, "%s%s%s", r->message, errors,
+                     service_has_members(&e->p, e->s) ? "" : kept);
     }
 }
 
@@ -414,6 +417,7 @@ static void explain_running(struct explainer *e, struct why_reason *r, const str
     explain_text(e, &r->message, "%s on %s; %s",
                  t->is_restart_wanted ? "still runs" : "still runs the previous version", r->node,
                  state == UPDATE_PAUSED || state == UPDATE_ROLLBACK_PAUSED ? "the update is paused"
+                 : update_awaits_member(e->s)                              ? update_obstacle(e->s)
                  : canary_is_active(e->s) ? "it stays until the canaries are promoted"
                                           : "it waits for its turn");
 }

@@ -143,7 +143,7 @@ static bool explain_member(struct explainer *e, const struct task *t,
     if (answer == STOP_ALLOWED)
         return false;
     say(e,
-        v == NULL && answer == STOP_REFUSED && deadline != 0 && deadline <= e->p.now.wall
+        v == NULL && answer >= STOP_WAITS && deadline != 0 && deadline <= e->p.now.wall
             ? WHY_MOVE_BLOCKED
             : WHY_MOVING,
         t, state, why.text);

@@ -3,6 +3,7 @@
 #include "base/slice.h"
 #include "node/manager/explain/impl.h"
 #include "node/manager/orchestrator/outcome.h"
+#include "node/manager/scheduler/successor.h"
 
 /* The newest task that failed with the spec that was rolled back; counts them all. */
 static const struct task *failed_before(struct explainer *e, size_t *count)
@@ -31,6 +32,8 @@ static void explain_running(struct explainer *e, const struct slots *slots, enum
     char left[DURATION_TEXT_MAX];
 
     r->since = e->s->update_status->started_at;
+    if (update_awaits_member(e->s))
+        explain_text(e, &r->err, "%s", update_obstacle(e->s));
     if (!is_monitored) {
         explain_text(
             e, &r->message, "%.*s: %zu of %zu tasks are updated, and %zu %s being replaced",

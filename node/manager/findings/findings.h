@@ -258,8 +258,8 @@
     F(FINDING_MEMBERS_TOGETHER, "members_together", SEVERITY_NOTE, \
       "Members of a service share a machine, and a majority is on others.", TO_SPREAD_MEMBERS) \
     F(FINDING_MOVE_BLOCKED, "move_blocked", SEVERITY_WARNING, "A task cannot leave its node.", \
-      "`shoal service why` has the details; make room on another node, scale the service down, " \
-      "or undo the change of the node") \
+      "`shoal service why` has the details; remove the cause that it names, make room on another " \
+      "node, or undo the change of the node") \
     F(FINDING_CHANGE_FAILED, "service_change", SEVERITY_WARNING, \
       "The last change has failed or is paused.", TO_MEND_CHANGE) \
     F(FINDING_CHANGE_UNDONE, "service_change", SEVERITY_NOTE, "The last change was rolled back.", \

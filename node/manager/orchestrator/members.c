@@ -18,7 +18,8 @@
 #include "node/manager/scheduler/constraint.h"
 #include "node/shared/object/readiness.h"
 
-#define REBOOT_POLL_NS ((int64_t)NS_PER_S) /* the steps of a reboot wake no service */
+#define PATIENCE_NS    (60 * (int64_t)NS_PER_S) /* after that, the user learns how to force a stop */
+#define REBOOT_POLL_NS ((int64_t)NS_PER_S)      /* the steps of a reboot wake no service */
 
 /* --- Who is a member */
 
@@ -264,23 +265,61 @@ static bool is_about_to_move(struct plan *p, const struct service *s, const stru
     return replace_cause_to_begin(p, s, m->task) == REPLACE_DRAIN;
 }
 
-static enum stop_answer refuse(const struct member *other, const char *state, struct errmsg *why)
+static enum stop_answer wait_for(const struct member *other, const char *state, struct errmsg *why)
 {
     errmsg_set(why, 0, "member %.170s %s", member_name(other).text, state);
-    return STOP_REFUSED;
+    return STOP_WAITS;
 }
 
-static enum stop_answer refuse_for_missing(const struct member *other, struct errmsg *why)
+/* Whether the member's task follows a planned stop, and nothing has gone wrong with it so far. */
+static bool is_on_its_way(struct plan *p, const struct service *s, const struct member *m)
 {
-    struct errmsg state = { "does not serve" };
+    const struct succession *after = &m->task->succession;
 
-    if (other->node != nullptr && node_is_down(other->node))
-        errmsg_set(&state, 0, "is on %.64s, which is down", node_name(other->node));
-    errmsg_set(why, 0,
-               "member %.170s %.100s, and one more stop could cost the majority; bring it back, or "
-               "accept that risk with --ignore-quorum (the label " LABEL_IGNORE_QUORUM "=true)",
-               member_name(other).text, state.text);
-    return STOP_REFUSED;
+    return after->cause != REPLACE_NO_CAUSE && after->cause != REPLACE_LOST &&
+           m->task->running_since == 0 && !task_is_dead(p, m->task) && m->node != nullptr &&
+           !node_is_down(m->node) && p->now.wall < after->since + PATIENCE_NS + update_monitor(s);
+}
+
+static struct errmsg way_to_force(struct plan *p, const struct service *s, const struct member *own)
+{
+    const struct maintenance *run =
+        object_maintenance(store_first(p->store, OBJECT_MAINTENANCE, &(struct store_iter){}));
+    const struct node *n = plan_get_node(p, &own->task->node_id);
+    struct errmsg way = { "stop this run, and repeat it with --force" };
+
+    if (run != nullptr && run->state == MAINTENANCE_RUNNING)
+        return way;
+    if (node_is_drained(n) || is_about_to_move(p, s, own))
+        errmsg_set(&way, 0, "run `shoal node update --ignore-quorum %.64s`", node_name(n));
+    else
+        errmsg_set(&way, 0, "run `shoal service update --ignore-quorum %.100s`", s->spec.name);
+    return way;
+}
+
+static struct errmsg describe_missing(const struct member *m)
+{
+    struct errmsg text;
+
+    if (m->node != nullptr && node_is_down(m->node))
+        errmsg_set(&text, 0, "member %.170s is on %.64s, which is down", member_name(m).text,
+                   node_name(m->node));
+    else
+        errmsg_set(&text, 0, "member %.170s does not serve", member_name(m).text);
+    return text;
+}
+
+bool member_is_away(struct plan *p, const struct task *t, struct errmsg *why)
+{
+    const struct members all = t->status.state < TASK_ASSIGNED
+                                   ? members_of(p, plan_get_service(p, &t->service_id))
+                                   : (struct members){};
+    const struct member *m = find(&all, t);
+
+    if (m == nullptr || m->volume == nullptr || m->node == nullptr || !node_is_down(m->node))
+        return false;
+    *why = describe_missing(m);
+    return true;
 }
 
 /* Says whether `other` is in the way of the stop of `own`. */
@@ -290,13 +329,20 @@ static enum stop_answer ask(struct plan *p, const struct service *s, const struc
 {
     if (other->state == MEMBER_NEW)
         return STOP_ALLOWED;
-    if (other->state == MEMBER_MISSING)
-        return refuse_for_missing(other, why);
+    if (other->state == MEMBER_MISSING && is_on_its_way(p, s, other))
+        return wait_for(other, "is being replaced", why);
+    if (other->state == MEMBER_MISSING) {
+        errmsg_set(why, 0,
+                   "%.270s, and one more stop could cost the majority; bring it back, or to accept "
+                   "that risk, %.160s",
+                   describe_missing(other).text, way_to_force(p, s, own).text);
+        return STOP_REFUSED;
+    }
     if (other->state == MEMBER_LEAVING)
-        return refuse(other, "is being stopped or replaced", why);
+        return wait_for(other, "is being stopped or replaced", why);
     if (other->node != own->node && stays(p, all, other)) {
         plan_wake_at(p, p->now.wall + REBOOT_POLL_NS);
-        return refuse(other, "is on a node that is being rebooted", why);
+        return wait_for(other, "is on a node that is being rebooted", why);
     }
     if (other->state == MEMBER_SETTLING) {
         plan_wake_at(p, MAX(replace_proven_at(p, s, other->task), p->now.wall + 1));

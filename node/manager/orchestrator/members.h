@@ -52,10 +52,15 @@ size_t members_of_group_on(struct plan *p, const struct group *g, const struct i
 
 bool members_have_majority(const struct members *all);
 
+/* Whether the task's member has its volume on a node that is down. `why` then says so. */
+bool member_is_away(struct plan *p, const struct task *t, struct errmsg *why);
+
+/* The last two count against the operation's deadline. */
 enum stop_answer {
     STOP_ALLOWED,
-    STOP_SOON, /* the wait ends by itself within the monitor time, or with the next member's move */
-    STOP_REFUSED, /* the wait counts against the operation's deadline */
+    STOP_SOON,    /* the wait ends within the monitor time, or with the next member's move */
+    STOP_WAITS,   /* another planned stop is under way */
+    STOP_REFUSED, /* a member is missing */
 };
 
 /* Whether task `t` may be stopped now. Unless it may, `why` says which member is in the way. */

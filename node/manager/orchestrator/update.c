@@ -575,7 +575,7 @@ static bool is_held(struct plan *p, const struct service *s, const struct slot *
     struct errmsg why;
     const enum stop_answer answer = members_allow_stop(p, old, &why);
 
-    if (answer == STOP_REFUSED)
+    if (answer >= STOP_WAITS)
         *out = (struct hold){ UPDATE_WAITS, why };
     return answer != STOP_ALLOWED || must_hold(p, s, slot, &out->why);
 }
@@ -621,7 +621,7 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
     const size_t limit =
         service_has_members(p, s) && !service_ignores_quorum(s) ? 1 : update_parallelism(s);
     struct hold hold = { .lead = UPDATE_HELD };
-    struct errmsg of_unplaced = { "" };
+    struct errmsg of_unplaced = { "" }, away = { "" };
     bool has_begun = false;
 
     if (now.serving > 0 && now.proven_at > p->now.wall) /* its slot may be outside the focus */
@@ -639,6 +639,10 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
             if (p->focus != NULL && rank == RANK_READY &&
                 now.busy + p->focus->others->facts[slot->number].held_before >= limit)
                 break;
+            /* Its new task could not start, and would leave a rollback something to wait for. */
+            if (!service_ignores_quorum(s) &&
+                member_is_away(p, plan_get_task(p, &slot->live), &away))
+                continue;
             /* A slot without a node may wait for its own reasons, so it holds up no other. */
             if (schedule_found_no_node(plan_get_task(p, &slot->live)) &&
                 must_hold(p, s, slot, &of_unplaced))
@@ -650,7 +654,10 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
             replace_begin(p, s, slot, REPLACE_UPDATE);
             has_begun = true;
         }
-    update_note_obstacle(p, s, hold.lead, now.busy == 0 ? of_unplaced.text : hold.why.text);
+    if (now.busy == 0)
+        hold = away.text[0] != '\0' ? (struct hold){ UPDATE_WAITS, away }
+                                    : (struct hold){ UPDATE_HELD, of_unplaced };
+    update_note_obstacle(p, s, hold.lead, hold.why.text);
     return has_begun;
 }
 
@@ -731,7 +738,7 @@ static void handle_deadline(struct plan *p, const struct service *s, const struc
     (void)snprintf(cause, sizeof(cause), "due to no progress within the deadline: %s", what);
     /* An update that waits for a member cannot continue, even if it tolerates failures. */
     update_fail(p, s,
-                update_obstacle(s) != NULL && !update_lacks_node(s) && update_ignores_failures(s)
+                update_awaits_member(s) && update_ignores_failures(s)
                     ? FAILURE_PAUSE
                     : config_of(s)->failure_action,
                 cause);

@@ -26,9 +26,9 @@ const char *update_obstacle(const struct service *s)
     return at == 0 || at > strlen(u->message) ? NULL : u->message + at;
 }
 
-bool update_lacks_node(const struct service *s)
+bool update_awaits_member(const struct service *s)
 {
-    return update_obstacle(s) != NULL && strstr(s->update_status->message, UPDATE_HELD) != NULL;
+    return update_obstacle(s) != NULL && strstr(s->update_status->message, UPDATE_HELD) == NULL;
 }
 
 bool update_is_halted(const struct service *s)
@@ -251,7 +251,8 @@ static bool fits_by_exchange(struct plan *p, const struct service *s, const stru
     bool fits = false;
 
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, other)
-        if (count < PARTNERS_MAX && update_lacks_node(other) && !id_equal(&other->id, &s->id) &&
+        if (count < PARTNERS_MAX && update_obstacle(other) != NULL &&
+            !update_awaits_member(other) && !id_equal(&other->id, &s->id) &&
             other->update_status->state != UPDATE_PAUSED &&
             other->update_status->state != UPDATE_ROLLBACK_PAUSED)
             partners[count++] = other;

@@ -14,8 +14,8 @@
 /* Returns the obstacle of a held update, borrowed from its message, or NULL. `s` may be NULL. */
 const char *update_obstacle(const struct service *s);
 
-/* Whether the obstacle is that a new task would fit on no node. */
-bool update_lacks_node(const struct service *s);
+/* Whether the obstacle is a member, and not that a new task would fit on no node. */
+bool update_awaits_member(const struct service *s);
 
 /* Whether the service's spec has failed or cannot run, so that repairs must not spread it. */
 bool update_is_halted(const struct service *s);

@@ -25,6 +25,8 @@ static void judge_reason(const json_t *reason, bool is_fatal, struct stack_outco
 {
     if (v->obstacles++ == 0 || (is_fatal && !v->has_failed))
         v->message = text_at(reason, "Message");
+    else if (!v->has_failed && has_code(reason, "updating") && at(reason, "Err") != NULL)
+        v->message = text_at(reason, "Err"); /* a member holds the update */
     v->has_failed |= is_fatal;
 }
 

@@ -56,8 +56,10 @@ static int add_node_error(const struct operation_view *w, const struct volume *v
                       str_is_empty(op->message) ? "" : "; ", op->error) < 0)
         return -ENOMEM;
     /* Do not repeat the error if `op` already has details. Those details contain the backup
-     * program's error; an admin sees it there in full. */
-    return op->details.count > 0 ? 0 : operation_add_detail(op, op->error, found.way_out.text);
+     * program's error; an admin sees it there in full. A wait for a member has its own advice. */
+    return op->details.count > 0 || (v->move != NULL && v->move->copy.phase == PHASE_WAITING)
+               ? 0
+               : operation_add_detail(op, op->error, found.way_out.text);
 }
 
 static int derive_backup(const struct operation_view *w, const struct volume *v,

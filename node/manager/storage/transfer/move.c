@@ -385,7 +385,7 @@ static bool awaits_member(struct plan *p, const struct volume *v, int64_t *out_d
             members_allow_stops_on(p, &v->node_id, plan_get_volume(p, &g.volumes[i]), &s, why);
 
         if (answer != STOP_ALLOWED) {
-            *out_deadline = answer == STOP_REFUSED ? update_deadline(s) : 0;
+            *out_deadline = answer >= STOP_WAITS ? update_deadline(s) : 0;
             return true;
         }
     }

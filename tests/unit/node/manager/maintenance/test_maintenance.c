@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "node/manager/maintenance/coordinator.h"
 #include "node/manager/maintenance/request.h"
+#include "node/shared/object/readiness.h"
 #include "node/shared/object/volume_mirror.h"
 #include "node/shared/release/release.h"
 #include "tests/support/unit.h"
@@ -139,7 +140,8 @@ static enum command_outcome reboot(size_t i, bool is_same_boot)
     if (!is_same_boot)
         return COMMAND_DONE;
     STORE_EACH_OF_NODE (&it, s.w.store, &s.w.nodes[i], t)
-        assert_true(task_state_is_terminal(t->status.state) || s.is_cramped);
+        assert_true(task_state_is_terminal(t->status.state) || s.is_cramped ||
+                    primary_check_is_used(&t->spec));
     s.machines[i].boots++;
     go_away(i);
     return COMMAND_PENDING;

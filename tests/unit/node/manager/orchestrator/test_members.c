@@ -13,10 +13,11 @@
                 ".updated_at=-1h" CLAIMS(                                                         \
                     t2, v2) "t3.slot=3 .node_id=h3 .running_since=-1h .updated_at=-1h" CLAIMS(t3, \
                                                                                               v3)
-#define MISSING(state)                                                                           \
-    "refused: member s1.2 " state ", and one more stop could cost the majority; bring it back, " \
-    "or accept that risk with --ignore-quorum (the label shoal.ignore-quorum=true)"
-#define NEVER_RAN "t2.running_since=0 t2.status.state=pending t2.node_id= "
+#define MISSING_FOR(state, way)   \
+    "refused: member s1.2 " state \
+    ", and one more stop could cost the majority; bring it back, or to accept that risk, " way
+#define MISSING(state) MISSING_FOR(state, "run `shoal service update --ignore-quorum s1`")
+#define NEVER_RAN      "t2.running_since=0 t2.status.state=pending t2.node_id= "
 #define REBOOTS(h)                                                                                 \
 #h ".availability=drain m1.id=z1 .run=x1 .action=reboot .state=running m1.steps.0.node_id=" #h \
        " .phase=draining "
@@ -24,7 +25,7 @@
 
 static void ask_for_t1(struct plan *p)
 {
-    static const char *const words[] = { "allowed", "soon: ", "refused: " };
+    static const char *const words[] = { "allowed", "soon: ", "waits: ", "refused: " };
     struct errmsg why = {};
     const enum stop_answer answer = members_allow_stop(p, object_task(sketch_get(p, "t1")), &why);
 
@@ -43,14 +44,23 @@ TEST(test_a_member_stops_only_while_all_others_serve)
         { "its volume shows that it has run", NEVER_RAN, MISSING("does not serve") },
         { "its record shows that it has run", NEVER_RAN "t2.follows_run -v2",
           MISSING("does not serve") },
+        { "one is on its way",
+          "t2.running_since=0 t2.status.state=starting t2.succession.cause=1 .since=-5s",
+          "waits: member s1.2 is being replaced" },
+        { "for too long",
+          "t2.running_since=0 t2.status.state=starting t2.succession.cause=1 .since=-5m",
+          MISSING("does not serve") },
+        { "a drain", "t2.healthy= h1.availability=drain",
+          MISSING_FOR("does not serve", "run `shoal node update --ignore-quorum h1`") },
+        { "a reboot", "t2.healthy= " REBOOTS(h1),
+          MISSING_FOR("does not serve", "stop this run, and repeat it with --force") },
         { "one has just started", "t2.running_since=-1s t2.updated_at=-1s",
           "soon: member s1.2 has only just started" },
-        { "one shuts down", "h2.is_departing",
-          "refused: member s1.2 is being stopped or replaced" },
+        { "one shuts down", "h2.is_departing", "waits: member s1.2 is being stopped or replaced" },
         { "this pass stops one", "| v2.move.id=x2 .copy.id=x2 .phase=stopping",
-          "refused: member s1.2 is being stopped or replaced" },
+          "waits: member s1.2 is being stopped or replaced" },
         { "one is about to reboot", REBOOTS(h2),
-          "refused: member s1.2 is on a node that is being rebooted" },
+          "waits: member s1.2 is on a node that is being rebooted" },
         { "the primary moves last", "t1.primary " MOVES(v1) MOVES(v2),
           "soon: member s1.2 goes before the primary" },
         { "but does not wait for a pause", "t1.primary " MOVES(v1) MOVES(v2) ".phase=waiting",

@@ -4,6 +4,7 @@
  * that object tells of no such operation. */
 #include "node/manager/operations/operations.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,6 +50,7 @@ static const char *obstacle_of(const struct why_reason *r)
 static int add_obstacle(const struct walk *w, const struct service *s, struct operation *op)
 {
     const struct why_reason *worst = NULL;
+    struct errmsg name = { "a task" };
     struct service_why why = { 0 };
     int rc = explain_service(w->view.store, w->view.now, &s->id, &why);
 
@@ -59,10 +61,13 @@ static int add_obstacle(const struct walk *w, const struct service *s, struct op
             (worst == NULL || (str_is_empty(worst->err) && !str_is_empty(r->err))))
             worst = r;
     }
+    if (worst != NULL && worst->slot != 0)
+        errmsg_set(&name, 0, "%s.%" PRIu64, s->spec.name, worst->slot);
     if (worst != NULL)
-        rc = operation_say(
-            op, op->state, "%s%sa task%s%s: %s", op->message, str_is_empty(op->message) ? "" : "; ",
-            str_is_empty(worst->node) ? "" : " on ", str_or_empty(worst->node), obstacle_of(worst));
+        rc = operation_say(op, op->state, "%s%s%s%s%s: %s", op->message,
+                           str_is_empty(op->message) ? "" : "; ", name.text,
+                           str_is_empty(worst->node) ? "" : " on ", str_or_empty(worst->node),
+                           obstacle_of(worst));
     fields_deinit(&service_why_type, &why);
     return rc;
 }

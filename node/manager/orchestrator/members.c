@@ -208,10 +208,10 @@ static bool is_drained_for_reboot(const struct plan *p, const struct node *n)
 /* If members share the node, the first one stays, and the others leave before the reboot. */
 static bool stays(const struct plan *p, const struct members *all, const struct member *m)
 {
-    if (!is_drained_for_reboot(p, m->node) || volume_is_mirrored(m->volume))
+    if (!is_drained_for_reboot(p, m->node))
         return false;
     for (const struct member *other = all->items; other < m; other++)
-        if (other->node == m->node && !volume_is_mirrored(other->volume))
+        if (other->node == m->node)
             return false;
     return true;
 }

@@ -73,7 +73,7 @@ enum stop_answer members_allow_stops_on(struct plan *p, const struct id *node,
                                         struct errmsg *why);
 
 /* Whether it stays on a node that is drained only for a reboot. One member of each service does, with its volumes
- * and their other users, unless it has a mirror to change to. */
+ * and their other users. */
 bool task_reboots_in_place(struct plan *p, const struct task *t);
 bool volume_reboots_in_place(struct plan *p, const struct volume *v);
 

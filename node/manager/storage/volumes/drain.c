@@ -64,7 +64,7 @@ static size_t load_of(const struct plan *p, const struct node *n)
 struct rank {
     bool has_failed;    /* the last move there failed, and a retry would fail too */
     bool lacks_room;    /* no space for a new mirror, or writes would wait for one */
-    size_t members;     /* of the same services; the swap with a mirror for a reboot ignores them */
+    size_t members;     /* of the services that mount the volume */
     bool awaits_reboot; /* the node is yet to be rebooted, which would move the volume again */
     bool needs_copy;    /* false on the mirror's node, which has the data already */
     bool lacks_spare;   /* false on the spare's node, which has a part of it */
@@ -88,7 +88,7 @@ static struct rank rank_of(struct plan *p, const struct pairs *all, const struct
         .has_failed = !has_mirror && id_equal(&n->id, &v->last_move.node_id),
         .lacks_room = m != NULL && !has_mirror &&
                       ((m->set.needs_both && !spare_is_possible(p, v)) || pair.holder_lacks_room),
-        .members = has_mirror && step != NULL ? 0 : members_of_group_on(p, g, &n->id),
+        .members = members_of_group_on(p, g, &n->id),
         .awaits_reboot = step != NULL && step->phase == NODE_STEP_WAITING,
         .needs_copy = !has_mirror,
         .lacks_spare = !has_spare,

@@ -260,9 +260,9 @@ TEST(test_an_update_and_its_deploy_name_the_obstacle)
                                        .name = unconst("shop"),
                                        .revisions = { &revision, 1 },
                                        .deploy.steps = { &step, 1 } });
-    expect("update:web", "in_progress", "a task: no suitable node");
+    expect("update:web", "in_progress", "web.1: no suitable node");
     expect("deploy:shop", "in_progress", "waiting for web (");
-    expect("deploy:shop", "in_progress", "a task: no suitable node");
+    expect("deploy:shop", "in_progress", "web.1: no suitable node");
 }
 
 TEST(test_a_restore_and_a_failover_keep_their_kind_after_their_end)

@@ -184,6 +184,13 @@ int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
     rc = check_spec_version(a, &n->version, n->spec_since, version);
     if (rc < 0)
         return rc;
+    if (label_is_true(&spec->labels, LABEL_IGNORE_QUORUM) &&
+        spec->availability != AVAILABILITY_DRAIN && n->spec.availability != AVAILABILITY_DRAIN)
+        return refuse(a, ERR_INVALID,
+                      "label " LABEL_IGNORE_QUORUM
+                      " (--ignore-quorum): is only for a drain, and node %s is not drained; add "
+                      "--availability drain",
+                      node_name(n));
     if (n->spec.role == ROLE_MANAGER && spec->role == ROLE_WORKER)
         rc = check_may_demote(a, n);
     if (n->spec.role == ROLE_WORKER && spec->role == ROLE_MANAGER)

@@ -84,6 +84,20 @@ static void keep_group(struct plan *p, const struct service *s, const struct ser
     migrate_tasks(p, as, &slots);
 }
 
+/* The two groups share the service's slots, so scaling down chooses among all. `old` has the previous spec. */
+static void keep_members(struct plan *p, const struct service *s, const struct service *old)
+{
+    const uint64_t replicas = service_replicas(&s->spec);
+    struct slots all = slots_of(p, s);
+    size_t canaries;
+
+    if (slots_count_live(&all) > replicas)
+        scale_down(p, s, &all, slots_count_live(&all) - (size_t)replicas);
+    canaries = slots_in(p, s, CANARIES).count;
+    keep_group(p, s, old, OLD_TASKS, replicas - canaries - slots_in(p, s, STALE_CANARIES).count);
+    keep_group(p, s, s, CANARIES, canaries);
+}
+
 /* Makes one more member a canary in place, if one is due: first a canary of an outdated spec, then a member that
  * does not serve, and last the primary. */
 static void convert_member(struct plan *p, const struct service *s)
@@ -223,12 +237,7 @@ void canary_reconcile(struct plan *p, const struct service *s)
     old.spec_version = s->canary->base_version;
     remove_stale(p, s);
     if (service_has_members(p, s)) {
-        const uint64_t replicas = service_replicas(&s->spec),
-                       canaries = MIN(slots_in(p, s, CANARIES).count, replicas),
-                       converted = canaries + slots_in(p, s, STALE_CANARIES).count;
-
-        keep_group(p, s, &old, OLD_TASKS, replicas - MIN(converted, replicas));
-        keep_group(p, s, s, CANARIES, canaries);
+        keep_members(p, s, &old);
         convert_member(p, s);
         s = plan_get_service(p, &id);
     } else {

@@ -2,7 +2,7 @@
  * applies wins:
  *
  *   1. A member that does not serve may stop, because nothing is lost.
- *   2. A label on the service or on the member's node allows the stop.
+ *   2. The service's label allows every stop. For one update or one drain, a label waives only the missing members.
  *   3. No member stops while another is missing, is leaving, or has only just started. A program without a health
  *      check is ready long before it has joined its cluster, and a broken version may take seconds to crash.
  *   4. A primary waits for the other members that are about to move, so that its role passes on only once. */
@@ -16,50 +16,29 @@
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
-#include "node/shared/object/readiness.h"
 
 #define PATIENCE_NS    (60 * (int64_t)NS_PER_S) /* after that, the user learns how to force a stop */
 #define REBOOT_POLL_NS ((int64_t)NS_PER_S)      /* the steps of a reboot wake no service */
 
-/* --- Who is a member */
+/* --- The label */
 
-static bool has_volume_per_slot(struct plan *p, const struct service *s)
+bool service_ignores_quorum(const struct service *s)
 {
-    const struct task_container *c = s->spec.task.container;
-    bool has_template = c != nullptr && str_map_get(&c->labels, LABEL_SIDECARS) != nullptr;
-    struct wanted_volumes all;
-
-    for (size_t i = 0; c != nullptr && i < c->mounts.count && !has_template; i++)
-        has_template = strstr(str_or_empty(c->mounts.items[i].source), "{{") != nullptr;
-    all = has_template ? volumes_of_slot(p, s, 1) : (struct wanted_volumes){};
-    for (size_t i = 0; i < all.count; i++)
-        if (!all.items[i].is_of_replicas && !all.items[i].is_cache && !all.items[i].is_read_only)
-            return true;
-    return false;
+    return label_is_true(&s->spec.labels, LABEL_IGNORE_QUORUM);
 }
 
-bool service_has_members(struct plan *p, const struct service *s)
-{
-    return s != nullptr && !service_is_job(&s->spec) &&
-           (service_is_global(&s->spec) || service_replicas(&s->spec) > 1) &&
-           (service_replicates_itself(&s->spec) || primary_check_is_used(&s->spec.task) ||
-            has_volume_per_slot(p, s));
-}
-
-static bool ignores_quorum_once(const struct service *s)
+bool update_ignores_quorum(const struct service *s)
 {
     return strcmp(str_or_empty(str_map_get(&s->spec.labels, LABEL_IGNORE_QUORUM)), "once") == 0;
 }
 
-bool service_ignores_quorum(const struct service *s)
+void update_forget_ignored_quorum(struct plan *p, const struct id *service_id)
 {
-    return label_is_true(&s->spec.labels, LABEL_IGNORE_QUORUM) ||
-           (ignores_quorum_once(s) && update_is_running(s));
-}
+    struct service *s = update_ignores_quorum(plan_get_service(p, service_id))
+                            ? plan_edit_service(p, service_id)
+                            : nullptr;
 
-void service_forget_ignored_quorum(struct service *s)
-{
-    if (ignores_quorum_once(s))
+    if (s != nullptr)
         str_map_remove(&s->spec.labels, LABEL_IGNORE_QUORUM);
 }
 
@@ -290,8 +269,10 @@ static struct errmsg way_to_force(struct plan *p, const struct service *s, const
 
     if (run != nullptr && run->state == MAINTENANCE_RUNNING)
         return way;
-    if (node_is_drained(n) || is_about_to_move(p, s, own))
+    if (node_is_drained(n))
         errmsg_set(&way, 0, "run `shoal node update --ignore-quorum %.64s`", node_name(n));
+    else if (is_about_to_move(p, s, own))
+        errmsg_set(&way, 0, "give the service the label " LABEL_IGNORE_QUORUM "=true meanwhile");
     else
         errmsg_set(&way, 0, "run `shoal service update --ignore-quorum %.100s`", s->spec.name);
     return way;
@@ -356,27 +337,39 @@ static enum stop_answer ask(struct plan *p, const struct service *s, const struc
     return STOP_SOON;
 }
 
-enum stop_answer members_allow_stop(struct plan *p, const struct task *t, struct errmsg *why)
+static enum stop_answer judge(struct plan *p, const struct task *t, bool waives_missing,
+                              struct errmsg *why)
 {
     const struct service *s = plan_get_service(p, &t->service_id);
     const struct members all = serves(p, t) ? members_of(p, s) : (struct members){};
     const struct member *own = find(&all, t);
     enum stop_answer worst = STOP_ALLOWED;
 
-    if (own == nullptr || service_ignores_quorum(s) ||
-        label_is_true(&plan_get_node(p, &t->node_id)->spec.labels, LABEL_IGNORE_QUORUM))
+    if (own == nullptr || service_ignores_quorum(s))
         return STOP_ALLOWED;
     for (size_t i = 0; i < all.count && worst != STOP_REFUSED; i++) {
         struct errmsg text;
         const enum stop_answer answer =
             &all.items[i] == own ? STOP_ALLOWED : ask(p, s, &all, own, &all.items[i], &text);
 
-        if (answer > worst) {
+        if (answer > worst && !(answer == STOP_REFUSED && waives_missing)) {
             worst = answer;
             *why = text;
         }
     }
     return worst;
+}
+
+enum stop_answer members_allow_stop(struct plan *p, const struct task *t, struct errmsg *why)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    return judge(p, t, n != nullptr && label_is_true(&n->spec.labels, LABEL_IGNORE_QUORUM), why);
+}
+
+enum stop_answer members_allow_update(struct plan *p, const struct task *t, struct errmsg *why)
+{
+    return judge(p, t, update_ignores_quorum(plan_get_service(p, &t->service_id)), why);
 }
 
 enum stop_answer members_allow_stops_on(struct plan *p, const struct id *node,

@@ -1,8 +1,8 @@
 /* node/manager/orchestrator/members.h - The budget for planned stops, which lets clustered software keep its
  * majority: docs/reference/members.md. Pure.
  *
- * The slots of a service are its members if each has a named volume of its own, or if the service has a primary
- * check or replicates itself. Whatever wants to stop a member's task by choice asks members_allow_stop() first.
+ * service_has_members() says whether the slots of a service are members.
+ * Whatever wants to stop a member's task by choice asks members_allow_stop() first.
  * The answer follows from the plan alone, so no operation counts its own stops. */
 #ifndef NODE_MANAGER_ORCHESTRATOR_MEMBERS_H
 #define NODE_MANAGER_ORCHESTRATOR_MEMBERS_H
@@ -10,13 +10,11 @@
 #include "node/manager/plan/plan.h"
 #include "node/manager/storage/storage.h"
 
-/* `s` may be nullptr. A single replica is no member, because it has no majority to keep. */
-bool service_has_members(struct plan *p, const struct service *s);
-
-/* Whether a label of the service lifts the budget, for good or for the update that is running. */
+/* Whether the service's label lifts the budget for good. */
 bool service_ignores_quorum(const struct service *s);
-/* Removes that label if it was meant for one update. */
-void service_forget_ignored_quorum(struct service *s);
+/* Whether it lets the present update pass over missing members. The label is removed when no update is left. */
+bool update_ignores_quorum(const struct service *s);
+void update_forget_ignored_quorum(struct plan *p, const struct id *service_id);
 
 enum member_state {
     MEMBER_NEW, /* it has never run, so the others do not count on it */
@@ -65,6 +63,8 @@ enum stop_answer {
 
 /* Whether task `t` may be stopped now. Unless it may, `why` says which member is in the way. */
 enum stop_answer members_allow_stop(struct plan *p, const struct task *t, struct errmsg *why);
+/* The same for an update. */
+enum stop_answer members_allow_update(struct plan *p, const struct task *t, struct errmsg *why);
 
 /* The same for all tasks on a node that mount `v`, or for all its tasks if `v` is nullptr. *out_service is the
  * service that objects. */

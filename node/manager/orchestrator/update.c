@@ -573,7 +573,7 @@ static bool is_held(struct plan *p, const struct service *s, const struct slot *
     const struct task *old =
         plan_get_task(p, id_is_none(&slot->older) ? &slot->live : &slot->older);
     struct errmsg why;
-    const enum stop_answer answer = members_allow_stop(p, old, &why);
+    const enum stop_answer answer = members_allow_update(p, old, &why);
 
     if (answer >= STOP_WAITS)
         *out = (struct hold){ UPDATE_WAITS, why };
@@ -640,7 +640,7 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
                 now.busy + p->focus->others->facts[slot->number].held_before >= limit)
                 break;
             /* Its new task could not start, and would leave a rollback something to wait for. */
-            if (!service_ignores_quorum(s) &&
+            if (!service_ignores_quorum(s) && !update_ignores_quorum(s) &&
                 member_is_away(p, plan_get_task(p, &slot->live), &away))
                 continue;
             /* A slot without a node may wait for its own reasons, so it holds up no other. */
@@ -819,8 +819,10 @@ static void step(struct plan *p, const struct id *service_id, struct slots *slot
         catch_up(p, s, slots, &prepull);
         return;
     case UPDATE_NONE:
-        if (!has_dirty(p, s, slots))
+        if (!has_dirty(p, s, slots)) {
+            update_forget_ignored_quorum(p, service_id);
             return;
+        }
         update_set_status(p, service_id, UPDATE_UPDATING, "update in progress");
         /* The slots outside the focus have not been measured for this update yet. */
         if (p->focus != NULL) {

@@ -46,7 +46,7 @@ void update_set_status(struct plan *p, const struct id *service_id, enum update_
         s->update_status->progressed_at = p->now.wall;
     } else {
         s->update_status->completed_at = p->now.wall;
-        service_forget_ignored_quorum(s);
+        update_forget_ignored_quorum(p, service_id);
     }
     s->update_status->state = state;
 }

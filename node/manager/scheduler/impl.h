@@ -103,6 +103,7 @@ struct schedule {
     /* One rating per candidate. It says how suitable that node is for holding the service's
      * mirrored volumes. NULL if the service has no mirrored volumes. */
     struct pair_rating *holders;
+    bool has_members; /* they get a node each, before any other preference */
     struct block *blocks;
     size_t block_count;
     size_t preferences;

@@ -520,6 +520,7 @@ void schedule_prepare(struct schedule *s, struct plan *p, const struct task *t)
         s->candidates[i].spec_failed = 0;
         add_to_block(s, &s->candidates[i], i == 0);
     }
+    s->has_members = service_has_members(p, plan_get_service(p, &t->service_id));
     rate_holders(s, p, t);
     avoid_listed_nodes(s, plan_get_service(p, &t->service_id));
     if (s->has_failures)
@@ -578,6 +579,10 @@ static int compare_shares(const struct schedule *s, const struct candidate *a,
 
     if (candidate_keeps_failing(a) != candidate_keeps_failing(b))
         return candidate_keeps_failing(a) ? 1 : -1;
+    if (s->has_members && (x == 0) != (y == 0) &&
+        (s->holders == NULL || s->holders[a - s->candidates].holder_lacks_room ==
+                                   s->holders[b - s->candidates].holder_lacks_room))
+        return x == 0 ? -1 : 1;
     if (order != 0)
         return order;
     for (size_t d = 0; d < s->preferences; d++)

@@ -9,6 +9,7 @@
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/one_off.h"
 #include "node/shared/object/project_files.h"
+#include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/sources.h"
 #include "node/shared/object/text/template.h"
@@ -346,4 +347,27 @@ bool task_mounts(struct plan *p, const struct task *t, const char *name)
         if (is_local(&c->mounts.items[i]) && strcmp(c->mounts.items[i].source, name) == 0)
             return true;
     return wanted_find(&all, name) != NULL;
+}
+
+static bool has_volume_per_slot(struct plan *p, const struct service *s)
+{
+    const struct task_container *c = s->spec.task.container;
+    bool has_template = c != nullptr && str_map_get(&c->labels, LABEL_SIDECARS) != nullptr;
+    struct wanted_volumes all;
+
+    for (size_t i = 0; c != nullptr && i < c->mounts.count && !has_template; i++)
+        has_template = strstr(str_or_empty(c->mounts.items[i].source), "{{") != nullptr;
+    all = has_template ? volumes_of_slot(p, s, 1) : (struct wanted_volumes){};
+    for (size_t i = 0; i < all.count; i++)
+        if (!all.items[i].is_of_replicas && !all.items[i].is_cache && !all.items[i].is_read_only)
+            return true;
+    return false;
+}
+
+bool service_has_members(struct plan *p, const struct service *s)
+{
+    return s != nullptr && !service_is_job(&s->spec) &&
+           (service_is_global(&s->spec) || service_replicas(&s->spec) > 1) &&
+           (service_replicates_itself(&s->spec) || primary_check_is_used(&s->spec.task) ||
+            has_volume_per_slot(p, s));
 }

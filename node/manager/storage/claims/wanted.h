@@ -60,6 +60,10 @@ struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, u
 /* Whether one of its volumes gets a claim. */
 bool service_claims_volumes(struct plan *p, const struct service *s);
 
+/* Whether each slot has a named volume of its own, or the service has a primary check or replicates itself. A single
+ * replica is no member, because it has no majority to keep. `s` may be NULL. */
+bool service_has_members(struct plan *p, const struct service *s);
+
 bool wanted_has_mirror(const struct wanted_volumes *all);
 uint64_t mount_mirror_size(const struct mount *m);
 bool mount_is_cache(const struct service_spec *spec,

@@ -43,7 +43,9 @@ void health_check_activities(const struct store *s, const struct volume *v, wall
     for (enum activity a = 0; a < ACTIVITY_OPERATION_COUNT; a++) {
         struct obstacle o;
 
-        if (!volume_is_doing(v, a))
+        /* A move that waits for a member has a deadline of its own. */
+        if (!volume_is_doing(v, a) || (a == ACTIVITY_MOVE && v->move->copy.phase == PHASE_WAITING &&
+                                       !move_awaits_shorter_pause(v->move)))
             continue;
         o = activity_obstacle(s, v, a);
         duration_format(silence_max(v), time);

@@ -86,11 +86,13 @@ TEST(test_an_update_waits_for_a_missing_member_unless_it_is_forced_once)
     assert_int_equal(fewest(20), 2);
     assert_true(why_says(&w, &db, ".2 does not serve, and one more stop could cost the majority"));
     assert_int_equal(update_from(&w, &db, LABELS(",'shoal.ignore-quorum':'once'")), 0);
-    change_run(&w, 20);
+    assert_int_equal(fewest(20), 1);
     assert_int_equal(change_running(&w, &db, "web:2"), 2);
     for (size_t i = 0; i < w.node_count; i++)
         set_node(&w, i, AVAILABILITY_ACTIVE);
     change_run(&w, 20);
+    assert_null(str_map_get(&store_service(w.store, &db)->spec.labels, LABEL_IGNORE_QUORUM));
+    assert_int_equal(update_from(&w, &db, LABELS(",'shoal.ignore-quorum':'once'")), 0);
     assert_null(str_map_get(&store_service(w.store, &db)->spec.labels, LABEL_IGNORE_QUORUM));
     world_deinit(&w);
 }
@@ -161,6 +163,39 @@ TEST(test_scaling_down_removes_the_highest_slot_if_a_name_has_its_number)
     world_deinit(&w);
 }
 
+TEST(test_scaling_down_removes_the_highest_member_even_if_it_is_the_canary)
+{
+    start(3, LABELS(",'shoal.canary':'1'") "," REPLICAS(
+                 3) ",'TaskTemplate':{'ContainerSpec':{'Hostname':'n{{.Task.Slot}}'}}");
+    assert_int_equal(update_from(&w, &db, IMAGE("web:2")), 0);
+    change_run(&w, 20);
+    assert_int_equal(update_from(&w, &db, REPLICAS(2)), 0);
+    change_run(&w, 20);
+    assert_int_equal(world_live(&w, &db), 2);
+    assert_string_equal(world_task(&w, &db, 2)->spec.container->image, "web:2");
+    world_deinit(&w);
+}
+
+TEST(test_members_get_a_machine_each_before_any_preference)
+{
+    struct str_map_item zone = { (char[]){ "zone" }, (char[]){ "a" } };
+
+    world_init(&w, 4);
+    assert_int_equal(
+        world_apply(&w, admit_node_update(world_admit(&w), &w.nodes[2],
+                                          store_node(w.store, &w.nodes[2])->version.index,
+                                          &(struct node_spec){ .labels = { &zone, 1 } })),
+        0);
+    assert_int_equal(create_from(&w,
+                                 LABELS("") "," REPLICAS(
+                                     4) ",'TaskTemplate':{'Placement':{'Preferences':[{'Spread':{'"
+                                        "SpreadDescriptor':'node.labels.zone'}}]}}",
+                                 &db),
+                     0);
+    assert_int_equal(1 << node_of(1) | 1 << node_of(2) | 1 << node_of(3) | 1 << node_of(4), 0xf);
+    world_deinit(&w);
+}
+
 TEST(test_doctor_names_members_that_share_a_machine)
 {
     start(2, LABELS("") "," REPLICAS(3));
@@ -180,6 +215,8 @@ int main(void)
         cmocka_unit_test(test_a_drain_waits_for_a_missing_member_and_is_blocked_at_the_deadline),
         cmocka_unit_test(test_a_canary_is_one_of_the_members),
         cmocka_unit_test(test_scaling_down_removes_the_highest_slot_if_a_name_has_its_number),
+        cmocka_unit_test(test_scaling_down_removes_the_highest_member_even_if_it_is_the_canary),
+        cmocka_unit_test(test_members_get_a_machine_each_before_any_preference),
         cmocka_unit_test(test_doctor_names_members_that_share_a_machine),
     };
 

@@ -34,6 +34,9 @@ guide_runs_in machines/guides.sh access several-clusters
 guide_runs_in machines/guides.sh operations the-web-page
 guide_runs_in machines/guides.sh upgrades
 guide_runs_in stack/from_ci.sh deploy-from-ci
+guide_runs_in stack/guides_clusters.sh clusters start-etcd
+guide_runs_in stack/guides_clusters.sh clusters update-drain-and-reboot
+guide_runs_in stack/guides_clusters.sh clusters replace-a-lost-member
 guide_runs_in stack/guides_servers.sh https
 guide_runs_in stack/guides_servers.sh registries use-a-private-registry
 guide_runs_in stack/guides_servers.sh registries send-an-image-from-your-computer

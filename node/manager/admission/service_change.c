@@ -273,8 +273,19 @@ static int keep_rotations(const struct admit *a, const struct service_spec *pres
     return 0;
 }
 
+/* A rollback also withdraws the restarts of single replicas that are still waiting. */
 static int begin_rollback(struct admit *a, struct service *s)
 {
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, a->store, &s->id, t) {
+        struct task kept = *t; /* borrows */
+
+        kept.is_restart_wanted = false;
+        if (t->is_restart_wanted && task_is_live(t) &&
+            transaction_update(a->out, OBJECT_TASK, task_object(&kept)) < 0)
+            return -ENOMEM;
+    }
     s->update_status = calloc(1, sizeof(*s->update_status));
     if (s->update_status == NULL)
         return -ENOMEM;

@@ -348,7 +348,8 @@
     F(FINDING_FORMER_DATA, "volume_copy", SEVERITY_NOTE, \
       "A node keeps the former data of a volume whose data has since been replaced.", \
       "compare the two; `shoal volume adopt {VOLUME}` goes back to the former data, which lacks " \
-      "what was written since; `shoal volume rm {VOLUME}` on {NODE} deletes it") \
+      "what was written since, so never do that for a member of a replicated database; " \
+      "`shoal volume rm {VOLUME}` on {NODE} deletes it") \
     F(FINDING_REMOVED_DATA, "volume_copy", SEVERITY_NOTE, \
       "A node still keeps the data of a removed volume.", \
       "`shoal volume adopt {VOLUME}` brings it back; `shoal volume rm {VOLUME}` deletes it now") \

@@ -25,7 +25,7 @@ before=$(tree_describe "$(data_on 1)")
 expect_exit 0 shoal 1 volume create notes
 expect_match_within 60 '^notes +h1 +local' shoal 2 volume ls --cluster
 for i in 2 3; do expect_exit 0 shoal 2 node update --availability pause "h$i"; done
-expect_error 'h1 is still in the cluster' shoal 2 node retire h1
+expect_error 'h1 is not retired' shoal 2 node retire h1
 expect_exit 0 db_is_on 1
 expect_success '"ControlAvailable": true' shoal 1 info
 expect_exit 0 shoal 2 node update --availability active h3

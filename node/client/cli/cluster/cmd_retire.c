@@ -153,9 +153,10 @@ static int run_retire(struct invocation *in)
         if (status != EXIT_OK)
             printable_printf(
                 stderr,
-                "shoal: %s is still in the cluster; correct the cause, and run the same command "
-                "again. `shoal node update --availability active` lets it take tasks again\n",
-                r.name);
+                "shoal: %s is not retired; correct the cause, and run the same command again. Only "
+                "`shoal node rm` takes --force. To keep the node instead, run `shoal node update "
+                "--availability active%s %s`\n",
+                r.name, text_is(node, "Spec.Role", "manager") ? " --role manager" : "", r.name);
     }
     if (status == EXIT_OK && url != NULL)
         status = forget_manager(url);

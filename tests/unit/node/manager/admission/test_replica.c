@@ -5,6 +5,7 @@
 #include "node/manager/admission/replica.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_change.h"
+#include "tests/unit/node/manager/support_policy.h"
 
 static struct world w;
 static struct id web, old[3];
@@ -58,6 +59,20 @@ TEST(test_a_name_means_a_service_or_one_replica)
         print_message("  %s\n", rows[i].name);
         assert_int_equal(rc == ERR_NOT_FOUND ? -1 : (int64_t)found.slot, rows[i].slot);
     }
+    world_deinit(&w);
+}
+
+TEST(test_a_rollback_withdraws_a_restart_that_waits)
+{
+    start();
+    for (size_t i = 0; i < w.node_count; i++)
+        set_node(&w, i, AVAILABILITY_PAUSE);
+    assert_int_equal(restart("web.2"), 0);
+    change_run(&w, 5);
+    assert_int_equal(change_roll_back(&w, &web, 0), 0);
+    set_node(&w, 0, AVAILABILITY_ACTIVE);
+    change_run(&w, 20);
+    assert_string_equal(replaced(), "000");
     world_deinit(&w);
 }
 
@@ -146,6 +161,7 @@ TEST(test_a_replica_that_crashes_does_not_hold_up_the_restart_of_another)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_rollback_withdraws_a_restart_that_waits),
         cmocka_unit_test(test_a_name_means_a_service_or_one_replica),
         cmocka_unit_test(test_a_restart_replaces_only_its_replica_and_ends_when_that_serves),
         cmocka_unit_test(test_restarts_take_turns),

@@ -679,7 +679,7 @@ struct choice {
     struct candidate *candidate; /* NULL: no node suits */
     enum homing how;
     enum filter refusal; /* why the task's home or holder was excluded */
-    bool is_held;        /* by its binds: no other node is considered */
+    bool is_held;        /* by its binds, or for a reboot: no other node is considered */
 };
 
 /* Returns whether the task should leave its home for the node `to`. It never leaves its volume.
@@ -729,16 +729,19 @@ static struct choice choose_from(struct schedule *s, struct plan *p, const struc
                                  struct home h, const struct tying_volumes *tying)
 {
     const struct volume *v = tying->volume != NULL ? tying->volume : tying->cache;
-    const struct task *old =
-        t->rebalanced && v == NULL ? plan_get_task(p, &h.predecessor_id) : NULL;
+    const struct task *old = plan_get_task(p, &h.predecessor_id);
     struct choice c = { .how = MOVES, .refusal = FILTER_READY };
 
-    if (old != NULL && !task_is_live(old)) {
+    if (t->rebalanced && v == NULL && old != NULL && !task_is_live(old)) {
         const struct choice other = choose_for_exchange(s, p, t, &old->node_id);
 
         if (other.candidate != NULL)
             return other;
     }
+    /* On another node, a member without a volume might end up beside a second member. */
+    if (tying->volume == NULL && s->has_members && old != NULL &&
+        node_is_rebooting(p->store, &old->node_id))
+        return (struct choice){ .how = MOVES, .refusal = FILTER_READY, .is_held = true };
     if (tying->volume == NULL && is_held_by_binds(&h)) {
         h.has_volume = true;
         c.how = room_at_home(p, t, &h, &c.refusal);

@@ -173,6 +173,9 @@ const struct node *two_machines_rival(const struct store *s);
  * NULL. */
 bool drain_moves_copies(const struct store *s, const struct node *n);
 
+/* Whether `shoal node reboot` has told the node to reboot, and has not yet seen it return. */
+bool node_is_rebooting(const struct store *s, const struct id *node);
+
 /* --- What does this volume take? */
 
 /* Of a mirrored volume. */

@@ -142,6 +142,13 @@ const struct node_step *reboot_step_of(const struct store *s, const struct id *n
     return NULL;
 }
 
+bool node_is_rebooting(const struct store *s, const struct id *node)
+{
+    const struct node_step *step = reboot_step_of(s, node);
+
+    return step != NULL && step->phase == NODE_STEP_REBOOTING;
+}
+
 /* Returns whether mirrors and standby copies have to leave node `n`. They stay if the node is
  * drained only for a reboot, because the node is back before a new copy would be complete. */
 bool drain_moves_copies(const struct store *s, const struct node *n)

@@ -651,22 +651,41 @@ TEST(test_a_service_that_does_not_recover_stops_the_reboot)
     assert_int_equal(s.machines[0].boots + s.machines[2].boots, 0);
 }
 
+static struct id start_members(enum restart_condition restarts)
+{
+    struct str_map_item check = { unconst(LABEL_PRIMARY_CMD), unconst("true") };
+    struct task_container container = { .image = unconst("db:1"), .labels = { &check, 1 } };
+    struct restart_policy policy = { .condition = restarts };
+    const struct service_spec spec = { .name = unconst("db"),
+                                       .task = { .container = &container, .restart = &policy },
+                                       .mode.replicated =
+                                           &(struct replicated){ .replicas = &(uint64_t){ 3 } } };
+    struct id db;
+
+    cluster(3, 3);
+    assert_int_equal(world_apply(&s.w, admit_service_create(world_admit(&s.w), &spec, &db)), 0);
+    (void)world_settle(&s.w);
+    world_agents(&s.w);
+    return db;
+}
+
+TEST(test_members_without_volumes_return_to_their_rebooted_nodes)
+{
+    const struct id db = start_members(RESTART_ANY);
+    const struct id node = world_task(&s.w, &db, 1)->node_id;
+
+    assert_int_equal(reboot_all(false), 0);
+    run_until(index_of(&node), NODE_STEP_REBOOTING);
+    world_report(&s.w, world_task(&s.w, &db, 1), TASK_SHUTDOWN, 0);
+    expect_end(MAINTENANCE_DONE, "");
+    assert_true(id_equal(&world_task(&s.w, &db, 1)->node_id, &node));
+}
+
 TEST(test_no_node_of_a_member_stops_while_another_member_is_missing)
 {
     for (int reboots = 0; reboots <= 1; reboots++) {
-        struct str_map_item check = { unconst(LABEL_PRIMARY_CMD), unconst("true") };
-        struct task_container container = { .image = unconst("db:1"), .labels = { &check, 1 } };
-        struct restart_policy never = { .condition = RESTART_NONE };
-        const struct service_spec spec = { .name = unconst("db"),
-                                           .task = { .container = &container, .restart = &never },
-                                           .mode.replicated = &(struct replicated){
-                                               .replicas = &(uint64_t){ 3 } } };
-        struct id db;
+        const struct id db = start_members(RESTART_NONE);
 
-        cluster(3, 3);
-        assert_int_equal(world_apply(&s.w, admit_service_create(world_admit(&s.w), &spec, &db)), 0);
-        (void)world_settle(&s.w);
-        world_agents(&s.w);
         world_report(&s.w, world_task(&s.w, &db, 1), TASK_FAILED, 1);
         assert_int_equal(reboots ? reboot_all(false) : upgrade(), 0);
         expect_end(MAINTENANCE_STOPPED, "after 15 minutes member db.1 does not serve");
@@ -847,6 +866,8 @@ int main(void)
                                   tear_down),
         cmocka_unit_test_teardown(test_a_service_that_does_not_recover_stops_the_reboot, tear_down),
         cmocka_unit_test_teardown(test_a_service_that_was_broken_before_does_not_hold_a_reboot_up,
+                                  tear_down),
+        cmocka_unit_test_teardown(test_members_without_volumes_return_to_their_rebooted_nodes,
                                   tear_down),
         cmocka_unit_test_teardown(test_no_node_of_a_member_stops_while_another_member_is_missing,
                                   tear_down),

@@ -324,7 +324,7 @@ cause_first() { # the client cuts an error after 30 characters
 progress_names_the_cause() {
     "$SHOAL" --socket "$WORK/1/run/shoal.sock" service create --name typo --replicas 5 registry.invalid/typo:1 \
         >"$WORK/progress" 2>&1 &
-    within 60 grep -q '^  [2-5] tasks: .*registry.invalid' "$WORK/progress" || fail "it printed $(cat "$WORK/progress")"
+    within 60 grep -q '^  typo.[1-5] (and [1-4] more): .*registry.invalid' "$WORK/progress" || fail "it printed $(cat "$WORK/progress")"
     grep -q 'warning: .*registry.invalid' "$WORK/progress" || fail "no warning in $(cat "$WORK/progress")"
     kill $! 2>/dev/null || true # it ends by itself after three failures
     expect_exit 0 docker service rm typo

@@ -256,7 +256,8 @@ TEST(test_advice_about_a_copy_describes_both_sides_and_what_would_be_lost)
           "h2 keeps the volume v1.diverged-12345678 (3.0 MB, created 3 days ago); the present data "
           "is on h1 (2.0 kB, created 1 hour ago, in use): "
           "compare the two; `shoal volume adopt v1.diverged-12345678` goes back to the former "
-          "data, which lacks what was written since; "
+          "data, which lacks what was written since, so never do that for a member of a replicated "
+          "database; "
           "`shoal volume rm v1.diverged-12345678` on h2 deletes it" },
     };
 

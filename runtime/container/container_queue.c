@@ -264,10 +264,11 @@ static void on_stop_timer(uv_timer_t *timer)
 
 void container_send_stop_signal(struct container *c)
 {
+    struct list *head = list_first(&c->ops);
     int rc;
 
-    CHECK(container_is_stopping(c));
-    rc = container_signal(c, CONTAINER_OF(list_first(&c->ops), struct op, link)->signal);
+    CHECK(head != NULL && container_is_stopping(c));
+    rc = container_signal(c, CONTAINER_OF(head, struct op, link)->signal);
     if (rc < 0 && rc != -ESRCH)
         container_force(c);
 }

@@ -69,7 +69,9 @@ static void check_task(struct world *w, const struct store *store, const struct 
         if (id_equal(&next->succession.old_id, &t->id) &&
             next->succession.cause >= REPLACE_UPDATE && next->succession.cause <= REPLACE_MISFIT)
             check_others(w, store, t,
-                         next->succession.cause == REPLACE_UPDATE ? "an update" : "a drain");
+                         next->succession.cause == REPLACE_UPDATE      ? "an update"
+                         : next->succession.cause == REPLACE_REBALANCE ? "rebalancing"
+                                                                       : "a drain");
 }
 
 /* Whether the task was meant to run until this entry. */
@@ -98,14 +100,16 @@ static bool is_stopping(const struct volume *v)
     return v->move != NULL && v->move->copy.phase == PHASE_STOPPING;
 }
 
-static void check_reboots(struct world *w, const struct store *store,
-                          const struct store_changes *changes, const struct maintenance *before,
-                          const struct maintenance *m)
+static void check_maintenance(struct world *w, const struct store *store,
+                              const struct store_changes *changes, const struct maintenance *before,
+                              const struct maintenance *m)
 {
     for (size_t i = 0; id_equal(&before->run, &m->run) && i < before->steps.count; i++)
-        if (before->steps.items[i].phase == NODE_STEP_DRAINING &&
-            m->steps.items[i].phase == NODE_STEP_REBOOTING)
-            check_node(w, store, changes, &m->steps.items[i].node_id, NULL, "a reboot");
+        if (before->steps.items[i].phase != m->steps.items[i].phase &&
+            (m->steps.items[i].phase == NODE_STEP_REBOOTING ||
+             m->steps.items[i].phase == NODE_STEP_INSTALLING))
+            check_node(w, store, changes, &m->steps.items[i].node_id, NULL,
+                       m->action == MAINTENANCE_REBOOT ? "a reboot" : "an upgrade");
 }
 
 void check_budget(struct world *w, const struct store *store, const struct store_changes *changes,
@@ -119,6 +123,6 @@ void check_budget(struct world *w, const struct store *store, const struct store
         check_node(w, store, changes, &object_volume(c->after)->node_id,
                    object_volume(c->after)->name, "a move");
     if (c->kind == OBJECT_MAINTENANCE)
-        check_reboots(w, store, changes, object_maintenance(c->before),
-                      object_maintenance(c->after));
+        check_maintenance(w, store, changes, object_maintenance(c->before),
+                          object_maintenance(c->after));
 }

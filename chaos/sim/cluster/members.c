@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/members.c - Drills a service of three members. Updates, drains, moves and reboots overlap at
+/* chaos/sim/cluster/members.c - Drills a service of three members. Updates, drains, moves, reboots and upgrades overlap at
  * random, also while a machine is off. budget.c judges each stop. Afterwards all members must run the last spec,
  * each on a machine of its own. */
 #include <stdio.h>
@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/unconst.h"
+#include "base/version.h"
 #include "chaos/sim/cluster/sim.h"
 #include "node/manager/maintenance/coordinator.h"
 #include "node/manager/maintenance/request.h"
@@ -97,12 +98,26 @@ static int admit_reboot(struct admit *a, const void *ctx)
     return admit_maintenance(a, &r, &d->target->cert.node, &(struct id){});
 }
 
+/* The nodes claim an earlier version until they are asked to install this one. */
+static int admit_upgrade(struct admit *a, const void *ctx)
+{
+    char name[64], digest[80];
+    const struct maintenance_request r = {
+        .action = MAINTENANCE_UPGRADE, .files = { &(struct maintenance_file){ name, digest }, 1 }
+    };
+
+    (void)snprintf(name, sizeof(name), "shoal_%s~debian12_amd64.deb", shoal_version);
+    (void)snprintf(digest, sizeof(digest), "sha256:%064d", 0);
+    return admit_maintenance(a, &r, &((const struct drill *)ctx)->target->cert.node,
+                             &(struct id){});
+}
+
 static void set_image(struct drill *d, const char *name)
 {
     (void)snprintf(d->image, sizeof(d->image), "%s:%u", name, ++d->versions);
 }
 
-/* --- The leader's part of a reboot, which the daemon's driver does outside the simulated code */
+/* --- The leader's part of a reboot or an upgrade, which the daemon's driver does outside the simulated code */
 
 static bool is_reachable(void *ctx, const struct id *manager)
 {
@@ -126,6 +141,9 @@ static void obey(void *ctx, const struct id *node, const struct maintenance_comm
         return;
     }
     CHECK(str_set(&answer.boot_id, boot) == 0);
+    CHECK(str_set(&answer.version, command->verb == COMMAND_INSTALL ? shoal_version : "0.0.1") ==
+          0);
+    CHECK(str_set(&answer.machine, "system=debian12\narch=x86_64\ninstalled=deb\n") == 0);
     coordinator_heard(&d->coordinator, node, &answer, d->w->clock.now);
     fields_deinit(&maintenance_answer_type, &answer);
 }
@@ -148,7 +166,7 @@ static int admit_round(struct admit *a, const void *ctx)
                             a);
 }
 
-static bool is_rebooting(struct drill *d)
+static bool has_maintenance(struct drill *d)
 {
     return leading_store(d->w) != NULL && maintenance_in_progress(leading_store(d->w)) != NULL;
 }
@@ -157,7 +175,7 @@ static void pass_time(struct drill *d, mono_ns time)
 {
     for (const mono_ns end = d->w->clock.now + time; d->w->clock.now < end && !d->w->result.failed;
          drill_wait(d->w, TICK_NS)) {
-        if (is_rebooting(d))
+        if (has_maintenance(d))
             (void)drill_try(d->w, admit_round, d, &(struct errmsg){});
         for (unsigned i = 0; i < d->w->computer_count; i++) {
             if (d->is_rebooting[i] && d->w->computers[i].daemon != NULL)
@@ -172,7 +190,8 @@ static void pass_time(struct drill *d, mono_ns time)
 static void act(struct drill *d)
 {
     static int (*const requests[])(struct admit * a, const void *ctx) = {
-        admit_spec, admit_drain_or_return, admit_drain_or_return, admit_move, admit_reboot,
+        admit_spec, admit_drain_or_return, admit_drain_or_return,
+        admit_move, admit_reboot,          admit_upgrade,
     };
     struct world *w = d->w;
     const size_t choice = prng_below(&d->prng, ARRAY_LEN(requests) + 1);
@@ -238,10 +257,10 @@ void members_drill(struct world *w)
     (void)drill_try(w, admit_activation, &d, &(struct errmsg){});
     set_image(&d, "db");
     drill_request(w, admit_spec, &d);
-    for (mono_ns waited = 0; is_rebooting(&d) && waited < LIMIT_NS; waited += NS_PER_S)
+    for (mono_ns waited = 0; has_maintenance(&d) && waited < LIMIT_NS; waited += NS_PER_S)
         pass_time(&d, NS_PER_S);
-    if (is_rebooting(&d))
-        world_fail(w, "a reboot does not end");
+    if (has_maintenance(&d))
+        world_fail(w, "a reboot or an upgrade does not end");
     (void)drill_try(w, admit_activation, &d, &(struct errmsg){});
     drill_request(w, admit_spec, &d); /* the reboot may have held the update until its deadline */
     w->calm_since = w->clock.now;

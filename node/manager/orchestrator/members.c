@@ -17,8 +17,8 @@
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
 
-#define PATIENCE_NS    (60 * (int64_t)NS_PER_S) /* after that, the user learns how to force a stop */
-#define REBOOT_POLL_NS ((int64_t)NS_PER_S)      /* the steps of a reboot wake no service */
+#define PATIENCE_NS         (60 * (int64_t)NS_PER_S) /* after that, the user learns how to force a stop */
+#define MAINTENANCE_POLL_NS ((int64_t)NS_PER_S) /* the steps of a run wake no service */
 
 /* --- The label */
 
@@ -260,14 +260,20 @@ static bool is_on_its_way(struct plan *p, const struct service *s, const struct 
            !node_is_down(m->node) && p->now.wall < after->since + PATIENCE_NS + update_monitor(s);
 }
 
-static struct errmsg way_to_force(struct plan *p, const struct service *s, const struct member *own)
+static const struct maintenance *running_maintenance(const struct plan *p)
 {
     const struct maintenance *run =
         object_maintenance(store_first(p->store, OBJECT_MAINTENANCE, &(struct store_iter){}));
+
+    return run != nullptr && run->state == MAINTENANCE_RUNNING ? run : nullptr;
+}
+
+static struct errmsg way_to_force(struct plan *p, const struct service *s, const struct member *own)
+{
     const struct node *n = plan_get_node(p, &own->task->node_id);
     struct errmsg way = { "stop this run, and repeat it with --force" };
 
-    if (run != nullptr && run->state == MAINTENANCE_RUNNING)
+    if (running_maintenance(p) != nullptr)
         return way;
     if (node_is_drained(n))
         errmsg_set(&way, 0, "run `shoal node update --ignore-quorum %.64s`", node_name(n));
@@ -322,7 +328,7 @@ static enum stop_answer ask(struct plan *p, const struct service *s, const struc
     if (other->state == MEMBER_LEAVING)
         return wait_for(other, "is being stopped or replaced", why);
     if (other->node != own->node && stays(p, all, other)) {
-        plan_wake_at(p, p->now.wall + REBOOT_POLL_NS);
+        plan_wake_at(p, p->now.wall + MAINTENANCE_POLL_NS);
         return wait_for(other, "is on a node that is being rebooted", why);
     }
     if (other->state == MEMBER_SETTLING) {
@@ -337,7 +343,29 @@ static enum stop_answer ask(struct plan *p, const struct service *s, const struc
     return STOP_SOON;
 }
 
-static enum stop_answer judge(struct plan *p, const struct task *t, bool waives_missing,
+/* An upgrade decides in an entry of its own, so a node counts from the phase before the one that stops its daemon. */
+static bool is_being_upgraded(const struct plan *p, const struct node *n)
+{
+    const struct maintenance *run = running_maintenance(p);
+
+    for (size_t i = 0; run != nullptr && n != nullptr && i < run->steps.count; i++)
+        if (id_equal(&run->steps.items[i].node_id, &n->id))
+            return run->steps.items[i].phase == NODE_STEP_FETCHING ||
+                   run->steps.items[i].phase == NODE_STEP_INSTALLING;
+    return false;
+}
+
+enum asker { ASKER_MOVE, ASKER_UPDATE, ASKER_MAINTENANCE };
+
+static bool waives_missing(struct plan *p, const struct service *s, const struct task *t,
+                           enum asker asker)
+{
+    return asker == ASKER_UPDATE
+               ? update_ignores_quorum(s)
+               : label_is_true(&plan_get_node(p, &t->node_id)->spec.labels, LABEL_IGNORE_QUORUM);
+}
+
+static enum stop_answer judge(struct plan *p, const struct task *t, enum asker asker,
                               struct errmsg *why)
 {
     const struct service *s = plan_get_service(p, &t->service_id);
@@ -348,11 +376,16 @@ static enum stop_answer judge(struct plan *p, const struct task *t, bool waives_
     if (own == nullptr || service_ignores_quorum(s))
         return STOP_ALLOWED;
     for (size_t i = 0; i < all.count && worst != STOP_REFUSED; i++) {
+        const struct member *other = &all.items[i];
         struct errmsg text;
-        const enum stop_answer answer =
-            &all.items[i] == own ? STOP_ALLOWED : ask(p, s, &all, own, &all.items[i], &text);
+        enum stop_answer answer = other == own ? STOP_ALLOWED : ask(p, s, &all, own, other, &text);
 
-        if (answer > worst && !(answer == STOP_REFUSED && waives_missing)) {
+        if (answer == STOP_ALLOWED && asker != ASKER_MAINTENANCE && other != own &&
+            is_being_upgraded(p, other->node)) {
+            plan_wake_at(p, p->now.wall + MAINTENANCE_POLL_NS);
+            answer = wait_for(other, "is on a node that is being upgraded", &text);
+        }
+        if (answer > worst && !(answer == STOP_REFUSED && waives_missing(p, s, t, asker))) {
             worst = answer;
             *why = text;
         }
@@ -362,14 +395,12 @@ static enum stop_answer judge(struct plan *p, const struct task *t, bool waives_
 
 enum stop_answer members_allow_stop(struct plan *p, const struct task *t, struct errmsg *why)
 {
-    const struct node *n = plan_get_node(p, &t->node_id);
-
-    return judge(p, t, n != nullptr && label_is_true(&n->spec.labels, LABEL_IGNORE_QUORUM), why);
+    return judge(p, t, ASKER_MOVE, why);
 }
 
 enum stop_answer members_allow_update(struct plan *p, const struct task *t, struct errmsg *why)
 {
-    return judge(p, t, update_ignores_quorum(plan_get_service(p, &t->service_id)), why);
+    return judge(p, t, ASKER_UPDATE, why);
 }
 
 enum stop_answer members_allow_stops_on(struct plan *p, const struct id *node,
@@ -383,7 +414,7 @@ enum stop_answer members_allow_stops_on(struct plan *p, const struct id *node,
         const enum stop_answer answer =
             t == nullptr || (v != nullptr && task_volume_find(&t->volumes, v->name) == nullptr)
                 ? STOP_ALLOWED
-                : members_allow_stop(p, t, why);
+                : judge(p, t, v == nullptr ? ASKER_MAINTENANCE : ASKER_MOVE, why);
 
         if (answer != STOP_ALLOWED) {
             *out_service = plan_get_service(p, &t->service_id);

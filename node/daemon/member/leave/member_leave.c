@@ -234,6 +234,8 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     m->leave.is_checking = is_manager && !is_closed && costs_majority(m, &why);
     if (m->leave.is_checking)
         manager_read(m->manager, on_quorum_checked, m);
+    else if (how == LEAVE_TO_TAKE_OVER) /* it ends an outage, so it waits for no grace period */
+        member_depart(m, on_departed, m);
     else
         departure_with_tasks(m, on_departed, m);
 }

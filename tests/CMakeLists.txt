@@ -225,6 +225,7 @@ shoal_add_test(scenario/sim/cluster_share 300 ${sim} --once --seed 1 --count ${e
 shoal_add_test(scenario/sim/cluster_shares 300 ${sim} --once --seed 11 --count ${exits} --set shares=2)
 shoal_add_test(scenario/sim/cluster_members 300 ${sim} --once --seed 1 --count ${exits} --set members=1)
 shoal_add_test(scenario/sim/cluster_members_without_volumes 300 ${sim} --once --seed 1 --count ${exits} --set members=2)
+shoal_add_test(scenario/sim/cluster_update_in_reboot 300 ${sim} --once --seed 2508792 --set members=2)
 shoal_add_test(scenario/sim/cluster_exits 300 ${sim} --once --seed 1 --count ${exits} --set mirrors=2)
 shoal_add_test(scenario/sim/cluster_drains 300 ${sim} --once --seed 1 --count ${exits} --set mirrors=3)
 shoal_add_test(scenario/sim/cluster_receivers 300 ${sim} --once --seed 1 --count ${count} --set receivers=1)

@@ -375,6 +375,8 @@ static enum stop_answer judge(struct plan *p, const struct task *t, enum asker a
 
     if (own == nullptr || service_ignores_quorum(s))
         return STOP_ALLOWED;
+    if (asker == ASKER_UPDATE && stays(p, &all, own)) /* its successor would wait for the node */
+        return wait_for(own, "is on a node that is being rebooted", why);
     for (size_t i = 0; i < all.count && worst != STOP_REFUSED; i++) {
         const struct member *other = &all.items[i];
         struct errmsg text;

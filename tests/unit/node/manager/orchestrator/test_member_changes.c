@@ -198,11 +198,14 @@ TEST(test_members_get_a_machine_each_before_any_preference)
 
 TEST(test_doctor_names_members_that_share_a_machine)
 {
-    start(2, LABELS("") "," REPLICAS(3));
+    start(2, "'Name':'web'," LABELS("") "," REPLICAS(3));
     assert_true(change_doctor_says(&w, "share node"));
     assert_int_equal(update_from(&w, &db, REPLICAS(2)), 0);
     change_run(&w, 10);
     assert_false(change_doctor_says(&w, "share node"));
+    assert_int_equal(update_from(&w, &db, REPLICAS(5)), 0);
+    change_run(&w, 10);
+    assert_true(change_doctor_says(&w, ", web.")); /* three names, of the fuller node */
     world_deinit(&w);
 }
 

@@ -1,4 +1,4 @@
-shoal_library(chaos_scenario DIR scenario PURE FOLDERS search sites USES base overlaynet_address)
+shoal_library(chaos_scenario DIR scenario PURE FOLDERS search sites sweep USES base overlaynet_address)
 shoal_library(chaos_lab DIR lab FOLDERS sites USES base base_sys base_web chaos_scenario overlaynet_address
   overlaynet_rules overlaynet_kernel LIBS PkgConfig::CURL PkgConfig::MHD Threads::Threads)
 shoal_library(sim DIR sim USES base raft)

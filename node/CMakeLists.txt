@@ -2,7 +2,7 @@ foreach(layer shared transport manager worker daemon client)
   add_subdirectory(${layer})
 endforeach()
 shoal_library(node_tools DIR tools USES base base_sys runtime_copy runtime chaos_scenario chaos_lab node_options
-  node_cli_output node_cli_client node_cli_spec node_cli)
+  node_cli_output node_cli_client node_cli_spec node_cli node_object node_stack_compose node_stack_file node_stack_plan)
 shoal_library(node_main DIR . USES node node_cli node_tools)
 
 add_executable(shoal main.c)

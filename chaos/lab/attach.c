@@ -39,9 +39,14 @@ static int check_scenario(const struct scenario *s, struct errmsg *why)
     }
     for (size_t i = 0; i < s->fault_count; i++) {
         const struct scenario_fault *f = &s->faults[i];
+        const struct aim *aims[FAULT_AIMS_MAX];
 
         if (!is_local(f->kind) && (fault_flags(f->kind) & FAULT_REMOTE) == 0)
             return errmsg_set(why, ERR_UNSUPPORTED, "%s: only a lab can do this", f->text);
+        for (size_t k = 0, count = fault_aims(f, aims); k < count; k++)
+            if (aims[k]->kind == AIM_PRIMARY || aims[k]->kind == AIM_SECONDARY)
+                return errmsg_set(why, ERR_UNSUPPORTED, "%s: only a lab can find a primary",
+                                  f->text);
         if (f->kind == FAULT_SCALE && f->length == 0)
             return errmsg_set(why, ERR_INVALID, "%s: the length is missing, such as: for 30s",
                               f->text);
@@ -113,7 +118,6 @@ int attach(struct lab *lab, struct errmsg *why)
     if (rc == 0)
         rc = list_nodes(lab, why);
     (void)snprintf(lab->nodes[0].socket, SOCKET_MAX, "%s", lab->options->attach);
-    lab->api_count = 1;
     return rc;
 }
 

@@ -36,22 +36,52 @@ static int call(const struct lab *lab, size_t node, const char *method, const ch
     return errmsg_set(why, ERR_UNAVAILABLE, "h%zu: %s %.100s: %s", node + 1, method, url, text);
 }
 
-json_t *cluster_get_within(struct lab *lab, const char *path, unsigned timeout_ms)
+size_t manager_count(const struct lab *lab)
 {
-    for (size_t i = 0; i < lab->api_count; i++) {
+    return (size_t)__builtin_popcountll(lab->askable);
+}
+
+size_t manager_at(const struct lab *lab, size_t turn)
+{
+    uint64_t left = lab->askable;
+
+    for (turn %= (size_t)__builtin_popcountll(left); turn > 0; turn--)
+        left &= left - 1;
+    return (size_t)__builtin_ctzll(left);
+}
+
+size_t sound_manager(struct lab *lab)
+{
+    for (uint64_t left = lab->askable & ~faulted_nodes(lab); left != 0; left &= left - 1)
+        if (keeper_machine(lab->keeper, (size_t)__builtin_ctzll(left))->daemon > 0)
+            return (size_t)__builtin_ctzll(left);
+    return manager_at(lab, 0);
+}
+
+static json_t *get_from(struct lab *lab, uint64_t managers, const char *path, unsigned timeout_ms)
+{
+    for (size_t i = 0; i < lab->node_count; i++) {
         struct api_request r = { .socket = lab->nodes[i].socket, .method = "GET", .url = path };
         json_t *json = NULL;
-        int status;
 
-        if (lab->options->attach == NULL && keeper_machine(lab->keeper, i)->daemon <= 0)
+        if ((managers >> i & 1) == 0 ||
+            (lab->options->attach == NULL && keeper_machine(lab->keeper, i)->daemon <= 0))
             continue;
         r.timeout_ms = timeout_ms;
-        status = api_call(&r, &json, NULL, 0);
-        if (status == 200)
+        if (api_call(&r, &json, NULL, 0) == 200)
             return json;
         json_decref(json);
     }
     return NULL;
+}
+
+/* A manager with a fault is asked last, because it may use up the time. */
+json_t *cluster_get_within(struct lab *lab, const char *path, unsigned timeout_ms)
+{
+    const uint64_t faulted = faulted_nodes(lab);
+    json_t *json = get_from(lab, lab->askable & ~faulted, path, timeout_ms);
+
+    return json != NULL ? json : get_from(lab, lab->askable & faulted, path, timeout_ms);
 }
 
 /* A follower's read takes up to six round trips if it waits for an earlier one. */
@@ -93,10 +123,44 @@ static int wait_for_daemon(struct lab *lab, size_t node, struct errmsg *why)
     return 0;
 }
 
+/* Returns whether the node is a member. */
+static bool learn_id(struct lab *lab, size_t node)
+{
+    json_auto_t *info = NULL;
+
+    if (call(lab, node, "GET", "/info", NULL, &info, &(struct errmsg){}) < 0 ||
+        api_text(info, "Swarm.NodeID")[0] == '\0')
+        return false;
+    (void)pthread_mutex_lock(&lab->lock);
+    (void)snprintf(lab->nodes[node].id, sizeof(lab->nodes[node].id), "%s",
+                   api_text(info, "Swarm.NodeID"));
+    (void)pthread_mutex_unlock(&lab->lock);
+    return true;
+}
+
+int cluster_join(struct lab *lab, size_t node, size_t through, bool as_manager, struct errmsg *why)
+{
+    json_auto_t *swarm = NULL, *body = NULL;
+    int rc = wait_for_daemon(lab, node, why);
+
+    if (rc < 0 || learn_id(lab, node))
+        return rc;
+    rc = call(lab, through, "GET", "/swarm", NULL, &swarm, why);
+    body = json_pack("{s:s, s:s, s:s, s:[s]}", "ListenAddr", "", "AdvertiseAddr",
+                     advertised_address(lab, node).text, "JoinToken",
+                     api_text(swarm, as_manager ? "JoinTokens.Manager" : "JoinTokens.Worker"),
+                     "RemoteAddrs", join_address(lab, through, node).text);
+    if (rc == 0)
+        rc = call(lab, node, "POST", "/swarm/join", body, NULL, why);
+    if (rc == 0 && !learn_id(lab, node))
+        rc =
+            errmsg_set(why, ERR_UNAVAILABLE, "h%zu has joined, but does not tell its ID", node + 1);
+    return rc;
+}
+
 struct joining {
     struct lab *lab;
     size_t node;
-    const char *token;
     struct errmsg why;
     int rc;
 };
@@ -104,36 +168,21 @@ struct joining {
 static void *join(void *ctx)
 {
     struct joining *j = ctx;
-    json_t *body, *info = NULL;
 
-    body = json_pack("{s:s, s:s, s:s, s:[s]}", "ListenAddr", "", "AdvertiseAddr",
-                     advertised_address(j->lab, j->node).text, "JoinToken", j->token, "RemoteAddrs",
-                     join_address(j->lab, j->node).text);
-    j->rc = wait_for_daemon(j->lab, j->node, &j->why);
-    if (j->rc == 0)
-        j->rc = call(j->lab, j->node, "POST", "/swarm/join", body, NULL, &j->why);
-    if (j->rc == 0)
-        j->rc = call(j->lab, j->node, "GET", "/info", NULL, &info, &j->why);
-    (void)snprintf(j->lab->nodes[j->node].id, sizeof(j->lab->nodes[j->node].id), "%s",
-                   api_text(info, "Swarm.NodeID"));
-    json_decref(info);
-    json_decref(body);
+    j->rc = cluster_join(j->lab, j->node, 0, j->node < j->lab->scenario->managers, &j->why);
     return NULL;
 }
 
 /* All others at the same time. */
-static int join_all(struct lab *lab, const json_t *swarm, struct errmsg *why)
+static int join_all(struct lab *lab, struct errmsg *why)
 {
     struct joining joins[CLUSTER_NODES_MAX];
     pthread_t threads[CLUSTER_NODES_MAX];
     size_t started = 1;
     int rc = 0;
 
-    for (size_t i = 1; i < lab->node_count && rc == 0; i++) {
-        bool manager = i < lab->scenario->managers;
-
+    for (size_t i = 1; i < lab->node_count - lab->scenario->spares && rc == 0; i++) {
         joins[i] = (struct joining){ .lab = lab, .node = i };
-        joins[i].token = api_text(swarm, manager ? "JoinTokens.Manager" : "JoinTokens.Worker");
         rc = -pthread_create(&threads[i], NULL, join, &joins[i]);
         started += rc == 0;
     }
@@ -149,22 +198,19 @@ static int join_all(struct lab *lab, const json_t *swarm, struct errmsg *why)
 
 int cluster_make(struct lab *lab, struct errmsg *why)
 {
-    json_t *body, *id = NULL, *swarm = NULL;
+    json_t *body, *id = NULL;
     int rc = wait_for_daemon(lab, 0, why);
 
     body = json_pack("{s:s, s:s, s:{}}", "ListenAddr", "", "AdvertiseAddr",
                      advertised_address(lab, 0).text, "Spec");
     if (rc == 0)
         rc = call(lab, 0, "POST", "/swarm/init", body, &id, why);
-    if (rc == 0)
-        rc = call(lab, 0, "GET", "/swarm", NULL, &swarm, why);
     (void)snprintf(lab->nodes[0].id, sizeof(lab->nodes[0].id), "%s",
                    str_or_empty(json_string_value(id)));
     if (rc == 0)
-        rc = join_all(lab, swarm, why);
+        rc = join_all(lab, why);
     json_decref(body);
     json_decref(id);
-    json_decref(swarm);
     return rc;
 }
 
@@ -278,7 +324,7 @@ static int deploy(struct lab *lab, struct errmsg *why)
     arguments_add(&a, "deploy");
     arguments_add(&a, "--detach");
     arguments_add(&a, "--compose-file=%s", file);
-    arguments_add(&a, STACK);
+    arguments_add(&a, LAB_STACK);
     free(file);
     return lab_command_run(lab, "--stack", &a, why);
 }

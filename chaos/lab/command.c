@@ -1,7 +1,8 @@
 /* chaos/lab/command.c - The scenario's `shoal` commands.
  *
  * Each is a child process in the network of the clients' machine and in the scenario's folder. It
- * writes to a file in memory, so the lab need not read while it runs. Main thread only. */
+ * writes to a file in memory, so the lab need not read while it runs. Only the main thread may
+ * look for expected texts. */
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -17,17 +18,6 @@
 #include "chaos/lab/machine.h"
 
 enum { LIMIT_MIN_S = 120, LOOK_MS = 10, OUTPUT_MAX = 256 * 1024, TAIL_MAX = 300 };
-
-/* The first manager without a fault. */
-static const char *choose_socket(struct lab *lab)
-{
-    uint64_t faulted = faulted_nodes(lab);
-
-    for (size_t i = 0; i < lab->api_count; i++)
-        if ((faulted >> i & 1) == 0 && keeper_machine(lab->keeper, i)->daemon > 0)
-            return lab->nodes[i].socket;
-    return lab->nodes[0].socket;
-}
 
 static void be_command(const struct lab *lab, char *const *argv, int output)
 {
@@ -51,7 +41,7 @@ int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_com
 
     arguments_add(&all, "shoal");
     arguments_add(&all, "--socket");
-    arguments_add(&all, "%s", choose_socket(lab));
+    arguments_add(&all, "%s", lab->nodes[sound_manager(lab)].socket);
     names_translate(lab, a, &all);
     if (all.overflowed)
         return errmsg_set(why, ERR_TOO_LARGE, "the command is too long");
@@ -115,7 +105,7 @@ static int run_to_exit(struct lab *lab, const struct arguments *a, struct lab_co
     if (rc < 0)
         return rc;
     while ((rc = lab_command_poll(c, why)) == -EAGAIN) {
-        if (lab_is_interrupted())
+        if (lab_is_interrupted() || lab->stopping)
             return errmsg_set(why, -EINTR, "interrupted");
         lab_sleep(lab, LOOK_MS * NS_PER_MS);
     }
@@ -163,7 +153,8 @@ bool output_is_missing(struct lab *lab, char *why, size_t len)
     for (size_t i = 0; i < lab->scenario->expectation_count; i++) {
         const struct scenario_command *e = &lab->scenario->expectations[i];
 
-        if (e->phase + 1 == lab->record->phase_count && !is_met(lab, e, why, len))
+        if ((e->phase + 1 == lab->record->phase_count || lab->record->sweep != NULL) &&
+            !is_met(lab, e, why, len))
             return true;
     }
     return false;

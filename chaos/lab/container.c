@@ -96,13 +96,13 @@ struct entry { /* prepared before the fork, since the lab has threads */
     uid_t user;
     gid_t group;
     char **env;
-    char *argv[4];
+    char *argv[ARGUMENTS_MAX + 1];
     unsigned timeout_ms;
     struct rlimit file_size; /* its output is a file in the lab's memory */
 };
 
 /* The image's programs get the container's user, and none of root's capabilities. */
-[[noreturn]] static void be_shell(const struct entry *e)
+[[noreturn]] static void be_program(const struct entry *e)
 {
     (void)setsid();
     (void)signal(SIGPIPE, SIG_DFL);
@@ -110,9 +110,10 @@ struct entry { /* prepared before the fork, since the lab has threads */
     (void)setrlimit(RLIMIT_FSIZE, &e->file_size); /* fails only if the limit is lower already */
     for (unsigned long capability = 0; prctl(PR_CAPBSET_DROP, capability) == 0;)
         capability++;
+    environ = e->env; /* it has the container's PATH */
     if (prctl(PR_CAPBSET_READ, 0UL) == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) == 0 &&
         setgroups(0, NULL) == 0 && setgid(e->group) == 0 && setuid(e->user) == 0)
-        (void)execve("/bin/sh", e->argv, e->env);
+        (void)execvp(e->argv[0], e->argv);
     _exit(NOT_STARTED);
 }
 
@@ -130,7 +131,7 @@ struct entry { /* prepared before the fork, since the lab has threads */
     (void)syscall(SYS_close_range, 3U, ~0U, 0U); /* the keeper waits for the lab's to close */
     pid = fork();
     if (pid == 0)
-        be_shell(e);
+        be_program(e);
     if (pid < 0)
         _exit(NOT_STARTED);
     exited.fd = (int)syscall(SYS_pidfd_open, pid, 0);
@@ -190,16 +191,26 @@ static int run_entry(const struct entry *e, struct buf *output)
     return ERR_UNKNOWN_OUTCOME;
 }
 
-int container_run(pid_t container, bool has_its_network, const char *command,
+struct arguments shell_command(const char *line)
+{
+    struct arguments a = {};
+
+    arguments_add(&a, "/bin/sh");
+    arguments_add(&a, "-c");
+    arguments_add(&a, "%s", line);
+    return a;
+}
+
+int container_run(pid_t container, bool has_its_network, struct arguments *command,
                   const struct arguments *variables, unsigned timeout_ms, struct buf *output)
 {
-    char shell[] = "sh", option[] = "-c", line[DATA_TEXT_MAX], path[64];
-    struct entry e = { .argv = { shell, option, line }, .timeout_ms = timeout_ms };
+    struct entry e = { .timeout_ms = timeout_ms };
+    char path[64];
     int rc = ERR_UNAVAILABLE;
     struct stat st;
     struct buf text;
 
-    (void)snprintf(line, sizeof(line), "%s", command);
+    arguments_vector(command, e.argv);
     (void)snprintf(path, sizeof(path), "/proc/%d/root", (int)container);
     buf_init(&text, MIB);
     e.namespaces = (has_its_network ? CLONE_NEWNET : 0) | CLONE_NEWNS | CLONE_NEWUTS |

@@ -145,10 +145,11 @@ static pid_t client_on(struct lab *lab, size_t probe, size_t node)
     return host_process_of(lab, node, name);
 }
 
-/* A node that is off or drained has no client. */
+/* A node that is off or drained has no client, and neither has a machine that is no member. */
 static bool has_client(struct lab *lab, size_t probe, size_t node)
 {
-    return !needs_containers(data_of(lab, probe)) || client_on(lab, probe, node) != 0;
+    return (lab->spares >> node & 1) == 0 &&
+           (!needs_containers(data_of(lab, probe)) || client_on(lab, probe, node) != 0);
 }
 
 /* The first node from that one on that has a client and no fault; if there is none, that one. */
@@ -170,7 +171,7 @@ static enum answer_kind run_command(struct lab *lab, size_t probe, size_t node, 
 {
     const char *floating = data_of(lab, probe)->address;
     pid_t container = client_on(lab, probe, node);
-    struct arguments variables = { 0 };
+    struct arguments variables = { 0 }, line = shell_command(command);
     int rc = ERR_UNAVAILABLE;
 
     arguments_add(&variables, "KEY=%llu", (unsigned long long)v->key);
@@ -179,7 +180,7 @@ static enum answer_kind run_command(struct lab *lab, size_t probe, size_t node, 
     if (floating[0] != '\0')
         arguments_add(&variables, "ADDRESS=%s", zone_resolve(lab, data_of(lab, probe)).text);
     if (container != 0 && (floating[0] == '\0' || go_outside(lab)))
-        rc = container_run(container, floating[0] == '\0', command, &variables,
+        rc = container_run(container, floating[0] == '\0', &line, &variables,
                            (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS), output);
     if (rc == ERR_UNAVAILABLE)
         buf_put_str(output, "no container of the client runs");
@@ -284,7 +285,10 @@ static void *keep_listing(void *ctx)
             if (list_values(lab, i, node, &output) != ANSWER_OK)
                 (void)prepare(lab, i, node, &output); /* the next list tells */
         }
-        lab_sleep(lab, LIST_EVERY_S * NS_PER_S);
+        for (mono_ns due = mono_after(clock_mono(), LIST_EVERY_S * NS_PER_S);
+             clock_mono() < due && !lab->stopping && !lab->wants_list;)
+            lab_sleep(lab, LAB_LOOK_MS * NS_PER_MS);
+        lab->wants_list = false;
     }
     buf_deinit(&output);
     return NULL;
@@ -341,7 +345,8 @@ void data_before_power_cut(struct lab *lab)
     const mono_ns awake = mono_after(clock_mono(), HASTY_LOOK_MS * NS_PER_MS);
 
     lab->is_cut_near = true;
-    if (faulted_nodes(lab) != 0) /* faults that overlap keep their planned distance */
+    if ((faulted_nodes(lab) & ~lab->spares) !=
+        0) /* faults that overlap keep their planned distance */
         return;
     for (size_t i = 0; i < lab->scenario->probe_count; i++)
         while (lab->scenario->probes[i].kind == PROBE_VALUES && lab->acknowledged_at[i] < awake &&

@@ -149,6 +149,12 @@ static int empty(struct guard *g, const char *name)
     return run_program(g, argv);
 }
 
+/* A later power failure must not take a change back. */
+static int flush_disk(struct guard *g)
+{
+    return run_program(g, (const char *[]){ "/bin/sync", "-f", g->machine->disk.folder, NULL });
+}
+
 /* Without power nothing is open. */
 static int power_off(struct guard *g)
 {
@@ -179,8 +185,8 @@ static int put_back(struct guard *g)
         rc = empty(g, "state");
     if (rc == 0)
         rc = copy(g, "old/.", "state");
-    if (rc == 0) /* a later power failure must not take it away */
-        rc = run_program(g, (const char *[]){ "/bin/sync", "-f", g->machine->disk.folder, NULL });
+    if (rc == 0)
+        rc = flush_disk(g);
     return rc < 0 ? rc : empty(g, "old");
 }
 
@@ -195,6 +201,25 @@ static int old_end(struct guard *g)
 }
 
 const struct fault_work work_old_disk = { .begin = old_begin, .end = old_end };
+
+/* --- remove, replace: the machine starts again with an empty disk; members.c does the rest */
+
+static int wipe_begin(struct guard *g)
+{
+    int rc = power_off(g);
+
+    if (rc == 0)
+        rc = empty(g, "state");
+    return rc < 0 ? rc : flush_disk(g);
+}
+
+static int wipe_end(struct guard *g)
+{
+    g->machine->power_from = 0;
+    return 0;
+}
+
+const struct fault_work work_wipe = { .begin = wipe_begin, .end = wipe_end };
 
 /* --- disk-read-only: only a new mount ends it, so the node reboots */
 

@@ -189,8 +189,6 @@ static void cpu_hold(struct guard *g)
 
 static int cpu_begin(struct guard *g)
 {
-    if (!(g->order->given >> OPTION_CPU_SHARE & 1))
-        return errmsg_set(&g->why, ERR_INVALID, "cpu: the share is missing, such as share=10%%");
     return send_signal(g, SIGCONT);
 }
 

@@ -4,68 +4,8 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
-#include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
-
-/* Services of a stack have its name before theirs. */
-static bool is_service(const struct lab *lab, size_t number, const char *name)
-{
-    const char *full = lab->record->services[number];
-
-    return strcmp(full, name) == 0 ||
-           (lab->options->stack != NULL && strncmp(full, STACK "_", strlen(STACK "_")) == 0 &&
-            strcmp(full + strlen(STACK "_"), name) == 0);
-}
-
-static bool runs_service(const void *ctx, size_t node, const char *service)
-{
-    const struct lab *lab = ctx;
-
-    for (size_t s = 0; s < lab->record->service_count; s++)
-        if (lab->nodes[node].services >> s & 1 && is_service(lab, s, service))
-            return true;
-    return false;
-}
-
-static void view_of(const struct lab *lab, struct cluster_view *view)
-{
-    *view = (struct cluster_view){ .count = lab->node_count, .runs = runs_service, .ctx = lab };
-    for (size_t i = 0; i < lab->node_count; i++) {
-        view->nodes[i].manager = lab->nodes[i].manages;
-        view->nodes[i].leader = lab->nodes[i].leads;
-    }
-}
-
-/* A running task of the service: its node, and a process of its container. */
-static bool find_victim(struct lab *lab, const char *service, struct order *o, struct prng *p)
-{
-    json_t *tasks = cluster_get(lab, "/tasks"), *services = cluster_get(lab, "/services");
-    uint64_t seen = 0;
-
-    for (size_t t = 0; t < json_array_size(tasks); t++) {
-        const json_t *task = json_array_get(tasks, t);
-        const char *id = api_text(task, "Status.ContainerStatus.ContainerID");
-        size_t node = 0, s = 0;
-        pid_t pid;
-
-        while (s < json_array_size(services) && strcmp(api_text(json_array_get(services, s), "ID"),
-                                                       api_text(task, "ServiceID")) != 0)
-            s++;
-        if (strcmp(api_text(json_array_get(services, s), "Spec.Name"), service) != 0 ||
-            strcmp(api_text(task, "Status.State"), "running") != 0)
-            continue;
-        while (node < lab->node_count && strcmp(lab->nodes[node].id, api_text(task, "NodeID")) != 0)
-            node++;
-        pid = node == lab->node_count ? 0 : container_process(lab, node, id);
-        if (pid > 0 && prng_below(p, ++seen) == 0) {
-            o->node = node;
-            o->victim = pid;
-        }
-    }
-    json_decref(tasks);
-    json_decref(services);
-    return seen > 0;
-}
+#include "chaos/scenario/report.h"
 
 /* How many replicas a service should have now. */
 static int64_t wanted_now(const struct lab *lab, const char *service)
@@ -102,7 +42,7 @@ static void note_failure(struct lab *lab, size_t fault, const char *why)
         f->ended = clock_mono();
 }
 
-static void end_step(struct lab *lab, size_t fault, int rc, const struct errmsg *why)
+void fault_end(struct lab *lab, size_t fault, int rc, const struct errmsg *why)
 {
     (void)pthread_mutex_lock(&lab->lock);
     lab->record->faults[fault].ended = clock_mono();
@@ -131,7 +71,7 @@ static void start_step(struct lab *lab, const struct scenario_fault *s)
         rc = lab_command_start(lab, &s->command, &lab->steps[i].command, &why);
     }
     if (rc < 0)
-        end_step(lab, number, rc, &why);
+        fault_end(lab, number, rc, &why);
 }
 
 static void poll_steps(struct lab *lab)
@@ -144,56 +84,128 @@ static void poll_steps(struct lab *lab)
         if (rc == -EAGAIN)
             continue;
         lab_command_deinit(&s->command);
-        end_step(lab, s->fault, rc, &why);
+        fault_end(lab, s->fault, rc, &why);
     }
+}
+
+static bool is_random(const struct lab *lab, unsigned phase)
+{
+    return phase < lab->scenario->phase_count && lab->scenario->phases[phase].random_for != 0;
+}
+
+/* Names the replicas and volumes that the fault has hit, of the services and volumes that it names. */
+static void describe_hit(const struct lab *lab, const struct scenario_fault *s,
+                         struct record_fault *f)
+{
+    const struct lab_aims *a = &lab->aims;
+    const struct aim *aims[FAULT_AIMS_MAX];
+    const size_t count = fault_aims(s, aims);
+
+    for (const struct placed *p = a->placed; p < a->placed + a->placed_count; p++) {
+        const size_t len = strlen(f->hit);
+        char slot[16] = "";
+        bool is_named = false;
+
+        for (size_t i = 0; i < count; i++) {
+            struct aim whole = *aims[i];
+
+            whole.kind = whole.kind == AIM_HOLDER ? AIM_HOLDER : AIM_ANY;
+            is_named |= aim_fits(&whole, p);
+        }
+        if (!is_named || (a->victim != NULL ? p != a->victim : (f->nodes >> p->node & 1) == 0))
+            continue;
+        if (p->slot != 0)
+            (void)snprintf(slot, sizeof(slot), ".%u", p->slot);
+        IGNORE(snprintf(f->hit + len, sizeof(f->hit) - len, "%s%s%s%s%s", len == 0 ? "" : ", ",
+                        p->kind == PLACED_REPLICA ? "" : "the volume ", p->name, slot,
+                        p->is_primary ? " as primary" : "")); /* cut is fine */
+    }
+}
+
+/* Returns the nodes that the fault hits, and completes its order. */
+static uint64_t choose(struct lab *lab, const struct scenario_fault *s, struct prng *p,
+                       struct order *o, char *refusal, size_t len)
+{
+    const unsigned flags = fault_flags(s->kind);
+    const struct aim *aims[FAULT_AIMS_MAX];
+    struct lab_aims *a = &lab->aims;
+
+    if (fault_aims(s, aims) > 0 || lab->record->sweep != NULL) {
+        aims_look(lab);
+        aims_ask_for_primaries(lab);
+    }
+    a->before = aims_view(lab);
+    a->victim = s->kind == FAULT_KILL_TASK ? aim_draw(&s->aim, &a->before, p) : NULL;
+    if (s->kind == FAULT_KILL_TASK) {
+        (void)snprintf(refusal, len, "no such replica runs at the moment");
+        o->victim =
+            a->victim == NULL ? 0 : container_process(lab, a->victim->node, a->victim->container);
+        return o->victim > 0 ? UINT64_C(1) << a->victim->node : 0;
+    }
+    if ((flags & FAULT_SERVICE) != 0)
+        return UINT64_C(1) << manager_at(lab, 0); /* any manager can do it */
+    if ((flags & FAULT_SITE) != 0)
+        return topology_site_named(&lab->scenario->topology, s->site)->nodes;
+    if ((flags & FAULT_MEMBERSHIP) != 0)
+        return members_choose(lab, s, p, refusal, len);
+    return selector_resolve_both(&s->nodes, &s->from, &a->before, p, &o->peers);
 }
 
 void fault_order(struct lab *lab, const struct scenario_fault *s, uint64_t seed)
 {
+    const bool needs_keeper = s->kind != FAULT_JOIN && s->kind != FAULT_RETIRE;
     struct order o = { .kind = s->kind, .length = s->length, .given = s->given };
-    struct record_fault f = { .phase = s->phase, .began = clock_mono() };
+    struct record_fault f = { .phase = s->phase };
     char refusal[160] = "no node fits at the moment";
-    struct cluster_view view;
     struct prng p;
+    uint64_t nodes;
     size_t number;
 
     prng_init(&p, seed);
-    f.hurts = (fault_flags(s->kind) & (FAULT_REMOTE | FAULT_SERVICE)) == 0;
+    f.hurts = needs_keeper && (fault_flags(s->kind) & (FAULT_REMOTE | FAULT_SERVICE)) == 0;
     memcpy(o.options, s->options, sizeof(o.options));
-    (void)snprintf(o.service, sizeof(o.service), "%s%s", service_prefix(lab, s->service),
-                   s->service);
+    (void)snprintf(o.service, sizeof(o.service), "%s%s", service_prefix(lab, s->aim.name),
+                   s->aim.name);
     if (lab->options->attach != NULL)
         (void)snprintf(o.socket, sizeof(o.socket), "%s", lab->options->attach);
     (void)snprintf(f.text, sizeof(f.text), "%s", s->text);
-    if (s->kind == FAULT_KILL_TASK)
-        f.nodes = find_victim(lab, o.service, &o, &p) ? UINT64_C(1) << o.node : 0;
-    else if ((fault_flags(s->kind) & FAULT_SERVICE) != 0)
-        f.nodes = 1; /* done by one manager */
-    (void)pthread_mutex_lock(&lab->lock);
-    view_of(lab, &view);
-    if ((fault_flags(s->kind) & FAULT_SITE) != 0)
-        f.nodes = topology_site_named(&lab->scenario->topology, s->site)->nodes;
-    else if ((fault_flags(s->kind) & FAULT_SERVICE) == 0)
-        f.nodes = selector_resolve_both(&s->nodes, &s->from, &view, &p, &o.peers);
-    o.old_replicas = s->kind == FAULT_SCALE ? wanted_now(lab, o.service) : 0;
-    (void)pthread_mutex_unlock(&lab->lock);
+    nodes = choose(lab, s, &p, &o, refusal, sizeof(refusal));
     if (lab->options->attach != NULL)
-        f.nodes = attach_permit(lab, s->kind, f.nodes, refusal, sizeof(refusal));
-    if (s->kind == FAULT_POWER && f.nodes != 0) {
+        nodes = attach_permit(lab, s->kind, nodes, refusal, sizeof(refusal));
+    f.nodes = s->kind == FAULT_UPDATE || s->kind == FAULT_SCALE ? 0 : nodes; /* they hit no node */
+    describe_hit(lab, s, &f);
+    if (s->kind == FAULT_POWER && f.nodes != 0)
         data_before_power_cut(lab);
-        f.began = clock_mono();
-    }
     (void)pthread_mutex_lock(&lab->lock);
+    o.old_replicas = s->kind == FAULT_SCALE ? wanted_now(lab, o.service) : 0;
+    f.began = clock_mono();
     number = record_fault(lab->record, &f);
-    if (f.nodes == 0)
+    if (nodes == 0)
         note_failure(lab, number, refusal);
+    if (nodes == 0 && lab->options->attach == NULL && !is_random(lab, s->phase))
+        lab->record->incomplete = true; /* what held was not put to the test */
     (void)pthread_mutex_unlock(&lab->lock);
-    for (size_t i = 0; i < lab->node_count; i++)
-        if (f.nodes >> i & 1) {
-            o.node = i;
-            (void)snprintf(o.node_id, sizeof(o.node_id), "%s", lab->nodes[i].id);
+    for (o.node = 0; o.node < lab->node_count; o.node++) {
+        if ((nodes >> o.node & 1) == 0)
+            continue;
+        (void)snprintf(o.node_id, sizeof(o.node_id), "%s", lab->nodes[o.node].id);
+        if (needs_keeper)
             send_order(lab, &o, number);
-        }
+        if ((fault_flags(s->kind) & FAULT_MEMBERSHIP) != 0)
+            member_change(lab, s, o.node, number);
+    }
+}
+
+void fault_announce(struct lab *lab, const char *text)
+{
+    const struct record *r = lab->record;
+    const struct record_fault *f = r->fault_count == 0 ? NULL : &r->faults[r->fault_count - 1];
+    char hit[HIT_TEXT_MAX];
+
+    if (f == NULL || f->hit[0] == '\0')
+        lab_progress(lab, "%s", text);
+    else
+        lab_progress(lab, "%s: %s", text, hit_text(f, hit, sizeof(hit)));
 }
 
 void fault_start(struct lab *lab, const struct plan_event *e)
@@ -204,12 +216,23 @@ void fault_start(struct lab *lab, const struct plan_event *e)
         start_step(lab, s);
     else
         fault_order(lab, s, e->seed);
-    lab_progress(lab, "%s", s->text);
+    fault_announce(lab, s->text);
+}
+
+bool has_open_order(struct lab *lab, size_t fault, size_t node)
+{
+    bool is_open = false;
+
+    (void)pthread_mutex_lock(&lab->lock);
+    for (const struct lab_order *o = lab->orders; o < lab->orders + LAB_ORDERS_MAX; o++)
+        is_open |= o->open && o->fault == fault && o->node == node;
+    (void)pthread_mutex_unlock(&lab->lock);
+    return is_open;
 }
 
 bool faults_left(struct lab *lab)
 {
-    bool left = false;
+    bool left = members_changing(lab) != 0;
 
     for (size_t i = 0; i < ARRAY_LEN(lab->steps); i++)
         left = left || lab->steps[i].command.pid != 0;
@@ -222,7 +245,7 @@ bool faults_left(struct lab *lab)
 
 uint64_t faulted_nodes(struct lab *lab)
 {
-    uint64_t nodes = 0;
+    uint64_t nodes = lab->spares;
 
     (void)pthread_mutex_lock(&lab->lock);
     for (const struct lab_order *o = lab->orders; o < lab->orders + LAB_ORDERS_MAX; o++)
@@ -245,9 +268,7 @@ static bool is_down_by_other(const struct lab *lab, const struct lab_order *o)
 /* An earlier fault can leave a node without its daemon, its shoal-mirror or its copies for some seconds. */
 static bool may_miss(const struct lab *lab, const struct lab_order *o)
 {
-    bool is_random = lab->scenario->phases[lab->record->faults[o->fault].phase].random_for != 0;
-
-    return (is_random &&
+    return (is_random(lab, lab->record->faults[o->fault].phase) &&
             (o->kind == FAULT_KILL || o->kind == FAULT_KILL_MIRROR || o->kind == FAULT_ROT)) ||
            (o->hurts && is_down_by_other(lab, o));
 }

@@ -41,6 +41,8 @@ static const struct fault_work *const works[FAULT_KIND_COUNT] = {
     [FAULT_ROT] = &work_rot,
     [FAULT_BAD_SECTORS] = &work_preload,
     [FAULT_FSCK] = &work_fsck,
+    [FAULT_REMOVE] = &work_wipe,
+    [FAULT_REPLACE] = &work_wipe,
 };
 
 static volatile sig_atomic_t asked_to_end;
@@ -86,6 +88,7 @@ static void report(const struct guard *g, int events, enum event_kind kind, cons
 static void end(struct guard *g, int events, const struct fault_work *work)
 {
     g->why.text[0] = '\0';
+    g->until = MIN(g->until, clock_mono()); /* it may end early */
     if (work->end != NULL && work->end(g) < 0)
         report(g, events, EVENT_FAILED, g->why.text);
     report(g, events, EVENT_ENDED, "");

@@ -38,7 +38,7 @@ bool guard_poll(struct guard *g, struct pollfd *fds, size_t count, mono_ns at_mo
 extern const struct fault_work work_kill, work_stop, work_pause, work_freeze, work_power, work_cut,
     work_link, work_kill_task, work_disk_full, work_disk_pause, work_old_disk, work_damage,
     work_preload, work_cpu, work_memory, work_remote, work_gateway, work_renumber, work_read_only,
-    work_kill_mirror, work_rot, work_fsck;
+    work_kill_mirror, work_rot, work_fsck, work_wipe;
 
 /* Writes the library of work_preload and a file of numbers for each node; `out` gets its path. */
 NODISCARD int preload_install(const struct lab_dir *dir, size_t nodes, char *out, size_t len);

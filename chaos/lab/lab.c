@@ -13,14 +13,13 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
-#include "base/time/time_text.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/sites/sites.h"
 #include "chaos/lab/zone.h"
 #include "chaos/scenario/judge.h"
+#include "chaos/scenario/sweep/sweep.h"
 
 enum {
-    LOOK_MS = 50,
     START_S = 60,     /* without progress */
     HEALTHY_S = 900,  /* for the first health check of a task to succeed */
     PROGRESS_S = 10,  /* between two lines that say what is missing */
@@ -134,7 +133,7 @@ static int find_program(const char *given, char *out, size_t len, struct errmsg 
 /* A write cache costs processor time, and shows only in a power cut. */
 static bool wants_disk_cache(const struct lab *lab)
 {
-    bool cuts_power = lab->options->steer != NULL;
+    bool cuts_power = lab->options->steer != NULL || lab->record->sweep != NULL;
 
     for (size_t i = 0; i < lab->scenario->fault_count; i++)
         cuts_power |= lab->scenario->faults[i].kind == FAULT_POWER;
@@ -181,33 +180,9 @@ static int start_machines(struct lab *lab, struct errmsg *why)
     while (rc == 0 && !lab->is_ready) {
         if (lab_is_interrupted())
             return -EINTR;
-        rc = events_take(lab, LOOK_MS, why);
+        rc = events_take(lab, LAB_LOOK_MS, why);
     }
     return rc;
-}
-
-/* Until nothing is missing for as long as `stays`: managers need a moment to notice a fault. Returns
- * when that began; 0: not within the limit, `why` says what is missing. */
-static mono_ns settle(struct lab *lab, mono_ns limit, mono_ns stays, char *why, size_t len)
-{
-    mono_ns until = mono_after(clock_mono(), limit + stays), since = 0;
-    struct errmsg gone;
-
-    do {
-        mono_ns now = clock_mono();
-
-        if (cluster_is_unsettled(lab, why, len) || output_is_missing(lab, why, len))
-            since = 0;
-        else if (since == 0)
-            since = now;
-        if (since != 0 && clock_mono() - since >= stays)
-            return since;
-        if (events_take(lab, LOOK_MS, &gone) < 0) {
-            (void)snprintf(why, len, "%.299s", gone.text);
-            return 0;
-        }
-    } while (clock_mono() < until && !lab_is_interrupted());
-    return 0;
 }
 
 /* Large images and slow starts take their time, so the limit is on the time without progress. */
@@ -288,84 +263,9 @@ static int wait_for_clients(struct lab *lab, struct errmsg *why)
         if (clock_mono() > until)
             return errmsg_set(why, ERR_UNAVAILABLE,
                               "a service does not answer its clients, before any fault");
-        lab_sleep(lab, LOOK_MS * NS_PER_MS);
+        lab_sleep(lab, LAB_LOOK_MS * NS_PER_MS);
     }
     return 0;
-}
-
-/* --- The phases */
-
-/* Starts the phase's faults in time and waits until all have ended. */
-static int carry_out(struct lab *lab, const struct fault_plan *plan, unsigned phase,
-                     struct errmsg *why)
-{
-    mono_ns began = clock_mono(), length = fault_plan_phase_length(plan, lab->scenario, phase);
-    size_t next = 0;
-    int rc = 0;
-
-    while (rc == 0 && !lab_is_interrupted()) {
-        mono_ns passed = clock_mono() - began, wait = LOOK_MS * NS_PER_MS;
-
-        while (next < plan->count && plan->events[next].phase != phase)
-            next++;
-        if (next < plan->count && plan->events[next].at <= passed) {
-            fault_start(lab, &plan->events[next++]);
-            continue;
-        }
-        if (next == plan->count && passed >= length && !faults_left(lab))
-            return 0;
-        if (next < plan->count)
-            wait = MIN(wait, plan->events[next].at - passed);
-        rc = events_take(lab, (int)(wait / NS_PER_MS) + 1, why);
-    }
-    return rc;
-}
-
-static int run_phase(struct lab *lab, const struct fault_plan *plan, unsigned phase,
-                     struct errmsg *why)
-{
-    struct record_phase *p = &lab->record->phases[phase];
-    char missing[300] = "", took[DURATION_TEXT_MAX];
-    mono_ns ended;
-    int rc;
-
-    (void)pthread_mutex_lock(&lab->lock);
-    p->began = clock_mono();
-    lab->changed_at = 0;
-    lab->record->phase_count = phase + 1U;
-    (void)pthread_mutex_unlock(&lab->lock);
-    if (phase == 0)
-        lab_progress(lab, "the scenario begins; times count from here");
-    rc = carry_out(lab, plan, phase, why);
-    p->faults_ended = clock_mono();
-    if (rc < 0 || lab_is_interrupted())
-        return rc;
-    p->recovered = settle(lab, lab->scenario->recovery, NS_PER_S, missing, sizeof(missing));
-    if (lab_is_interrupted())
-        return 0;
-    (void)pthread_mutex_lock(&lab->lock);
-    p->detected = lab->changed_at;
-    if (p->recovered == 0)
-        record_finding(lab->record, RULE_RECOVERY, clock_mono(), "%s", missing);
-    (void)pthread_mutex_unlock(&lab->lock);
-    ended = p->recovered == 0 ? clock_mono() : p->recovered;
-    duration_format((int64_t)((ended - p->faults_ended) / NS_PER_MS * NS_PER_MS), took);
-    lab_progress(lab, p->recovered == 0 ? "not recovered after %s: %s" : "recovered after %s%s",
-                 took, missing[0] == '\0' || p->recovered != 0 ? "" : missing);
-    return 0;
-}
-
-static int run_phases(struct lab *lab, struct errmsg *why)
-{
-    struct fault_plan plan;
-    int rc = fault_plan_make(lab->scenario, lab->options->seed, &plan);
-
-    if (rc < 0)
-        rc = errmsg_system(why, rc, "cannot plan the faults");
-    for (unsigned i = 0; i < lab->scenario->phase_count && rc == 0 && !lab_is_interrupted(); i++)
-        rc = run_phase(lab, &plan, i, why);
-    fault_plan_deinit(&plan);
-    return rc;
 }
 
 /* --- All of it */
@@ -373,6 +273,7 @@ static int run_phases(struct lab *lab, struct errmsg *why)
 static void end_threads(struct lab *lab)
 {
     lab->stopping = true;
+    members_end(lab);
     for (size_t i = 0; i < lab->thread_count; i++)
         (void)pthread_join(lab->threads[i], NULL); /* cannot fail for a thread of ours */
     lab->thread_count = 0;
@@ -472,7 +373,7 @@ static int run(struct lab *lab, struct errmsg *why)
         rc = errmsg_set(why, ERR_INVALID,
                         "'expect elections=' needs daemons with the log level info");
     if (rc == 0)
-        rc = run_phases(lab, why);
+        rc = (r->sweep == NULL ? phases_run : sweep_run)(lab, why);
     if (rc == 0 && lab->scenario->has_owner)
         rc = owner_wait(lab, why);
     r->ended = clock_mono();
@@ -492,7 +393,10 @@ static int run(struct lab *lab, struct errmsg *why)
     note_checks(lab);
     judge_count(r, "elections", count_elections(lab) - elections, lab->scenario->elections);
     judge_count(r, "nodes reported as down", lab->downs, lab->scenario->down);
-    return data_verify(lab, why);
+    rc = data_verify(lab, why);
+    if (r->sweep != NULL)
+        judge_sweep(r);
+    return rc;
 }
 
 static void describe(struct lab *lab)
@@ -513,7 +417,7 @@ static void wait_for_user(struct lab *lab)
 
     (void)snprintf(text, sizeof(text),
                    "The lab stays until Ctrl-C. Its first manager: shoal --socket %s node ls",
-                   lab->nodes[0].socket);
+                   lab->nodes[manager_at(lab, 0)].socket);
     if (lab->options->progress != NULL)
         lab->options->progress(text);
     while (!lab_is_interrupted())
@@ -549,7 +453,11 @@ int lab_run(const struct lab_options *options, struct record *record, struct err
     if (rc < 0)
         return rc;
     lab = calloc(1, sizeof(*lab));
-    if (lab == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != 0) {
+    record->sweep = options->sweep == NULL ? NULL : calloc(1, sizeof(*record->sweep));
+    if (record->sweep != NULL)
+        record->sweep->text = *options->sweep;
+    if (lab == NULL || (options->sweep != NULL && record->sweep == NULL) ||
+        curl_global_init(CURL_GLOBAL_DEFAULT) != 0) {
         free(lab);
         return errmsg_system(why, -ENOMEM, "lab");
     }
@@ -561,9 +469,14 @@ int lab_run(const struct lab_options *options, struct record *record, struct err
     lab->options = options;
     lab->scenario = options->scenario;
     lab->record = record;
+    lab->askable = 1;
     if (options->attach == NULL) {
-        lab->node_count = lab->scenario->managers + lab->scenario->workers;
-        lab->api_count = lab->manager_count = lab->scenario->managers;
+        const unsigned members = lab->scenario->managers + lab->scenario->workers;
+
+        lab->node_count = members + lab->scenario->spares;
+        lab->manager_count = lab->scenario->managers;
+        lab->askable = (UINT64_C(1) << lab->manager_count) - 1;
+        lab->spares = ((UINT64_C(1) << lab->scenario->spares) - 1) << members;
     }
     describe(lab);
     rc = sites_judge_start(lab, run(lab, why), why);
@@ -583,6 +496,7 @@ int lab_run(const struct lab_options *options, struct record *record, struct err
         rc = -EINTR;
     for (size_t i = 0; i < ARRAY_LEN(lab->ledgers); i++)
         ledger_deinit(&lab->ledgers[i]);
+    aims_deinit(&lab->aims);
     (void)pthread_mutex_destroy(&lab->lock);
     free(lab);
     return rc;

@@ -17,6 +17,8 @@ struct lab;
 
 struct lab_options {
     const struct scenario *scenario; /* borrowed until lab_run() returns */
+    const struct slice
+        *sweep; /* the scenario's text, if a sweep is to choose the faults; NULL = none */
     uint64_t seed;
     const char *attach;     /* socket of a running cluster's manager, to be broken instead of
                                         a lab's own; NULL = a lab */
@@ -37,6 +39,7 @@ struct lab_options {
 /* Runs the scenario and fills `record`, whose name and command are the caller's.
  *   ERR_UNSUPPORTED  this machine cannot run a lab; `why` says what is missing
  *   ERR_UNAVAILABLE  the cluster did not come up
+ *   ERR_NOT_FOUND    the scenario names a service or port that the cluster lacks
  *   -EINTR           interrupted; the record has what happened until then */
 NODISCARD int lab_run(const struct lab_options *options, struct record *record, struct errmsg *why);
 

@@ -133,7 +133,9 @@ static size_t count_tasks(struct lab *lab)
 
 void usage_measure(struct lab *lab, struct usage *out)
 {
-    *out = (struct usage){ .tasks = count_tasks(lab) };
+    *out = (struct usage){ .tasks = count_tasks(lab),
+                           .members = lab->node_count - (size_t)__builtin_popcountll(lab->spares),
+                           .managers = manager_count(lab) };
     for (size_t i = 0; i < lab->node_count; i++) {
         const struct machine *m = keeper_machine(lab->keeper, i);
 
@@ -187,7 +189,8 @@ void usage_check(struct lab *lab, const struct usage *before)
     int recounts = 0;
 
     usage_measure(lab, &after);
-    if (before->tasks != after.tasks)
+    if (before->tasks != after.tasks || before->members != after.members ||
+        before->managers != after.managers)
         return;
     record_checked(lab->record, RULE_LEFTOVERS,
                    "sockets, files, memory, mounts, interfaces, firewall, control groups");

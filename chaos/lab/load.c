@@ -39,18 +39,20 @@ static void note(struct lab *lab, struct record_op *op, int status)
  * off, which would look like an outage of the cluster. */
 static uint8_t manager_of(struct lab *lab, unsigned client, struct prng *p)
 {
-    return (uint8_t)(client < lab->api_count ? client : prng_below(p, lab->api_count));
+    return (uint8_t)manager_at(
+        lab, client < manager_count(lab) ? client : prng_below(p, manager_count(lab)));
 }
 
 /* To the next manager when one cannot be reached, as clients do that know them all. */
 static int call(struct lab *lab, uint8_t *node, struct api_request *r, json_t **out, char *why,
                 size_t why_len)
 {
+    const size_t first = (size_t)__builtin_popcountll(lab->askable & ((UINT64_C(1) << *node) - 1));
     int status = ERR_UNAVAILABLE;
 
     r->timeout_ms = CALL_MS;
-    for (size_t i = 0; i < lab->api_count && status == ERR_UNAVAILABLE; i++) {
-        *node = (uint8_t)((*node + (i > 0 ? 1U : 0U)) % lab->api_count);
+    for (size_t i = 0; i < manager_count(lab) && status == ERR_UNAVAILABLE; i++) {
+        *node = (uint8_t)manager_at(lab, first + i);
         r->socket = lab->nodes[*node].socket;
         status = api_call(r, out, why, why_len);
     }
@@ -78,7 +80,7 @@ void load_write(struct lab *lab, size_t probe, unsigned client, uint32_t number)
 
     op.client = (uint16_t)client;
     op.key = number;
-    op.node = (uint8_t)(client % lab->api_count); /* so that one slow manager stops one */
+    op.node = (uint8_t)manager_at(lab, client); /* so that one slow manager stops one */
     (void)snprintf(name, sizeof(name), "chaos-%llx-write-%zu-%u-%u",
                    (unsigned long long)lab->record->wall, probe, client, number);
     status = create(lab, &op.node, name, "0");

@@ -21,7 +21,7 @@ static bool is_of_stack(const struct lab *lab, const char *name, size_t len)
 
 const char *service_prefix(const struct lab *lab, const char *name)
 {
-    return is_of_stack(lab, name, strlen(name)) ? STACK "_" : "";
+    return is_of_stack(lab, name, strlen(name)) ? LAB_STACK "_" : "";
 }
 
 json_t *lab_service_get(struct lab *lab, const char *name)
@@ -41,7 +41,7 @@ int names_learn(struct lab *lab, struct errmsg *why)
         return errmsg_set(
             why, ERR_UNAVAILABLE,
             "cannot list the services of the stack: no manager answers; see the nodes' logs");
-    lab->record->stack_prefix = STACK "_";
+    lab->record->stack_prefix = LAB_STACK "_";
     for (size_t i = 0; i < json_array_size(services); i++) {
         const char *full = api_text(json_array_get(services, i), "Spec.Name");
         const char *name = service_title(lab->record, full);
@@ -93,19 +93,11 @@ void names_translate(const struct lab *lab, const struct arguments *a, struct ar
         bool is_operand = has_names && i >= first && !is_value && word[0] != '-';
         bool prefixed = is_operand && is_of_stack(lab, word, strcspn(word, ".="));
 
-        arguments_add(out, "%s%s", prefixed ? STACK "_" : "", word);
+        arguments_add(out, "%s%s", prefixed ? LAB_STACK "_" : "", word);
         is_value = !is_value && word[0] == '-' && takes_value(verb, word);
         has_names = has_names && !(is_exec && is_operand);
     }
     out->overflowed |= a->overflowed;
-}
-
-static bool uses_port(const struct scenario *s, const struct scenario_probe *p)
-{
-    for (size_t verb = 0; p->kind >= PROBE_VALUES && verb < DATA_VERBS; verb++)
-        if (data_is_http(s->data[p->data].commands[verb]))
-            return true;
-    return p->kind <= PROBE_TCP;
 }
 
 static int find_port(struct lab *lab, size_t probe, struct errmsg *why)
@@ -117,22 +109,26 @@ static int find_port(struct lab *lab, size_t probe, struct errmsg *why)
 
     json_decref(service);
     lab->ports[probe] = p->port != 0 ? p->port : published;
-    return lab->ports[probe] != 0
-               ? 0
-               : errmsg_set(
-                     why, ERR_INVALID,
-                     "there is no service '%s' with a published port: publish one, or give port=",
-                     p->target);
+    return lab->ports[probe] != 0 ? 0
+                                  : errmsg_set(why, ERR_NOT_FOUND,
+                                               "line %u: there is no service '%s' with a published "
+                                               "port: publish one, or give port=",
+                                               p->line, p->target);
 }
 
-static int check_service(struct lab *lab, const struct scenario_fault *f, const char *name,
-                         struct errmsg *why)
+static int check_services(struct lab *lab, const struct scenario_fault *f, struct errmsg *why)
 {
-    json_auto_t *service = name[0] == '\0' ? json_null() : lab_service_get(lab, name);
+    const struct aim *aims[FAULT_AIMS_MAX];
 
-    return service != NULL
-               ? 0
-               : errmsg_set(why, ERR_INVALID, "%s: there is no service '%s'", f->text, name);
+    for (size_t i = 0, count = fault_aims(f, aims); i < count; i++) {
+        json_auto_t *service =
+            aims[i]->kind == AIM_HOLDER ? json_null() : lab_service_get(lab, aims[i]->name);
+
+        if (service == NULL)
+            return errmsg_set(why, ERR_NOT_FOUND, "line %u: %s: there is no service '%s'", f->line,
+                              f->text, aims[i]->name);
+    }
+    return 0;
 }
 
 int names_check(struct lab *lab, struct errmsg *why)
@@ -141,16 +137,9 @@ int names_check(struct lab *lab, struct errmsg *why)
     int rc = 0;
 
     for (size_t i = 0; i < s->probe_count && rc == 0; i++)
-        rc = uses_port(s, &s->probes[i]) ? find_port(lab, i, why) : 0;
+        rc = probe_uses_port(s, &s->probes[i]) ? find_port(lab, i, why) : 0;
     /* From the first command on there may be other services. */
-    for (size_t i = 0; i < s->fault_count && rc == 0 && s->faults[i].kind != FAULT_COMMAND; i++) {
-        const struct scenario_fault *f = &s->faults[i];
-
-        rc = check_service(lab, f, f->service, why);
-        for (size_t k = 0; k < f->nodes.count && rc == 0; k++)
-            rc = check_service(lab, f, f->nodes.terms[k].service, why);
-        for (size_t k = 0; k < f->from.count && rc == 0; k++)
-            rc = check_service(lab, f, f->from.terms[k].service, why);
-    }
+    for (size_t i = 0; i < s->fault_count && rc == 0 && s->faults[i].kind != FAULT_COMMAND; i++)
+        rc = check_services(lab, &s->faults[i], why);
     return rc;
 }

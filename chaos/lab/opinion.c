@@ -45,9 +45,10 @@ static void *ask_for_opinions(void *ctx)
 
         if (!requests_fail(lab))
             continue;
-        o.doctor_is_content = is_content(lab, 0, "/health/cluster");
+        o.doctor_is_content = is_content(lab, manager_at(lab, 0), "/health/cluster");
         for (size_t i = 0; i < lab->node_count && o.health_is_content; i++)
-            o.health_is_content = lab->nodes[i].socket[0] == '\0' || is_content(lab, i, "/health");
+            o.health_is_content = lab->nodes[i].socket[0] == '\0' || lab->spares >> i & 1 ||
+                                  is_content(lab, i, "/health");
         (void)pthread_mutex_lock(&lab->lock);
         record_opinion(lab->record, &o);
         (void)pthread_mutex_unlock(&lab->lock);

@@ -75,6 +75,7 @@ static void *run_client(void *ctx)
     if (p->kind <= PROBE_TCP && lab->options->attach == NULL &&
         machine_enter_network(keeper_machine(lab->keeper, lab->node_count)->process_one) < 0)
         lab->record->incomplete = true;
+    lab_sleep(lab, p->every * c->number / p->clients); /* together they see shorter outages */
     while (!lab->stopping) {
         struct record_op op = { .called = clock_mono(),
                                 .probe = (uint16_t)c->probe,

@@ -1,13 +1,8 @@
 /* chaos/lab/steer.c - Faults that no plan has foreseen. */
 #include "chaos/lab/steer.h"
 
-#include <string.h>
-
 #include "base/err.h"
 #include "chaos/lab/lab_impl.h"
-#include "chaos/scenario/words.h"
-
-enum { LOOK_MS = 50 };
 
 const char *lab_socket(const struct lab *lab, size_t node)
 {
@@ -31,20 +26,17 @@ int lab_strike(struct lab *lab, const char *line, struct errmsg *why)
 {
     const struct record *r = lab->record;
     const size_t number = r->fault_count;
-    struct scenario_fault fault = { 0 };
-    struct words w;
-    int rc;
+    struct scenario_fault fault;
+    int rc = fault_read(&fault, line, why);
 
-    if (words_split(&w, line, strlen(line)) < 0 || w.count == 0)
-        return errmsg_set(why, ERR_INVALID, "the fault's line is empty or too long");
-    rc = fault_line_parse(&fault, &w, why);
     if (rc < 0)
         return rc;
     if (fault.kind == FAULT_COMMAND)
         return errmsg_set(why, ERR_INVALID, "a command is not a fault");
+    fault.phase = (unsigned)MAX(r->phase_count, (size_t)1) - 1;
     fault_order(lab, &fault, lab->options->seed + number);
     while (rc == 0 && is_beginning(lab))
-        rc = events_take(lab, LOOK_MS, why);
+        rc = events_take(lab, LAB_LOOK_MS, why);
     if (rc == 0 && number < r->fault_count && r->faults[number].failure[0] != '\0')
         rc = errmsg_set(why, ERR_UNAVAILABLE, "%s", r->faults[number].failure);
     return rc;
@@ -57,7 +49,7 @@ int lab_heal(struct lab *lab, struct errmsg *why)
     if (rc < 0)
         return errmsg_system(why, rc, "cannot reach the lab's keeper");
     do
-        rc = events_take(lab, LOOK_MS, why);
+        rc = events_take(lab, LAB_LOOK_MS, why);
     while (rc == 0 && faults_left(lab));
     return rc;
 }

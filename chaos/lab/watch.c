@@ -10,9 +10,9 @@
 
 enum { TURN_MS = 200, ASK_MS = 1000, RUNNING_MAX = 64 };
 
-static size_t node_by_id(const struct lab *lab, const char *id)
+size_t node_by_id(const struct lab *lab, const char *id)
 {
-    size_t i = 0;
+    size_t i = id[0] == '\0' ? lab->node_count : 0; /* a spare machine has no ID either */
 
     while (i < lab->node_count && strcmp(lab->nodes[i].id, id) != 0)
         i++;
@@ -107,6 +107,8 @@ static void *watch_node(void *ctx)
         (void)pthread_mutex_lock(&lab->lock);
         if (s.state >= NODE_WORKER && lab->nodes[w->node].is_down)
             s.state = NODE_DOWN;
+        if (s.state >= NODE_WORKER && lab->nodes[w->node].id[0] == '\0')
+            s.state = NODE_SPARE;
         record_state(lab->record, &s);
         (void)pthread_mutex_unlock(&lab->lock);
         lab_sleep(lab, TURN_MS * NS_PER_MS);
@@ -157,7 +159,7 @@ static uint32_t wanted_replicas(const struct lab *lab, const json_t *service, co
     uint32_t active = 0;
 
     for (size_t i = 0; i < lab->node_count; i++)
-        active += !lab->nodes[i].is_drained;
+        active += !lab->nodes[i].is_drained && (lab->spares >> i & 1) == 0;
     if (api_at(service, "Spec.Mode.Global") != NULL)
         return json_array_size(api_at(service, "Spec.TaskTemplate.Placement.Constraints")) > 0
                    ? count_nodes_of(lab, service, tasks)
@@ -265,8 +267,6 @@ static void check_addresses(struct lab *lab, const json_t *tasks)
 
 static void take_tasks(struct lab *lab, const json_t *services, const json_t *tasks)
 {
-    uint64_t on_node[CLUSTER_NODES_MAX] = { 0 };
-
     for (size_t s = 0; s < MIN(json_array_size(services), (size_t)RECORD_SERVICES_MAX); s++) {
         const json_t *service = json_array_get(services, s);
         struct record_replicas c = { .at = clock_mono(), .service = (uint16_t)s };
@@ -279,11 +279,7 @@ static void take_tasks(struct lab *lab, const json_t *services, const json_t *ta
             if (strcmp(api_text(task, "ServiceID"), api_text(service, "ID")) != 0)
                 continue;
             note_specs(lab, service, task);
-            if (!runs(task) || !should_run(task) || !has_power(lab, node))
-                continue;
-            c.running++;
-            if (node < lab->node_count)
-                on_node[node] |= UINT64_C(1) << s;
+            c.running += runs(task) && should_run(task) && has_power(lab, node);
         }
         record_replicas(lab->record, &c);
         check_slots(lab, service, tasks);
@@ -292,8 +288,6 @@ static void take_tasks(struct lab *lab, const json_t *services, const json_t *ta
     }
     check_addresses(lab, tasks);
     lab->record->service_count = MIN(json_array_size(services), (size_t)RECORD_SERVICES_MAX);
-    for (size_t i = 0; i < lab->node_count; i++)
-        lab->nodes[i].services = on_node[i];
 }
 
 static void note_drained(struct lab *lab, const json_t *nodes)
@@ -358,6 +352,7 @@ int watch_start(struct lab *lab)
 
 static bool nodes_are_unsettled(struct lab *lab, const json_t *nodes, char *why, size_t len)
 {
+    const size_t members = lab->node_count - (size_t)__builtin_popcountll(lab->spares);
     size_t leaders = 0;
 
     for (size_t i = 0; i < lab->node_count && lab->options->attach == NULL; i++)
@@ -374,6 +369,10 @@ static bool nodes_are_unsettled(struct lab *lab, const json_t *nodes, char *why,
                                   reach[0] == '\0' ? "" : ", ", reach),
                    true;
     }
+    if (lab->options->attach == NULL && json_array_size(nodes) > members)
+        return (void)snprintf(why, len, "managers list %zu nodes instead of %zu",
+                              json_array_size(nodes), members),
+               true;
     if (leaders != 1)
         return (void)snprintf(why, len, "%zu managers lead", leaders), true;
     return false;

@@ -158,6 +158,7 @@ int data_line_parse(struct scenario *s, struct words *w, struct errmsg *why)
     d = find_or_add(s, w->items[1]);
     if (d == NULL)
         return errmsg_set(why, ERR_TOO_LARGE, "at most %d services with data", SCENARIO_DATA_MAX);
+    d->line = d->line == 0 ? w->number : d->line;
     w->at = 2;
     if (strchr(w->items[2], '=') != NULL)
         return parse_settings(d, w, why);
@@ -181,7 +182,8 @@ static int add_load(struct scenario *s, size_t data, enum probe_kind kind, struc
     if (s->probe_count == SCENARIO_PROBES_MAX)
         return errmsg_set(why, ERR_TOO_LARGE, "at most %d probes and loads", SCENARIO_PROBES_MAX);
     *p = (struct scenario_probe){ .kind = kind, .every = d->every, .port = d->port, .data = data };
-    p->clients = d->clients != 0 ? d->clients : s->managers + s->workers;
+    p->clients = d->clients != 0 ? d->clients : s->managers + s->workers + s->spares;
+    p->line = d->line;
     memcpy(p->target, d->service, sizeof(p->target));
     s->probe_count++;
     return 0;
@@ -197,9 +199,10 @@ int data_lines_finish(struct scenario *s, struct errmsg *why)
             has[verb] = d->commands[verb][0] != '\0';
         if (has[DATA_WRITE] != has[DATA_LIST] || has[DATA_GET] != has[DATA_SET] ||
             (has[DATA_SWAP] && !has[DATA_GET]) || (!has[DATA_WRITE] && !has[DATA_GET]))
-            return errmsg_set(why, ERR_INVALID,
-                              "data %s: needs both 'write' and 'list', or both 'get' and 'set'",
-                              d->service);
+            return errmsg_set(
+                why, ERR_INVALID,
+                "line %u: data %s: needs both 'write' and 'list', or both 'get' and 'set'", d->line,
+                d->service);
         if ((has[DATA_WRITE] && add_load(s, i, PROBE_VALUES, why) < 0) ||
             (has[DATA_GET] && add_load(s, i, PROBE_DATA_REGISTER, why) < 0))
             return ERR_TOO_LARGE;

@@ -29,6 +29,7 @@ struct scenario_data {
     struct arguments refusals; /* texts which say that nothing was written */
     uint64_t clients, port;    /* 0: one per node; the published one */
     mono_ns every, timeout;
+    unsigned line; /* the first */
 };
 
 /* What $KEY, $OLD and $N stand for. */

@@ -43,7 +43,7 @@ bool fault_has(const struct scenario_fault *f, enum fault_option option)
 
 static int parse_kind(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
-    char names[400] = "";
+    char names[480] = "";
 
     for (size_t i = 0; w->at < w->count && i < FAULT_KIND_COUNT; i++) {
         size_t len = strlen(names);
@@ -61,17 +61,22 @@ static int parse_kind(struct scenario_fault *f, struct words *w, struct errmsg *
                       w->items[w->at]);
 }
 
+static int parse_service(struct scenario_fault *f, struct words *w, struct errmsg *why)
+{
+    if (aim_parse(&f->aim, w->items, w->count, &w->at, why) < 0)
+        return errmsg_prefix(why, ERR_INVALID, "%s", fault_word(f->kind));
+    if (f->aim.kind == AIM_ANY || (f->kind == FAULT_KILL_TASK && f->aim.kind != AIM_HOLDER))
+        return 0;
+    return errmsg_set(why, ERR_INVALID, "%s: name a %s", f->text,
+                      f->kind == FAULT_KILL_TASK ? "service or a replica" : "whole service");
+}
+
 static int parse_where(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
     unsigned flags = fault_flags(f->kind);
 
-    if ((flags & FAULT_SERVICE) != 0) {
-        if (w->at >= w->count || strlen(w->items[w->at]) >= sizeof(f->service))
-            return errmsg_set(why, ERR_INVALID, "%s: the name of a service is missing",
-                              fault_word(f->kind));
-        (void)snprintf(f->service, sizeof(f->service), "%s", w->items[w->at++]);
-        return 0;
-    }
+    if ((flags & FAULT_SERVICE) != 0)
+        return parse_service(f, w, why);
     if ((flags & FAULT_SITE) != 0) {
         if (w->at >= w->count || strlen(w->items[w->at]) >= sizeof(f->site))
             return errmsg_set(why, ERR_INVALID, "%s: the name of a site is missing",
@@ -99,8 +104,9 @@ static int parse_length(struct scenario_fault *f, struct words *w, struct errmsg
         if (strcmp(w->items[i], "for") != 0)
             continue;
         if (i + 1 == w->count || value_parse(w->items[i + 1], VALUE_DURATION, &length) < 0 ||
-            length <= 0 || length > (int64_t)(24 * 3600 * NS_PER_S))
-            return errmsg_set(why, ERR_INVALID, "a length such as 5s must follow 'for'");
+            length <= 0 || length > (int64_t)(SCENARIO_HOURS_MAX * 3600 * NS_PER_S))
+            return errmsg_set(why, ERR_INVALID, "a length such as 5s must follow 'for', up to %dh",
+                              SCENARIO_HOURS_MAX);
         f->length = (mono_ns)length;
         memmove(&w->items[i], &w->items[i + 2], (w->count - i - 2) * sizeof(w->items[0]));
         w->count -= 2;
@@ -129,6 +135,20 @@ static int parse_options(struct scenario_fault *f, struct words *w, struct errms
     return values_parse(w, defs, count, why);
 }
 
+static int check_membership(const struct scenario_fault *f, struct errmsg *why)
+{
+    const struct selector_term *t = f->nodes.terms;
+
+    if (f->length != 0)
+        return errmsg_set(why, ERR_INVALID, "%s: this change lasts, so it takes no 'for'", f->text);
+    if (f->kind == FAULT_JOIN &&
+        (f->nodes.count > 1 || t->amount != AMOUNT_COUNT || t->number == 0 ||
+         t->aim.kind != AIM_NONE || (t->role != SELECT_WORKER && t->role != SELECT_MANAGER)))
+        return errmsg_set(why, ERR_INVALID, "%s: must be such as: join worker, or join 2 managers",
+                          f->text);
+    return 0;
+}
+
 int fault_line_parse(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
     const char *text = words_rest(w);
@@ -144,10 +164,39 @@ int fault_line_parse(struct scenario_fault *f, struct words *w, struct errmsg *w
         return arguments_parse(&f->command, words_rest(w), why);
     if (parse_where(f, w, why) < 0 || parse_length(f, w, why) < 0 || parse_options(f, w, why) < 0)
         return ERR_INVALID;
+    if ((fault_flags(f->kind) & FAULT_MEMBERSHIP) != 0)
+        return check_membership(f, why);
+    if (f->kind == FAULT_CPU && !fault_has(f, OPTION_CPU_SHARE))
+        return errmsg_set(why, ERR_INVALID, "%s: the share is missing, such as: share=10%%",
+                          f->text);
     if (f->length == 0 && (fault_flags(f->kind) & FAULT_BRIEF) == 0)
         return errmsg_set(why, ERR_INVALID, "%s: the length is missing, such as: for 5s", f->text);
     if (f->kind == FAULT_SCALE && !fault_has(f, OPTION_REPLICAS))
         return errmsg_set(why, ERR_INVALID, "%s: the number is missing, such as: replicas=5",
                           f->text);
     return 0;
+}
+
+int fault_read(struct scenario_fault *f, const char *line, struct errmsg *why)
+{
+    struct words w;
+
+    *f = (struct scenario_fault){};
+    if (words_split(&w, line, strlen(line)) < 0)
+        return errmsg_set(why, ERR_INVALID, "the fault's line is too long");
+    return fault_line_parse(f, &w, why);
+}
+
+size_t fault_aims(const struct scenario_fault *f, const struct aim *out[FAULT_AIMS_MAX])
+{
+    const struct selector *const both[] = { &f->nodes, &f->from };
+    size_t count = 0;
+
+    if (f->aim.kind != AIM_NONE) /* it has no selector then */
+        out[count++] = &f->aim;
+    for (size_t i = 0; i < ARRAY_LEN(both); i++)
+        for (size_t k = 0; k < both[i]->count; k++)
+            if (both[i]->terms[k].aim.kind != AIM_NONE)
+                out[count++] = &both[i]->terms[k].aim;
+    return count;
 }

@@ -246,6 +246,12 @@ static void find_outage(const mono_ns *answered, size_t count, mono_ns from, mon
 void summarize(const struct record *r, size_t probe, mono_ns from, mono_ns to,
                struct probe_summary *out)
 {
+    summarize_beside(r, probe, from, to, &(struct record_fault){}, out);
+}
+
+void summarize_beside(const struct record *r, size_t probe, mono_ns from, mono_ns to,
+                      const struct record_fault *f, struct probe_summary *out)
+{
     mono_ns *took = calloc(r->op_count + 1, sizeof(*took));
     mono_ns *answered = calloc(r->op_count + 1, sizeof(*answered));
 
@@ -253,7 +259,9 @@ void summarize(const struct record *r, size_t probe, mono_ns from, mono_ns to,
     for (size_t i = 0; took != NULL && answered != NULL && i < r->op_count; i++) {
         const struct record_op *op = &r->ops[i];
 
-        if (op->probe != probe || op->called < from || op->called >= to)
+        if (op->probe != probe || op->called < from || op->called >= to ||
+            (f->hurts && f->nodes >> op->node & 1 && op->called >= f->began &&
+             op->called < f->ended))
             continue;
         out->sent++;
         out->failed += op->outcome == ANSWER_FAILED;
@@ -334,6 +342,7 @@ static void judge_outage(struct record *r, const char *title, const struct probe
     duration_format((int64_t)allowed, limit);
     record_finding(r, RULE_REQUESTS, s->outage_at,
                    "%s: nothing was answered for %s, allowed are %s", title, took, limit);
+    record_blame(r, s->outage_at + s->outage / 2);
 }
 
 /* When and where the first ones were lost: "at 5.2 s by h3 after 2 s, ..". */

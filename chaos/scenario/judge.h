@@ -46,6 +46,10 @@ struct probe_summary {
 void summarize(const struct record *r, size_t probe, mono_ns from, mono_ns to,
                struct probe_summary *out);
 
+/* The same without the clients that the fault has put out of reach: a former primary may serve them. */
+void summarize_beside(const struct record *r, size_t probe, mono_ns from, mono_ns to,
+                      const struct record_fault *f, struct probe_summary *out);
+
 struct gap_summary {
     size_t count;
     mono_ns median, p95, longest;

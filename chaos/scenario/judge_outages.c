@@ -87,7 +87,7 @@ struct tally {
 
 static bool serves(enum node_state s)
 {
-    return s == NODE_WORKER || s == NODE_FOLLOWER || s == NODE_LEADER;
+    return s == NODE_WORKER || s == NODE_FOLLOWER || s == NODE_LEADER || s == NODE_SPARE;
 }
 
 /* The next time in which the node was down, or a manager without a quorum. */

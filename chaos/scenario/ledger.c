@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/text/parse.h"
+#include "chaos/scenario/blame.h"
 #include "chaos/scenario/report.h"
 
 void ledger_deinit(struct ledger *l)
@@ -78,6 +79,7 @@ void ledger_list(struct ledger *l, mono_ns called, mono_ns returned, struct slic
         set_once(&v->seen, v->copies > 0, returned);
         set_once(&v->due, v->copies > 0, returned);
         set_once(&v->doubled, v->copies > 1, returned);
+        v->sound = v->copies == 1 && v->missed == 0 && v->doubled == 0 ? called : v->sound;
     }
     l->listed = called;
     l->lists++;
@@ -107,90 +109,97 @@ static mono_ns noticed(const struct ledger_value *v, enum fate fate)
     return fate == FATE_BACK ? v->back : v->doubled;
 }
 
-/* One finding for the values of this fate that were noticed after that fault. Returns how many. */
-static size_t report_group(struct record *r, size_t probe, const struct ledger *l, enum fate fate,
-                           const struct record_fault *fault)
-{
-    size_t count = 0, first = 0, last = 0;
-    mono_ns at = UINT64_MAX;
-    char cause[240], nodes[80];
-    uint64_t from = 0;
-
-    for (size_t i = 0; i < l->count; i++) {
-        mono_ns when = noticed(&l->values[i], fate);
-
-        if (when == 0 || record_fault_before(r, when) != fault)
-            continue;
-        first = count++ == 0 ? i : first;
-        last = i;
-        at = MIN(at, when);
-        from |= UINT64_C(1) << l->values[i].node;
-        record_harm(r, &(struct record_harm){ .probe = probe, .written = l->values[i].called });
-    }
-    if (count > 0)
-        record_finding(
-            r, fates[fate].rule, at,
-            "%s: %zu %s %s (%zu to %zu, written from %.1f s to %.1f s on %s), %s",
-            r->scenario->probes[probe].target, count, count == 1 ? "value is" : "values are",
-            fates[fate].text, LEDGER_FIRST + first, LEDGER_FIRST + last,
-            record_seconds(r, l->values[first].called), record_seconds(r, l->values[last].called),
-            nodes_text(from, nodes, sizeof(nodes)), cause_text(r, at, cause, sizeof(cause)));
-    return count;
-}
-
-static size_t report_fate(struct record *r, size_t probe, const struct ledger *l, enum fate fate)
+size_t ledger_count_lost(const struct ledger *l)
 {
     size_t count = 0;
-    bool any = false;
 
-    for (size_t i = 0; i < l->count && !any; i++)
-        any = noticed(&l->values[i], fate) != 0;
-    for (size_t i = 0; any && i <= r->fault_count; i++)
-        count += report_group(r, probe, l, fate, i == 0 ? NULL : &r->faults[i - 1]);
+    for (size_t i = 0; i < l->count; i++)
+        count += noticed(&l->values[i], FATE_LOST) != 0;
     return count;
 }
 
-/* --- The likely cause of a loss */
+/* The values of one fate that are blamed on one step. */
+struct group {
+    size_t count, first, last;
+    mono_ns noticed;
+    uint64_t nodes;
+    const char *advice;
+};
 
-enum { WRITE_BACK_S = 65 }; /* by then the kernel or a mirror has flushed a write unasked */
-
-static bool is_just_before_power_cut(const struct record *r, const struct ledger_value *v)
+static void report_group(struct record *r, size_t probe, const struct ledger *l, enum fate fate,
+                         const struct record_fault *fault, const struct group *g)
 {
-    for (const struct record_fault *f = r->faults; f < r->faults + r->fault_count; f++)
-        if (v->called <= f->powerless && f->began <= v->missed &&
-            f->powerless <= v->due + WRITE_BACK_S * NS_PER_S)
-            return true;
-    return false;
+    char cause[400], nodes[80];
+
+    record_finding(
+        r, fates[fate].rule, g->noticed,
+        "%s: %zu %s %s (%zu to %zu, written from %.1f s to %.1f s on %s), %s",
+        r->scenario->probes[probe].target, g->count, g->count == 1 ? "value is" : "values are",
+        fates[fate].text, LEDGER_FIRST + g->first, LEDGER_FIRST + g->last,
+        record_seconds(r, l->values[g->first].called), record_seconds(r, l->values[g->last].called),
+        nodes_text(g->nodes, nodes, sizeof(nodes)),
+        fault_text(fault, g->noticed, cause, sizeof(cause)));
+    if (fault != NULL)
+        record_blame(r, fault->began);
 }
 
-static bool is_during_fault(const struct record *r, mono_ns at)
+/* `groups` has one for each step, after one for the time before them. */
+static void group_values(struct record *r, size_t probe, const struct ledger *l, enum fate fate,
+                         struct group *groups)
 {
-    for (const struct record_fault *f = r->faults; f < r->faults + r->fault_count; f++)
-        if (f->hurts && f->began <= at && (f->ended == 0 || at <= f->ended))
-            return true;
-    return false;
+    struct harm h = {};
+
+    for (size_t i = 0; i < l->count; i++) {
+        const struct ledger_value *v = &l->values[i];
+        const mono_ns when = noticed(v, fate);
+        const struct record_fault *fault;
+        struct group *g;
+
+        if (when == 0) {
+            h.keeps_older |= v->copies > 0;
+            continue;
+        }
+        harm_next(&h, v->called, MAX(v->due, v->called), v->sound,
+                  fate == FATE_BACK ? v->missed : when);
+        fault = harm_blame(r, &h);
+        g = &groups[fault == NULL ? 0 : 1 + (fault - r->faults)];
+        if (g->count == 0)
+            *g = (struct group){ .first = i, .noticed = when, .advice = harm_advice(r, &h, fault) };
+        g->count++;
+        g->last = i;
+        g->noticed = MIN(g->noticed, when);
+        g->nodes |= UINT64_C(1) << v->node;
+        record_harm(r, &(struct record_harm){ .probe = probe, .written = v->called });
+        if (fate == FATE_LOST && r->values[probe].cause == NULL)
+            r->values[probe].cause = g->advice;
+    }
 }
 
-/* Judges by the oldest value that is lost; there must be one. */
-static const char *likely_cause(const struct record *r, const struct ledger *l)
+/* One finding for each step that is blamed. Returns how many values have this fate. */
+static size_t report_fate(struct record *r, size_t probe, const struct ledger *l, enum fate fate)
 {
-    const struct ledger_value *v = l->values;
-    bool keeps_older = false;
+    struct group *groups = calloc(r->fault_count + 1, sizeof(*groups));
+    size_t count = 0;
 
-    for (; noticed(v, FATE_LOST) == 0; v++)
-        keeps_older |= v->copies > 0;
-    if (is_just_before_power_cut(r, v))
-        return keeps_older ? "the last writes before a power cut were not flushed; call fsync "
-                             "before acknowledging"
-                           : "even the oldest value went with a power cut; keep the data in a "
-                             "volume, and call fsync before acknowledging";
-    if (!keeps_older)
-        return "the service began again without its data; keep the data in a volume";
-    if (is_during_fault(r, v->due))
-        return "a replica that was out of reach went on acknowledging; wait for the other replicas "
-               "before acknowledging";
-    return "the service went back to an older state; write to the volume before acknowledging, and "
-           "list from the primary";
+    if (groups == NULL) {
+        r->incomplete = true;
+        return 0;
+    }
+    group_values(r, probe, l, fate, groups);
+    for (size_t i = 0; i <= r->fault_count; i++) {
+        struct record_fault *fault = i == 0 ? NULL : &r->faults[i - 1];
+
+        if (groups[i].count == 0)
+            continue;
+        count += groups[i].count;
+        report_group(r, probe, l, fate, fault, &groups[i]);
+        if (fault != NULL && fate == FATE_LOST) {
+            fault->lost += groups[i].count;
+            fault->advice = groups[i].advice;
+        }
+    }
+    free(groups);
+    return count;
 }
 
 void judge_ledger(struct record *r, size_t probe, const struct ledger *l)
@@ -207,8 +216,8 @@ void judge_ledger(struct record *r, size_t probe, const struct ledger *l)
         sum->unknown += v->outcome == ANSWER_UNKNOWN;
         last = v->outcome == ANSWER_OK ? MAX(last, v->due) : last;
     }
+    sum->cause = NULL;
     sum->lost = report_fate(r, probe, l, FATE_LOST);
-    sum->cause = sum->lost > 0 ? likely_cause(r, l) : NULL;
     sum->resurrected = report_fate(r, probe, l, FATE_BACK);
     sum->resurrected += report_fate(r, probe, l, FATE_REFUSED);
     sum->duplicated = report_fate(r, probe, l, FATE_DOUBLED);

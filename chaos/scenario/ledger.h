@@ -18,6 +18,7 @@ struct ledger_value {
     mono_ns missed;  /* .. that lacked it although it was due */
     mono_ns back;    /* .. that had it again */
     mono_ns doubled; /* .. that had it twice */
+    mono_ns sound;   /* when the last list was asked for that had it once, before any of these */
     uint32_t copies; /* in the last list */
     uint8_t outcome, node;
 };
@@ -39,6 +40,8 @@ void ledger_list(struct ledger *l, mono_ns called, mono_ns returned, struct slic
 
 /* Moves `text` behind its next number that can be a value, and returns it; 0: there is none. */
 uint64_t ledger_next_value(struct slice *text);
+
+size_t ledger_count_lost(const struct ledger *l); /* according to the last list */
 
 /* Adds findings and totals to the record. The rules count as checked only if a value was
  * acknowledged, and a list was asked for after the last one and after the end of the run. */

@@ -5,7 +5,7 @@
 
 #include "chaos/scenario/scenario.h"
 
-enum { PLAN_EVENTS_MAX = 8192 };
+enum { PLAN_EVENTS_MAX = SCENARIO_RANDOM_MAX + 512 };
 
 struct plan_event {
     mono_ns at; /* from the start of its phase */

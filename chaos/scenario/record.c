@@ -11,8 +11,8 @@
 const char *node_state_text(enum node_state s)
 {
     static const char *const texts[NODE_STATE_COUNT] = {
-        "no power", "stopped",  "no answer", "no quorum",
-        "worker",   "follower", "leader",    "reported down",
+        "no power", "stopped", "no answer",     "no quorum", "worker",
+        "follower", "leader",  "reported down", "no member",
     };
 
     return texts[s];
@@ -36,7 +36,7 @@ static const struct {
     [RULE_ENCRYPTED] = { "encrypted", "nothing readable passes between nodes",
                          "needs HTTP requests between nodes of a lab" },
     [RULE_LEFTOVERS] = { "leftovers", "nodes use no more than before",
-                         "needs a lab with as many tasks at the end as at the start" },
+                         "needs a lab with as many tasks and nodes at the end as at the start" },
     [RULE_DATA_LOST] = { "data-lost", "no acknowledged value of yours is lost",
                          "needs 'data SERVICE write', and a list at the end" },
     [RULE_DATA_RESURRECTED] = { "data-resurrected",
@@ -86,6 +86,7 @@ void record_deinit(struct record *r)
     free(r->opinions);
     free(r->notices);
     free(r->harms);
+    free(r->sweep);
     *r = (struct record){ 0 };
 }
 
@@ -174,10 +175,16 @@ void record_finding(struct record *r, enum rule rule, mono_ns at, const char *fo
     if (added == NULL)
         return;
     added->rule = rule;
-    added->at = at;
+    added->at = added->caused = at;
     va_start(args, format);
     (void)vsnprintf(added->text, sizeof(added->text), format, args); /* cut is fine */
     va_end(args);
+}
+
+void record_blame(struct record *r, mono_ns caused)
+{
+    if (r->finding_count > 0)
+        r->findings[r->finding_count - 1].caused = caused;
 }
 
 bool record_run(struct record *r, const struct record_run *run)

@@ -21,7 +21,8 @@ enum node_state {
     NODE_WORKER,
     NODE_FOLLOWER,
     NODE_LEADER,
-    NODE_DOWN, /* it works, but managers report it as down */
+    NODE_DOWN,  /* it works, but managers report it as down */
+    NODE_SPARE, /* it is no member of the cluster */
     NODE_STATE_COUNT
 };
 const char *node_state_text(enum node_state s);
@@ -51,8 +52,11 @@ struct record_fault {
     mono_ns began, ended; /* 0 = not yet */
     mono_ns powerless;    /* from then on its nodes were off; 0 = it is no loss of power */
     char text[SCENARIO_LINE_MAX], failure[160];
-    bool hurts;      /* it can put its nodes out of reach */
-    bool is_command; /* of the user, and no fault */
+    char hit[128];      /* what it aimed at, such as "db.2, the primary"; "" = only nodes */
+    size_t lost;        /* values of the user that it is blamed for */
+    const char *advice; /* on the first of these; NULL = none */
+    bool hurts;         /* it can put its nodes out of reach */
+    bool is_command;    /* of the user, and no fault */
 };
 
 struct record_phase {
@@ -89,6 +93,7 @@ const char *rule_needs(enum rule r); /* why it can be left unchecked */
 struct record_finding {
     enum rule rule;
     mono_ns at;
+    mono_ns caused; /* a time of the step that is to blame; `at`, unless more is known */
     char text[400];
 };
 
@@ -99,7 +104,12 @@ struct record_replicas {
     bool is_unknown; /* no manager answers; the numbers are the last that were known */
 };
 
-enum { RECORD_SERVICES_MAX = 64, RUN_VOLUMES_MAX = 8, RECORD_COMMAND_MAX = 2048 };
+enum {
+    RECORD_PHASES_MAX = 1024,
+    RECORD_SERVICES_MAX = 64,
+    RUN_VOLUMES_MAX = 8,
+    RECORD_COMMAND_MAX = 2048
+};
 
 struct record_volume { /* that a container may write to */
     char name[128], target[256];
@@ -175,8 +185,9 @@ struct record {
     struct record_notice *notices;
     size_t notice_count, notice_cap;
     struct record_values values[SCENARIO_PROBES_MAX]; /* by probe */
-    struct record_phase phases[SCENARIO_PHASES_MAX];
+    struct record_phase phases[RECORD_PHASES_MAX];
     size_t phase_count;
+    struct sweep *sweep;          /* owned; NULL: the scenario has chosen the faults */
     uint32_t checked;             /* bit per rule that was looked at */
     char scopes[RULE_COUNT][200]; /* what each has looked at */
     bool incomplete; /* interrupted, or a fault, a command or a check could not be done */
@@ -192,6 +203,7 @@ void record_replicas_unknown(struct record *r, mono_ns at); /* of all services, 
 size_t record_fault(struct record *r, const struct record_fault *f); /* its number */
 void record_finding(struct record *r, enum rule rule, mono_ns at, const char *format, ...)
     PRINTF_LIKE(4, 5);
+void record_blame(struct record *r, mono_ns caused); /* of the last finding */
 
 bool record_run(struct record *r, const struct record_run *run); /* false: no memory */
 void record_opinion(struct record *r, const struct record_opinion *o);

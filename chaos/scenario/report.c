@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "chaos/scenario/blame.h"
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report_impl.h"
 
@@ -18,18 +19,34 @@ enum verdict verdict_of(const struct record *r, enum rule rule)
                                            : VERDICT_NOT_CHECKED;
 }
 
-const char *cause_text(const struct record *r, mono_ns at, char *out, size_t len)
+const char *hit_text(const struct record_fault *f, char *out, size_t len)
 {
-    const struct record_fault *f = record_fault_before(r, at);
-    char nodes[80];
+    char nodes[160];
+
+    (void)snprintf(out, len, f->hit[0] == '\0' ? "%s%s" : "%s (%s)",
+                   nodes_text(f->nodes, nodes, sizeof(nodes)), f->hit);
+    return out;
+}
+
+const char *fault_text(const struct record_fault *f, mono_ns at, char *out, size_t len)
+{
+    char hit[HIT_TEXT_MAX];
 
     if (f == NULL)
         (void)snprintf(out, len, "before any fault");
     else
         (void)snprintf(out, len, "%s '%.100s'%s%s",
                        f->ended == 0 || at <= f->ended ? "during" : "after", f->text,
-                       f->nodes == 0 ? "" : " on ", nodes_text(f->nodes, nodes, sizeof(nodes)));
+                       f->nodes == 0 ? "" : " on ", hit_text(f, hit, sizeof(hit)));
     return out;
+}
+
+const char *cause_text(const struct record *r, mono_ns at, char *out, size_t len)
+{
+    const struct record_fault *f = record_fault_before(r, at);
+    const struct harm now = { .called = at, .acknowledged = at, .from = at, .noticed = at };
+
+    return fault_text(f != NULL && f->is_command ? harm_blame(r, &now) : f, at, out, len);
 }
 
 const char *nodes_text(uint64_t nodes, char *out, size_t len)
@@ -111,6 +128,8 @@ static void put_faults(const struct record *r, struct buf *out)
                  !last      ? ""
                  : s.lasted ? time_text(s.recovered, recovered)
                             : "never");
+        if (f->hit[0] != '\0')
+            buf_putf(out, "      hit: %s\n", f->hit);
         if (f->failure[0] != '\0')
             buf_putf(out, "      not done: %s\n", f->failure);
     }
@@ -208,7 +227,10 @@ int report_text(const struct record *r, struct buf *out)
     buf_putf(out, "  ready in %s, ran for %s, seed %llu\n", time_text(r->ready_in, ready),
              time_text(r->ended - r->began, took), (unsigned long long)r->seed);
     topology_describe(&r->scenario->topology, r->nodes, "  ", out);
-    put_faults(r, out);
+    if (r->sweep != NULL)
+        put_sweep_text(r, out);
+    else
+        put_faults(r, out);
     put_clients(r, out);
     put_values(r, out);
     put_rules(r, out);

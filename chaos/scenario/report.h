@@ -7,7 +7,7 @@
 #include "base/buf.h"
 #include "chaos/scenario/record.h"
 
-enum { REPORT_MAX = 64 * 1024 * 1024 };
+enum { REPORT_MAX = 64 * 1024 * 1024, HIT_TEXT_MAX = 300 };
 
 bool record_passed(const struct record *r);
 
@@ -32,7 +32,13 @@ void summarize_phase(const struct record *r, size_t phase, struct phase_summary 
 /* "h1, h3"; returns `out`. */
 const char *nodes_text(uint64_t nodes, char *out, size_t len);
 
-/* "during 'power leader for 5s' (h1)", "after ..", "before any fault"; returns `out`. */
+/* "h3", "h3 (db.2, the primary)"; returns `out`. */
+const char *hit_text(const struct record_fault *f, char *out, size_t len);
+
+/* "during 'power leader for 5s' on h1", "after ..", and for NULL "before any fault"; returns `out`. */
+const char *fault_text(const struct record_fault *f, mono_ns at, char *out, size_t len);
+
+/* The same for the last fault that had begun by then; a command gives way to a fault that still acts. */
 const char *cause_text(const struct record *r, mono_ns at, char *out, size_t len);
 
 #endif /* CHAOS_SCENARIO_REPORT_H */

@@ -22,7 +22,7 @@ void put_escaped(struct buf *out, const char *text)
             buf_put_str(out, "&quot;");
             break;
         default: /* XML has no other control characters */
-            buf_put_byte(out, (uint8_t)((unsigned char)*text < ' ' ? ' ' : *text));
+            buf_put_byte(out, (uint8_t)((unsigned char)*text < ' ' && *text != '\n' ? ' ' : *text));
         }
 }
 
@@ -230,7 +230,7 @@ static void put_sites(const struct record *r, struct buf *out)
 
 static void put_faults(const struct record *r, struct buf *out)
 {
-    char nodes[160], detected[24], recovered[24];
+    char hit[HIT_TEXT_MAX], detected[24], recovered[24];
 
     if (r->fault_count == 0)
         return;
@@ -250,8 +250,9 @@ static void put_faults(const struct record *r, struct buf *out)
             buf_put_str(out, "<br><small>not done: ");
             put_escaped(out, f->failure);
         }
-        buf_putf(out, "<td>%s<td>%s<td>%s", nodes_text(f->nodes, nodes, sizeof(nodes)),
-                 last ? time_text(s.detected, detected) : "",
+        buf_put_str(out, "<td>");
+        put_escaped(out, hit_text(f, hit, sizeof(hit)));
+        buf_putf(out, "<td>%s<td>%s", last ? time_text(s.detected, detected) : "",
                  !last      ? ""
                  : s.lasted ? time_text(s.recovered, recovered)
                             : "<b class=\"bad\">never</b>");
@@ -286,7 +287,10 @@ int report_html(const struct record *r, struct buf *out)
 
     put_head(r, out);
     put_figures(r, out);
-    put_causes(r, out);
+    if (r->sweep != NULL)
+        put_sweep_html(r, out);
+    else
+        put_causes(r, out);
     rc = put_timeline(r, out);
     if (rc < 0)
         return rc;

@@ -3,6 +3,8 @@
 #ifndef CHAOS_SCENARIO_REPORT_IMPL_H
 #define CHAOS_SCENARIO_REPORT_IMPL_H
 
+#include <jansson.h>
+
 #include "chaos/scenario/report.h"
 
 /* Text for HTML and XML, in elements and in quoted attributes. */
@@ -21,6 +23,12 @@ struct outage longest_outage(const struct record *r);
 
 /* The drawing of nodes, faults, replicas and clients over time. */
 NODISCARD int put_timeline(const struct record *r, struct buf *out);
+
+/* The table of a sweep, in each format. The cases of JUnit are counted, by enum cell_verdict. */
+void put_sweep_text(const struct record *r, struct buf *out);
+void put_sweep_html(const struct record *r, struct buf *out);
+void put_sweep_junit(const struct record *r, struct buf *out, unsigned *counts);
+json_t *sweep_json(const struct record *r); /* owned */
 
 extern const char report_style[], report_script[];
 

@@ -10,6 +10,7 @@
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report.h"
 #include "chaos/scenario/report_impl.h"
+#include "chaos/scenario/sweep/sweep.h"
 
 static json_t *ms(const struct record *r, mono_ns at)
 {
@@ -46,6 +47,8 @@ static json_t *faults_json(const struct record *r)
 
         json_put_text(&b, "fault", f->text);
         json_put(&b, "nodes", nodes_json(f->nodes));
+        json_put_text(&b, "hit", f->hit);
+        json_put_int(&b, "lost", (json_int_t)f->lost);
         json_put_int(&b, "phase", (int)f->phase + 1);
         json_put(&b, "began", ms(r, f->began));
         json_put(&b, "ended", ms(r, f->ended));
@@ -183,6 +186,8 @@ int report_json(const struct record *r, struct buf *out)
     json_put_int(&b, "workers", (int)r->scenario->workers);
     json_put(&b, "ready_ms", length(r->ready_in));
     json_put(&b, "length_ms", length(r->ended - r->began));
+    if (r->sweep != NULL)
+        json_put(&b, "sweep", sweep_json(r));
     json_put(&b, "phases", phases_json(r));
     json_put(&b, "faults", faults_json(r));
     json_put(&b, "clients", clients_json(r));
@@ -202,7 +207,7 @@ int report_json(const struct record *r, struct buf *out)
     return buf_error(out);
 }
 
-/* --- JUnit: the scenario is a suite, each rule a case */
+/* --- JUnit: the scenario is a suite, each rule and each cell of a sweep a case */
 
 static void put_case(const struct record *r, enum rule rule, struct buf *out)
 {
@@ -229,8 +234,15 @@ static void put_case(const struct record *r, enum rule rule, struct buf *out)
 
 int report_junit(const struct record *r, struct buf *out)
 {
-    unsigned skipped = 0, failed = 0;
+    [[gnu::cleanup(buf_deinit)]] struct buf cells;
+    unsigned counts[CELL_VERDICTS] = {}, skipped, failed, cases = RULE_COUNT + r->incomplete;
 
+    buf_init(&cells, REPORT_MAX);
+    if (r->sweep != NULL)
+        put_sweep_junit(r, &cells, counts);
+    failed = counts[CELL_FAILED];
+    skipped = counts[CELL_UNCHECKED];
+    cases += counts[CELL_PASSED] + failed + skipped;
     for (unsigned i = 0; i < RULE_COUNT; i++) {
         failed += record_findings_of(r, (enum rule)i) > 0;
         skipped += verdict_of(r, (enum rule)i) == VERDICT_NOT_CHECKED;
@@ -238,8 +250,9 @@ int report_junit(const struct record *r, struct buf *out)
     buf_put_str(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"");
     put_escaped(out, r->name);
     buf_putf(out, "\" tests=\"%u\" failures=\"%u\" errors=\"%u\" skipped=\"%u\" time=\"%.1f\">\n",
-             (unsigned)RULE_COUNT + r->incomplete, failed, r->incomplete, skipped,
+             cases, failed, r->incomplete, skipped,
              (double)(r->ended - r->began) / (double)NS_PER_S);
+    buf_put(out, cells.ptr, cells.len);
     for (unsigned i = 0; i < RULE_COUNT; i++)
         put_case(r, (enum rule)i, out);
     if (r->incomplete)
@@ -247,5 +260,5 @@ int report_junit(const struct record *r, struct buf *out)
                          "    <error message=\"not everything was checked\"/>\n"
                          "  </testcase>\n");
     buf_put_str(out, "</testsuite>\n");
-    return buf_error(out);
+    return buf_error(&cells) < 0 ? buf_error(&cells) : buf_error(out);
 }

@@ -128,7 +128,10 @@ static void draw_nodes(struct drawing *d)
         put(d,
             "<text class=\"name\" x=\"0\" y=\"%.1f\">h%zu</text><text x=\"26\" "
             "y=\"%.1f\">%s</text>",
-            d->y + 15, i + 1, d->y + 15, d->r->managers >> i & 1 ? "manager" : "worker");
+            d->y + 15, i + 1, d->y + 15,
+            d->r->managers >> i & 1                    ? "manager"
+            : i + d->r->scenario->spares < d->r->nodes ? "worker"
+                                                       : "spare");
         draw_states(d, i);
         draw_faults(d, i);
         d->y += NODE_ROW;
@@ -415,7 +418,7 @@ static void draw_bands(struct drawing *d, double bottom)
 static void draw_legend(struct drawing *d)
 {
     static const char *const colours[NODE_STATE_COUNT] = {
-        "off", "stopped", "silent", "lost", "worker", "follower", "leader", "down",
+        "off", "stopped", "silent", "lost", "worker", "follower", "leader", "down", "line",
     };
     uint32_t seen = 0;
 

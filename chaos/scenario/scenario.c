@@ -12,6 +12,7 @@
 #include "chaos/scenario/words.h"
 
 enum { RECOVERY_DEFAULT_S = 60, DISK_DEFAULT_MIB = 1024 };
+constexpr mono_ns TIME_MAX = SCENARIO_HOURS_MAX * 3600 * NS_PER_S;
 
 static int parse_cluster(struct scenario *s, struct words *w, struct errmsg *why)
 {
@@ -102,7 +103,8 @@ static int parse_probe(struct scenario *s, struct words *w, struct errmsg *why)
         *p = (struct scenario_probe){ .kind = probes[i].kind,
                                       .clients = probes[i].clients,
                                       .every = probes[i].every_ms * NS_PER_MS,
-                                      .path = "/" };
+                                      .path = "/",
+                                      .line = w->number };
         w->at = 2;
         if (p->kind < PROBE_WRITES &&
             take_name(w, p->target, sizeof(p->target), "service to probe", why) < 0)
@@ -118,6 +120,39 @@ static int parse_owner(struct scenario *s, struct words *w, struct errmsg *why)
 {
     s->has_owner = true;
     return w->count == 1 ? 0 : errmsg_set(why, ERR_INVALID, "nothing may follow 'owner'");
+}
+
+bool probe_uses_port(const struct scenario *s, const struct scenario_probe *p)
+{
+    for (size_t verb = 0; p->kind >= PROBE_VALUES && verb < DATA_VERBS; verb++)
+        if (data_is_http(s->data[p->data].commands[verb]))
+            return true;
+    return p->kind <= PROBE_TCP;
+}
+
+const char *scenario_primary_command(const struct scenario *s, const char *service)
+{
+    for (size_t i = 0; i < s->primary_count; i++)
+        if (strcmp(s->primaries[i].service, service) == 0)
+            return s->primaries[i].command;
+    return NULL;
+}
+
+static int parse_primary(struct scenario *s, struct words *w, struct errmsg *why)
+{
+    struct scenario_primary p = { .line = w->number };
+
+    if (w->count < 3)
+        return errmsg_set(why, ERR_INVALID, "must have the form: primary SERVICE COMMAND");
+    if (s->primary_count == SCENARIO_SERVICES_MAX)
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d primary lines", SCENARIO_SERVICES_MAX);
+    if (take_name(w, p.service, sizeof(p.service), "service", why) < 0)
+        return ERR_INVALID;
+    if (scenario_primary_command(s, p.service) != NULL)
+        return errmsg_set(why, ERR_INVALID, "'primary %s' is given twice", p.service);
+    (void)snprintf(p.command, sizeof(p.command), "%s", words_rest(w));
+    s->primaries[s->primary_count++] = p;
+    return 0;
 }
 
 /* --- Commands and their options */
@@ -187,6 +222,8 @@ const char *scenario_needs_lab(const struct scenario *s)
         return "data";
     if (s->has_owner)
         return "owner";
+    if (s->primary_count > 0)
+        return "primary";
     if (s->topology.is_given)
         return "internet, site or network";
     if (s->elections >= 0 || s->down >= 0)
@@ -215,6 +252,7 @@ static int parse_expect(struct scenario *s, struct words *w, struct errmsg *why)
 
     if (strspn(words_rest(w), "\"'") > 0)
         return parse_expect_output(s, w, why);
+    s->limits_line = w->number;
     return values_parse(w, defs, ARRAY_LEN(defs), why);
 }
 
@@ -243,8 +281,10 @@ static int add_fault(struct scenario *s, struct words *w, mono_ns at, uint64_t w
         return errmsg_set(why, ERR_TOO_LARGE, "at most %d faults", SCENARIO_FAULTS_MAX);
     *f = (struct scenario_fault){ .phase = (unsigned)s->phase_count - 1, .at = at };
     f->weight = weight;
+    f->line = w->number;
     if (fault_line_parse(f, w, why) < 0)
         return ERR_INVALID;
+    s->spares += f->kind == FAULT_JOIN ? f->nodes.terms[0].number : 0;
     s->fault_count++;
     return 0;
 }
@@ -255,6 +295,9 @@ static int parse_at(struct scenario *s, struct words *w, struct errmsg *why)
 
     if (w->count < 3 || value_parse(w->items[1], VALUE_DURATION, &at) < 0 || (int64_t)at < 0)
         return errmsg_set(why, ERR_INVALID, "a time and a fault are missing: at 5s kill leader");
+    if (at > TIME_MAX)
+        return errmsg_set(why, ERR_TOO_LARGE, "at %s: a time is at most %dh", w->items[1],
+                          SCENARIO_HOURS_MAX);
     w->at = 2;
     return add_fault(s, w, at, 0, why);
 }
@@ -266,20 +309,27 @@ static int parse_then(struct scenario *s, struct words *w, struct errmsg *why)
 
 static int parse_random(struct scenario *s, struct words *w, struct errmsg *why)
 {
-    uint64_t length = 0, every = 5 * NS_PER_S;
+    uint64_t length = 0, every = 5 * NS_PER_S, drawn = 0;
     const struct value_def defs[] = {
         { "every", VALUE_DURATION, (int64_t)(100 * NS_PER_MS), (int64_t)(3600 * NS_PER_S), &every },
     };
 
     if (w->count < 2 || value_parse(w->items[1], VALUE_DURATION, &length) < 0 ||
-        (int64_t)length <= 0 || length > 24 * 3600 * NS_PER_S)
-        return errmsg_set(why, ERR_INVALID, "a length is missing: random 60s every=5s");
+        (int64_t)length <= 0 || length > TIME_MAX)
+        return errmsg_set(why, ERR_INVALID, "a length of up to %dh is missing: random 60s every=5s",
+                          SCENARIO_HOURS_MAX);
     w->at = 2;
     if (values_parse(w, defs, ARRAY_LEN(defs), why) < 0 || next_phase(s, why) < 0)
         return ERR_INVALID;
     s->phases[s->phase_count - 1] =
-        (struct scenario_phase){ .random_for = length, .random_every = every };
-    return 0;
+        (struct scenario_phase){ .random_for = length, .random_every = every, .line = w->number };
+    for (const struct scenario_phase *p = s->phases; p < s->phases + s->phase_count; p++)
+        drawn += p->random_for == 0 ? 0 : p->random_for / p->random_every + 1;
+    return drawn <= SCENARIO_RANDOM_MAX
+               ? 0
+               : errmsg_set(why, ERR_TOO_LARGE,
+                            "at most %d random faults: shorten the phase, or lengthen every=",
+                            SCENARIO_RANDOM_MAX);
 }
 
 static int parse_choice(struct scenario *s, struct words *w, struct errmsg *why)
@@ -307,6 +357,7 @@ static int parse_line(struct scenario *s, struct words *w, struct errmsg *why)
         { "options", parse_options }, { "internet", internet_line_parse },
         { "site", site_line_parse },  { "network", network_line_parse },
         { "data", data_line_parse },  { "owner", parse_owner },
+        { "primary", parse_primary },
     };
     const char *word = w->items[0];
 
@@ -319,19 +370,11 @@ static int parse_line(struct scenario *s, struct words *w, struct errmsg *why)
     return errmsg_set(why, ERR_INVALID,
                       "a line must begin with cluster, internet, site, network, "
                       "daemon, setup, service, options, probe, "
-                      "load, data, owner, at, then, random, expect or a weight, not '%s'",
+                      "load, data, primary, owner, at, then, random, expect or a weight, not '%s'",
                       word);
 }
 
 /* --- What one line cannot know */
-
-static bool has_service(const struct scenario *s, const char *name)
-{
-    for (size_t i = 0; i < s->service_count; i++)
-        if (strcmp(s->services[i].name, name) == 0)
-            return true;
-    return false;
-}
 
 bool scenario_has_client(const struct scenario *s, enum probe_kind first, enum probe_kind last)
 {
@@ -341,45 +384,28 @@ bool scenario_has_client(const struct scenario *s, enum probe_kind first, enum p
     return false;
 }
 
-int scenario_check_limits(const struct scenario *s, struct errmsg *why)
+static int check_whole(const struct scenario *s, struct errmsg *why)
 {
-    if (s->probe_count == 0 && (s->lost >= 0 || s->outage > 0))
-        return errmsg_set(
-            why, ERR_INVALID,
-            "expect %s= cannot be checked without a client; add a 'probe', 'data' or 'load' line",
-            s->outage > 0 ? "outage" : "lost");
-    if (s->write_outage > 0 && !scenario_has_client(s, PROBE_WRITES, PROBE_DATA_REGISTER))
-        return errmsg_set(why, ERR_INVALID,
-                          "expect write-outage= cannot be checked without a client that writes; "
-                          "add a 'data' or 'load' line, or use outage=");
-    return 0;
-}
+    unsigned machines = s->managers + s->workers;
 
-static int check_whole(const struct scenario *s, bool has_stack, struct errmsg *why)
-{
     for (size_t i = 0; i < s->phase_count; i++) {
         uint64_t weights = 0;
 
         for (size_t k = 0; k < s->fault_count; k++)
             weights += s->faults[k].phase == i ? s->faults[k].weight : 0;
         if (s->phases[i].random_for > 0 && weights == 0)
-            return errmsg_set(why, ERR_INVALID,
-                              "random faults are missing below 'random': 3 kill node for 5s");
+            return errmsg_set(
+                why, ERR_INVALID,
+                "line %u: random faults are missing below 'random': 3 kill node for 5s",
+                s->phases[i].line);
     }
-    if (topology_check(s, why) < 0)
-        return ERR_INVALID;
-    if (s->setup_count > 0 || has_stack) /* they may create any service */
-        return 0;
-    /* Without services of its own a scenario is about those of a stack. */
-    for (size_t i = 0; s->service_count > 0 && i < s->probe_count; i++)
-        if (s->probes[i].target[0] != '\0' && !has_service(s, s->probes[i].target))
-            return errmsg_set(why, ERR_INVALID, "probe: there is no service '%s'",
-                              s->probes[i].target);
-    for (size_t i = 0; s->service_count > 0 && i < s->fault_count; i++)
-        if (s->faults[i].service[0] != '\0' && !has_service(s, s->faults[i].service))
-            return errmsg_set(why, ERR_INVALID, "%s: there is no service '%s'", s->faults[i].text,
-                              s->faults[i].service);
-    return 0;
+    for (const struct scenario_fault *f = s->faults; f < s->faults + s->fault_count; f++) {
+        machines += f->kind == FAULT_JOIN ? f->nodes.terms[0].number : 0;
+        if (machines > CLUSTER_NODES_MAX)
+            return errmsg_set(why, ERR_INVALID, "line %u: a lab has at most %d machines", f->line,
+                              CLUSTER_NODES_MAX);
+    }
+    return topology_check(s, why) < 0 ? ERR_INVALID : 0;
 }
 
 static void take_title(struct scenario *s, const char *line)
@@ -401,7 +427,7 @@ static size_t line_length(const char *at, const char *end, const char **next)
     return (size_t)(stop - at);
 }
 
-static int parse_text(struct slice text, bool has_stack, struct scenario *out, struct errmsg *why)
+int scenario_parse(struct slice text, struct scenario *out, struct errmsg *why)
 {
     const char *at = (const char *)text.ptr, *end = at + text.len;
     struct errmsg cause = { "" };
@@ -427,21 +453,12 @@ static int parse_text(struct slice text, bool has_stack, struct scenario *out, s
                               number, SCENARIO_LINE_MAX - 1, WORDS_MAX);
         if (!utf8_is_valid(slice_of(w.line, strcspn(w.line, "#"))))
             return errmsg_set(why, ERR_INVALID, "line %u: " TEXT_NOT_UTF8, number);
+        w.number = number;
         if (w.count == 0 && w.is_comment)
             take_title(out, w.line);
         if (w.count > 0 && parse_line(out, &w, &cause) < 0)
             return errmsg_set(why, ERR_INVALID, "line %u: %s", number, cause.text);
         at = next;
     }
-    return data_lines_finish(out, why) < 0 ? ERR_INVALID : check_whole(out, has_stack, why);
-}
-
-int scenario_parse(struct slice text, struct scenario *out, struct errmsg *why)
-{
-    return parse_text(text, false, out, why);
-}
-
-int scenario_parse_for_stack(struct slice text, struct scenario *out, struct errmsg *why)
-{
-    return parse_text(text, true, out, why);
+    return data_lines_finish(out, why) < 0 ? ERR_INVALID : check_whole(out, why);
 }

@@ -40,6 +40,9 @@ enum {
     SCENARIO_COMMANDS_MAX = 16,
     SCENARIO_LINE_MAX = 1024,
     SCENARIO_NAME_MAX = 64,
+    SCENARIO_HOURS_MAX = 24,    /* of each time and length */
+    SCENARIO_RANDOM_MAX = 8000, /* faults that all random phases draw on average */
+    FAULT_AIMS_MAX = 2 * SELECTOR_TERMS_MAX,
 };
 
 /* X(id, word, flags, meaning). What a fault does to each node that it selects. */
@@ -80,15 +83,20 @@ enum {
     X(UPDATE, "update", FAULT_SERVICE | FAULT_REMOTE | FAULT_BRIEF, "all tasks are replaced")     \
     X(SCALE, "scale", FAULT_SERVICE | FAULT_REMOTE | FAULT_BRIEF,                                 \
       "the service gets more or fewer replicas")                                                  \
+    X(JOIN, "join", FAULT_MEMBERSHIP, "a spare machine joins the cluster")                        \
+    X(RETIRE, "retire", FAULT_MEMBERSHIP, "the node hands over its work, and leaves")             \
+    X(REMOVE, "remove", FAULT_MEMBERSHIP, "the node is lost with its disk, and is removed")       \
+    X(REPLACE, "replace", FAULT_MEMBERSHIP, "the same, and its empty machine joins again")        \
     X(COMMAND, "shoal", FAULT_BRIEF, "a command runs against a manager")
 
 enum fault_flag {
-    FAULT_FROM = 1,      /* has a second selector */
-    FAULT_SERVICE = 2,   /* is done to a service, not to nodes */
-    FAULT_SIMULATED = 4, /* the simulator can do it too */
-    FAULT_REMOTE = 8,    /* done through the API, so any cluster can have it */
-    FAULT_BRIEF = 16,    /* may be over at once, without a length */
-    FAULT_SITE = 32,     /* is done to the gateway of a site */
+    FAULT_FROM = 1,        /* has a second selector */
+    FAULT_SERVICE = 2,     /* is done to a service, not to nodes */
+    FAULT_SIMULATED = 4,   /* the simulator can do it too */
+    FAULT_REMOTE = 8,      /* done through the API, so any cluster can have it */
+    FAULT_BRIEF = 16,      /* may be over at once, without a length */
+    FAULT_SITE = 32,       /* is done to the gateway of a site */
+    FAULT_MEMBERSHIP = 64, /* changes the cluster's nodes for good, so it has no length */
 };
 
 enum fault_kind {
@@ -128,14 +136,14 @@ enum fault_option {
 
 struct scenario_fault {
     enum fault_kind kind;
-    struct selector nodes, from;     /* as the kind's flags say */
-    char service[SCENARIO_NAME_MAX]; /* "" = none */
-    char site[LAN_NAME_MAX];         /* FAULT_SITE */
-    mono_ns length;                  /* 0 = over at once */
+    struct selector nodes, from; /* as the kind's flags say */
+    struct aim aim;              /* FAULT_SERVICE */
+    char site[LAN_NAME_MAX];     /* FAULT_SITE */
+    mono_ns length;              /* 0 = over at once */
     int64_t options[FAULT_OPTION_COUNT];
     uint64_t given;           /* bit per option */
     struct arguments command; /* FAULT_COMMAND: what follows "shoal" */
-    unsigned phase;
+    unsigned phase, line;
     mono_ns at;      /* from the start of the phase */
     uint64_t weight; /* > 0: one of the phase's random faults */
     char text[SCENARIO_LINE_MAX];
@@ -143,6 +151,7 @@ struct scenario_fault {
 
 struct scenario_phase {
     mono_ns random_for, random_every; /* 0 = no random faults */
+    unsigned line;                    /* of `random` */
 };
 
 struct scenario_service {
@@ -177,11 +186,20 @@ struct scenario_probe {
     uint64_t clients, port; /* port 0: the service's own */
     mono_ns every;
     size_t data; /* from PROBE_VALUES on: which of the scenario's */
+    unsigned line;
+};
+
+/* A `primary` line. */
+struct scenario_primary {
+    char service[SCENARIO_NAME_MAX];
+    char command[SCENARIO_LINE_MAX]; /* for sh; succeeds only in the primary */
+    unsigned line;
 };
 
 struct scenario {
     char title[SCENARIO_LINE_MAX]; /* the first comment; "" = none */
     unsigned managers, workers;
+    unsigned spares;         /* further machines, for `join` */
     uint64_t disk;           /* bytes for a node's state */
     mono_ns disk_latency;    /* of each request to that disk */
     uint64_t disk_bandwidth; /* bytes per second; 0: no limit */
@@ -193,7 +211,8 @@ struct scenario {
     struct scenario_command setups[SCENARIO_COMMANDS_MAX], expectations[SCENARIO_COMMANDS_MAX];
     struct arguments daemon_options;
     struct scenario_data data[SCENARIO_DATA_MAX];
-    size_t data_count;
+    struct scenario_primary primaries[SCENARIO_SERVICES_MAX];
+    size_t data_count, primary_count;
     size_t service_count, probe_count, fault_count, setup_count, expectation_count;
     size_t phase_count; /* >= 1 */
     bool has_owner;     /* who gets notifications */
@@ -206,23 +225,30 @@ struct scenario {
     mono_ns write_outage; /* .. without an acknowledged write; 0: any */
     int64_t elections;    /* times that a manager becomes the leader; -1: any */
     int64_t down;         /* times that managers report a node as down; -1: any */
+    unsigned limits_line; /* the last that has any of these */
 };
 
 /* Reads a scenario. `why` says "line 3: ..".
  *   ERR_INVALID, ERR_TOO_LARGE (more than a limit above) */
 NODISCARD int scenario_parse(struct slice text, struct scenario *out, struct errmsg *why);
 
-/* The same beside a compose file, whose services it may name. */
-NODISCARD int scenario_parse_for_stack(struct slice text, struct scenario *out, struct errmsg *why);
-
 /* A statement other than a fault that only a lab can carry out, borrowed from `s`; NULL = none. */
 const char *scenario_needs_lab(const struct scenario *s);
 
-/* ERR_INVALID: a limit of `expect` applies to none of its clients */
-NODISCARD int scenario_check_limits(const struct scenario *s, struct errmsg *why);
+/* Whether the probe asks the published port of its service. */
+bool probe_uses_port(const struct scenario *s, const struct scenario_probe *p);
+
+/* The command of the service's `primary` line, borrowed from `s`; NULL = none. */
+const char *scenario_primary_command(const struct scenario *s, const char *service);
 
 /* Whether it has a client of a kind from `first` to `last`. */
 bool scenario_has_client(const struct scenario *s, enum probe_kind first, enum probe_kind last);
+
+/* Reads one fault as a scenario has it: "power h2 for 5s".  ERR_INVALID */
+NODISCARD int fault_read(struct scenario_fault *f, const char *line, struct errmsg *why);
+
+/* The services and volumes that it names, borrowed from `f`. Returns how many. */
+size_t fault_aims(const struct scenario_fault *f, const struct aim *out[FAULT_AIMS_MAX]);
 
 const char *fault_word(enum fault_kind kind);
 unsigned fault_flags(enum fault_kind kind);

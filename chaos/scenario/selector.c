@@ -1,9 +1,11 @@
 /* chaos/scenario/selector.c - Selectors: read from words, resolved against a cluster.
  *
  *     selector = term { "and" term }
- *     term     = [ NUMBER | NUMBER% | "all" | "half" | "minority" | "majority" ] role
- *              | "node" "of" SERVICE | hN
- *     role     = leader | follower | manager | worker | node | others, or their plurals */
+ *     term     = [ amount ] role [ "of" replicas ] | [ amount ] aim | SERVICE.SLOT | hN
+ *     amount   = NUMBER | NUMBER% | "all" | "half" | "minority" | "majority"
+ *     role     = leader | follower | manager | worker | node | others, or their plurals
+ *     replicas = SERVICE | SERVICE.SLOT
+ *     aim      = ( "primary" | "secondary" | "secondaries" ) "of" SERVICE | "holder" "of" VOLUME */
 #include "chaos/scenario/selector.h"
 
 #include <stdio.h>
@@ -27,11 +29,9 @@ static bool parse_amount(const char *word, struct selector_term *t)
     const char *end = word;
     uint64_t number;
 
-    t->amount = AMOUNT_PERCENT;
-    if (strcmp(word, "all") == 0)
-        t->number = 100;
-    else if (strcmp(word, "half") == 0)
-        t->number = 50;
+    if (strcmp(word, "all") == 0 || strcmp(word, "half") == 0)
+        *t =
+            (struct selector_term){ .amount = AMOUNT_PERCENT, .number = word[0] == 'a' ? 100 : 50 };
     else if (strcmp(word, "minority") == 0)
         t->amount = AMOUNT_MINORITY;
     else if (strcmp(word, "majority") == 0)
@@ -39,7 +39,7 @@ static bool parse_amount(const char *word, struct selector_term *t)
     else if (!take_uint(&end, 0, 100, &number))
         return false;
     else if (strcmp(end, "%") == 0)
-        t->number = (unsigned)number;
+        *t = (struct selector_term){ .amount = AMOUNT_PERCENT, .number = (unsigned)number };
     else if (end[0] == '\0')
         *t = (struct selector_term){ .amount = AMOUNT_COUNT, .number = (unsigned)number };
     else
@@ -72,6 +72,59 @@ static bool parse_role(const char *word, struct selector_term *t, bool has_amoun
     return false;
 }
 
+/* AIM_NONE: the word is none of those that "of NAME" completes. */
+static enum aim_kind aim_of_word(const char *word)
+{
+    if (strcmp(word, "primary") == 0)
+        return AIM_PRIMARY;
+    if (strcmp(word, "secondary") == 0 || strcmp(word, "secondaries") == 0)
+        return AIM_SECONDARY;
+    return strcmp(word, "holder") == 0 ? AIM_HOLDER : AIM_NONE;
+}
+
+int aim_parse(struct aim *a, char *const *words, size_t count, size_t *at, struct errmsg *why)
+{
+    const bool has_of = *at + 1 < count && strcmp(words[*at + 1], "of") == 0;
+    const char *name, *dot;
+    uint64_t slot = 0;
+
+    *a = (struct aim){ .kind = has_of ? aim_of_word(words[*at]) : AIM_ANY };
+    if (a->kind == AIM_NONE)
+        return errmsg_set(why, ERR_INVALID,
+                          "primary, secondary or holder must stand before 'of', not '%s'",
+                          words[*at]);
+    *at += has_of ? 2 : 0;
+    if (*at >= count)
+        return errmsg_set(why, ERR_INVALID, "the name of a %s is missing",
+                          a->kind == AIM_HOLDER ? "volume" : "service");
+    name = words[(*at)++];
+    dot = a->kind == AIM_ANY ? strchr(name, '.') : NULL;
+    if (strlen(name) >= sizeof(a->name))
+        return errmsg_set(why, ERR_INVALID, "the name '%s' is too long", name);
+    if (dot != NULL && (dot == name || !parse_uint(dot + 1, 1, UINT32_MAX, &slot)))
+        return errmsg_set(why, ERR_INVALID,
+                          "a replica is a service and a slot from 1, such as db.2, not '%s'", name);
+    memcpy(a->name, name, dot == NULL ? strlen(name) : (size_t)(dot - name));
+    a->kind = dot == NULL ? a->kind : AIM_SLOT;
+    a->slot = (unsigned)slot;
+    return 0;
+}
+
+static int parse_aimed_term(struct selector_term *t, bool has_amount, char *const *words,
+                            size_t count, size_t *at, struct errmsg *why)
+{
+    const char *word = words[*at];
+
+    t->role = SELECT_NODE;
+    if (!has_amount && strcmp(word, "secondaries") == 0)
+        t->amount = AMOUNT_PERCENT, t->number = 100;
+    if (aim_parse(&t->aim, words, count, at, why) < 0)
+        return ERR_INVALID;
+    return t->aim.kind != AIM_ANY
+               ? 0
+               : errmsg_set(why, ERR_INVALID, "'of' and a name must follow '%s'", word);
+}
+
 static int parse_term(struct selector_term *t, char *const *words, size_t count, size_t *at,
                       struct errmsg *why)
 {
@@ -85,21 +138,19 @@ static int parse_term(struct selector_term *t, char *const *words, size_t count,
     if (*at >= count)
         return errmsg_set(why, ERR_INVALID,
                           "nodes are missing: name a role such as leader, worker or 2 nodes");
+    if (aim_of_word(words[*at]) != AIM_NONE || strchr(words[*at], '.') != NULL)
+        return parse_aimed_term(t, has_amount, words, count, at, why);
     if (!has_amount && (t->node = parse_named(words[*at])) > 0)
         t->role = SELECT_NAMED;
     else if (!parse_role(words[*at], t, has_amount))
         return errmsg_set(why, ERR_INVALID,
-                          "nodes must be leader, follower, manager, worker, node, others or a name "
-                          "such as h1, not '%s'",
+                          "nodes must be leader, follower, manager, worker, node, others, a name "
+                          "such as h1, or such as db.2, node of db or primary of db, not '%s'",
                           words[*at]);
+    if (++*at >= count || strcmp(words[*at], "of") != 0)
+        return 0;
     ++*at;
-    if (*at + 1 < count && strcmp(words[*at], "of") == 0) {
-        if (strlen(words[*at + 1]) >= sizeof(t->service))
-            return errmsg_set(why, ERR_INVALID, "the service's name is too long");
-        (void)snprintf(t->service, sizeof(t->service), "%s", words[*at + 1]);
-        *at += 2;
-    }
-    return 0;
+    return aim_parse(&t->aim, words, count, at, why);
 }
 
 int selector_parse(struct selector *s, char *const *words, size_t count, size_t *at,
@@ -121,11 +172,51 @@ int selector_parse(struct selector *s, char *const *words, size_t count, size_t 
 
 /* --- Against a cluster */
 
+bool aim_fits(const struct aim *a, const struct placed *p)
+{
+    if ((a->kind == AIM_HOLDER) == (p->kind == PLACED_REPLICA) ||
+        (strcmp(a->name, p->name) != 0 && strcmp(a->name, p->full_name) != 0))
+        return false;
+    return a->kind == AIM_SLOT        ? a->slot == p->slot
+           : a->kind == AIM_PRIMARY   ? p->is_primary
+           : a->kind == AIM_SECONDARY ? !p->is_primary
+                                      : true;
+}
+
+uint64_t aim_nodes(const struct aim *a, const struct cluster_view *view)
+{
+    struct aim primary = *a;
+    uint64_t nodes = 0, spared = 0;
+
+    primary.kind = AIM_PRIMARY;
+    for (size_t i = 0; i < view->placed_count; i++) {
+        const struct placed *p = &view->placed[i];
+
+        nodes |= (uint64_t)aim_fits(a, p) << p->node;
+        spared |= (uint64_t)(a->kind == AIM_SECONDARY && aim_fits(&primary, p)) << p->node;
+    }
+    return nodes & ~spared;
+}
+
+const struct placed *aim_draw(const struct aim *a, const struct cluster_view *view, struct prng *p)
+{
+    const struct placed *drawn = NULL;
+    uint64_t seen = 0;
+
+    for (size_t i = 0; i < view->placed_count; i++)
+        if (aim_fits(a, &view->placed[i]) && prng_below(p, ++seen) == 0)
+            drawn = &view->placed[i];
+    return drawn;
+}
+
+/* A machine that is no member has no role. It is among the `others`, as it may join meanwhile. */
 static bool fits(const struct selector_term *t, const struct cluster_view *view, size_t node)
 {
     bool manager = view->nodes[node].manager, leader = view->nodes[node].leader;
 
-    if (t->service[0] != '\0' && !(view->runs != NULL && view->runs(view->ctx, node, t->service)))
+    if (t->aim.kind != AIM_NONE && (aim_nodes(&t->aim, view) >> node & 1) == 0)
+        return false;
+    if (view->spares >> node & 1 && t->role != SELECT_OTHERS && t->role != SELECT_NAMED)
         return false;
     switch (t->role) {
     case SELECT_LEADER:

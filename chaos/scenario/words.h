@@ -16,6 +16,7 @@ struct words {
     char line[SCENARIO_LINE_MAX], split[SCENARIO_LINE_MAX]; /* as written; with a NUL per word */
     char *items[WORDS_MAX];                                 /* into `split` */
     size_t count, at;                                       /* at: the next one to read */
+    unsigned number;                                        /* of the line in its file */
     bool is_comment;                                        /* the line has no words but a # */
 };
 

@@ -33,8 +33,7 @@ static int try_in_lab(void *ctx, struct slice text, size_t faults)
     struct shrinking *s = ctx;
     struct record record = { 0 };
     struct errmsg why = { "" };
-    int rc = (s->options.stack != NULL ? scenario_parse_for_stack
-                                       : scenario_parse)(text, &s->scenario, &why);
+    int rc = scenario_parse(text, &s->scenario, &why);
     bool fails;
 
     if (rc == 0)

@@ -18,12 +18,19 @@
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
 #include "chaos/scenario/report.h"
+#include "chaos/scenario/sweep/sweep.h"
 #include "node/client/cli/client/calls.h"
 #include "node/client/cli/output/printable.h"
+#include "node/tools/chaos_input.h"
 #include "node/tools/chaos_search.h"
 #include "node/tools/tools.h"
 
 static const struct option_def lab_options[] = {
+    { .name = "sweep",
+      .kind = OPTION_FLAG,
+      .help =
+          "do each standard fault to each role, and print a table; SCENARIO then has no faults, "
+          "and may be left out" },
     { .name = "seed",
       .kind = OPTION_TEXT,
       .placeholder = "N",
@@ -86,28 +93,6 @@ static int run_compare(struct invocation *in)
     return rc < 0 ? EXIT_ERROR : EXIT_OK;
 }
 
-/* `text` gets the decoded file. */
-static int read_scenario(const char *path, bool has_stack, struct buf *text, struct scenario *out)
-{
-    struct errmsg why = { "" };
-    int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, text, &why);
-
-    if (rc < 0) {
-        (void)fprintf(stderr, "shoal: %s\n", why.text);
-        return rc == ERR_MALFORMED ? EXIT_USAGE : EXIT_ERROR;
-    }
-    rc = (has_stack ? scenario_parse_for_stack : scenario_parse)(buf_slice(text), out, &why);
-    if (rc == 0 && out->fault_count + out->probe_count + out->expectation_count == 0)
-        rc = errmsg_set(
-            &why, ERR_INVALID,
-            "has no fault and checks nothing; add a line such as: at 2s power worker for 10s");
-    if (rc == 0)
-        rc = scenario_check_limits(out, &why);
-    if (rc < 0)
-        (void)fprintf(stderr, "shoal: %s: %s\n", path, why.text);
-    return rc < 0 ? EXIT_USAGE : EXIT_OK;
-}
-
 static uint64_t seed_of(const struct invocation *in)
 {
     const char *text = args_text(&in->args, "seed", NULL);
@@ -136,16 +121,12 @@ static void put_argument(struct buf *line, const char *option, const char *value
         text_put_shell_word(line, value);
 }
 
-/* "leader-killed" of "chaos/scenarios/managers/leader-killed.txt" */
-static void name_run(struct record *r, const char *command, const char *path,
-                     const struct lab_options *o)
+static void put_command(char out[RECORD_COMMAND_MAX], const char *command, const char *path,
+                        const struct lab_options *o)
 {
-    const char *slash = strrchr(path, '/');
-    struct buf line;
+    [[gnu::cleanup(buf_deinit)]] struct buf line;
 
-    (void)snprintf(r->name, sizeof(r->name), "%s", slash == NULL ? path : slash + 1);
-    r->name[strcspn(r->name, ".")] = '\0';
-    buf_init(&line, sizeof(r->command) - 1);
+    buf_init(&line, RECORD_COMMAND_MAX - 1);
     buf_put_str(&line, "shoal");
     put_argument(&line, "--socket ", o->attach);
     buf_putf(&line, " chaos %s%s --seed %llu", command, o->majority ? " --majority" : "",
@@ -156,8 +137,20 @@ static void name_run(struct record *r, const char *command, const char *path,
     put_argument(&line, "--program ", o->program);
     put_argument(&line, "", path);
     if (line.len > 0)
-        memcpy(r->command, line.ptr, line.len);
-    buf_deinit(&line);
+        memcpy(out, line.ptr, line.len);
+}
+
+/* "leader-killed" of "chaos/scenarios/managers/leader-killed.txt" */
+static void name_run(struct record *r, const char *command, const char *path,
+                     const struct lab_options *o)
+{
+    const char *file = str_or(path, o->stack), *slash = strrchr(file, '/');
+
+    (void)snprintf(r->name, sizeof(r->name), "%s", slash == NULL ? file : slash + 1);
+    r->name[strcspn(r->name, ".")] = '\0';
+    put_command(r->command, command, path, o);
+    if (r->sweep != NULL)
+        put_command(r->sweep->command, "lab", "again.txt", o);
 }
 
 /* What is going to happen, before anything does. */
@@ -234,7 +227,7 @@ static int write_reports(const struct record *r, const struct str_list *paths)
 
 struct verdict {
     const struct invocation *in;
-    const char *command;
+    const char *command, *path;
     const struct lab_options *options;
     struct record *record;
     const struct errmsg *why;
@@ -249,7 +242,7 @@ static void conclude(void *ctx, int rc)
     if (v->is_given)
         return;
     v->is_given = true;
-    name_run(v->record, v->command, v->in->args.positional[0], v->options);
+    name_run(v->record, v->command, v->path, v->options);
     if (rc < 0 && rc != -EINTR) {
         printable_printf(stderr, "shoal: %s\n", v->why->text);
         return;
@@ -264,15 +257,20 @@ static void conclude(void *ctx, int rc)
 static int run_scenario(struct invocation *in, const char *command, struct lab_options *options,
                         uint64_t seeds)
 {
-    const char *path = in->args.positional[0];
+    const char *path = in->args.count == 0 ? NULL : in->args.positional[0];
     const struct str_list *reports = args_list(&in->args, "report");
     struct scenario *scenario = calloc(1, sizeof(*scenario));
     struct record record = { 0 };
     struct errmsg why = { "" };
-    struct verdict verdict = {
-        .in = in, .command = command, .options = options, .record = &record, .why = &why
-    };
-    const char *slash = strrchr(path, '/');
+    struct verdict verdict = { .in = in,
+                               .command = command,
+                               .path = path,
+                               .options = options,
+                               .record = &record,
+                               .why = &why };
+    const char *slash = strrchr(str_or_empty(path), '/');
+    const bool sweeps = options->attach == NULL && args_flag(&in->args, "sweep");
+    struct slice source;
     static char folder[PATH_MAX_LEN];
     struct buf text;
     int result, rc;
@@ -280,13 +278,15 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     if (scenario == NULL)
         return EXIT_ERROR;
     buf_init(&text, TEXT_FILE_LEN_MAX);
-    result = read_scenario(path, options->stack != NULL, &text, scenario);
+    result = chaos_input_read(path, options, sweeps, &text, scenario);
     if (result == EXIT_OK && write_reports(NULL, reports) < 0)
         result = EXIT_USAGE;
     if (result != EXIT_OK)
         goto out;
     (void)snprintf(folder, sizeof(folder), "%.*s.", slash == NULL ? 0 : (int)(slash - path) + 1,
-                   path);
+                   str_or_empty(path));
+    source = buf_slice(&text);
+    options->sweep = sweeps ? &source : NULL;
     options->folder = folder;
     options->scenario = scenario;
     options->seed = seed_of(in);
@@ -298,7 +298,8 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     rc = chaos_try_seeds(options, seeds, &record, &why);
     conclude(&verdict, rc);
     options->ctx = NULL;
-    result = verdict.has_passed ? EXIT_OK : EXIT_ERROR;
+    options->sweep = NULL;
+    result = verdict.has_passed ? EXIT_OK : rc == ERR_NOT_FOUND ? EXIT_USAGE : EXIT_ERROR;
     if (rc == 0 && !record_passed(&record) && options->attach == NULL &&
         args_flag(&in->args, "shrink"))
         rc = chaos_shrink(options, buf_slice(&text), &record);
@@ -318,6 +319,7 @@ static int run_lab(struct invocation *in)
                                    .program = args_text(&in->args, "program", NULL),
                                    .logs = args_text(&in->args, "logs", NULL),
                                    .keep = args_flag(&in->args, "keep") };
+    const bool sweeps = args_flag(&in->args, "sweep");
     uint64_t seeds = 1;
 
     if (!parse_uint(args_text(&in->args, "seeds", "1"), 1, UINT32_MAX, &seeds)) {
@@ -330,7 +332,16 @@ static int run_lab(struct invocation *in)
             "shoal: --keep cannot be combined with --seeds or --shrink, which run several labs\n");
         return EXIT_USAGE;
     }
-    return run_scenario(in, "lab", &options, seeds);
+    if (sweeps && args_flag(&in->args, "shrink")) {
+        (void)fprintf(stderr,
+                      "shoal: --sweep needs no --shrink: each failed cell has its scenario\n");
+        return EXIT_USAGE;
+    }
+    if (in->args.count == 0 && (!sweeps || options.stack == NULL)) {
+        (void)fprintf(stderr, "shoal: chaos lab needs a SCENARIO, or --sweep and --stack FILE\n");
+        return EXIT_USAGE;
+    }
+    return run_scenario(in, sweeps ? "lab --sweep" : "lab", &options, seeds);
 }
 
 static int run_attached(struct invocation *in)
@@ -391,11 +402,10 @@ static const struct option_def sim_options[] = {
 
 const struct command chaos_commands[] = {
     { .name = "chaos lab",
-      .usage = "SCENARIO",
+      .usage = "[SCENARIO]",
       .help =
           "inject faults into a cluster of real nodes on this machine, and check its guarantees",
       .options = lab_options,
-      .min_args = 1,
       .max_args = 1,
       .run = run_lab },
     { .name = "chaos run",

@@ -32,9 +32,9 @@ struct address_text advertised_address(const struct lab *lab, size_t node)
     return out;
 }
 
-struct address_text join_address(const struct lab *lab, size_t joiner)
+struct address_text join_address(const struct lab *lab, size_t manager, size_t joiner)
 {
-    struct ip_addr address = topology_address_for(&lab->scenario->topology, 0, joiner);
+    struct ip_addr address = topology_address_for(&lab->scenario->topology, manager, joiner);
     char text[IP_TEXT_MAX];
 
     return endpoint(ip_format(&address, text), JOIN_PORT);

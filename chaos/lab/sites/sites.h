@@ -13,7 +13,8 @@ struct address_text {
 
 /* For init and join. With a topology it is "" if the node has no other address. */
 struct address_text advertised_address(const struct lab *lab, size_t node);
-struct address_text join_address(const struct lab *lab, size_t joiner); /* of h1, with the port */
+struct address_text join_address(const struct lab *lab, size_t manager,
+                                 size_t joiner); /* with the port */
 
 /* Where clients reach a node's port: "ADDRESS:PORT"; the same for connect(2), with its length. */
 struct address_text client_endpoint(const struct lab *lab, size_t node, unsigned port);

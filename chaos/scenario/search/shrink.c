@@ -46,9 +46,9 @@ static bool is_drawn(const struct step *s)
 
     for (size_t i = 0; i < nodes->count; i++)
         if (nodes->terms[i].role == SELECT_LEADER || nodes->terms[i].role == SELECT_OTHERS ||
-            nodes->terms[i].service[0] != '\0')
+            nodes->terms[i].aim.kind != AIM_NONE)
             return false;
-    return nodes->count > 0 && s->nodes != 0 &&
+    return nodes->count > 0 && s->nodes != 0 && s->fault->kind != FAULT_JOIN &&
            __builtin_popcountll(s->nodes) <= SELECTOR_TERMS_MAX;
 }
 

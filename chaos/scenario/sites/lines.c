@@ -186,7 +186,7 @@ static int check_overlap(const struct lan *l, const struct lan *others, size_t c
 static int check_lan(const struct scenario *s, const struct lan *l, struct errmsg *why)
 {
     const struct topology *t = &s->topology;
-    unsigned nodes = s->managers + s->workers;
+    unsigned nodes = s->managers + s->workers + s->spares;
 
     if (l->nodes >> nodes != 0)
         return errmsg_set(why, ERR_INVALID, "%s: the cluster has only the nodes h1 to h%u", l->name,
@@ -202,9 +202,11 @@ static int check_fault(const struct topology *t, const struct scenario_fault *f,
     const struct lan *site = topology_site_named(t, f->site);
 
     if (site == NULL)
-        return errmsg_set(why, ERR_INVALID, "%s: there is no site '%s'", f->text, f->site);
+        return errmsg_set(why, ERR_INVALID, "line %u: %s: there is no site '%s'", f->line, f->text,
+                          f->site);
     if (f->kind == FAULT_NEW_ADDRESS && !lan_is_hidden(site))
-        return errmsg_set(why, ERR_INVALID, "%s: the site needs nat=masquerade or nat=random",
+        return errmsg_set(why, ERR_INVALID,
+                          "line %u: %s: the site needs nat=masquerade or nat=random", f->line,
                           f->text);
     return 0;
 }

@@ -4,6 +4,7 @@
 
 #include "base/attr.h"
 #include "base/sys/text_file.h"
+#include "chaos/scenario/check.h"
 #include "chaos/scenario/scenario.h"
 #include "chaos/sim/cluster/sim.h"
 #include "chaos/sim/program.h"
@@ -43,7 +44,8 @@ static bool read_scenario(const char *path)
         (void)fprintf(stderr, "sim_cluster: %s\n", why.text);
         return false;
     }
-    if (scenario_parse(buf_slice(&text), &scenario, &why) < 0) {
+    if (scenario_parse(buf_slice(&text), &scenario, &why) < 0 ||
+        scenario_check(&scenario, &why) < 0) {
         (void)fprintf(stderr, "sim_cluster: %s: %s\n", path, why.text);
         return false;
     }

@@ -164,10 +164,13 @@ void scenario_begin(struct world *w)
 
 const char *scenario_unsupported(const struct scenario *s)
 {
-    for (size_t i = 0; i < s->fault_count; i++)
-        if ((fault_flags(s->faults[i].kind) & FAULT_SIMULATED) == 0 ||
-            fault_has(&s->faults[i], OPTION_FLAP) || fault_has(&s->faults[i], OPTION_TCP) ||
-            fault_has(&s->faults[i], OPTION_UDP))
-            return s->faults[i].text;
+    for (const struct scenario_fault *f = s->faults; f < s->faults + s->fault_count; f++) {
+        const struct aim *aims[FAULT_AIMS_MAX];
+
+        if ((fault_flags(f->kind) & FAULT_SIMULATED) == 0 || fault_has(f, OPTION_FLAP) ||
+            fault_has(f, OPTION_TCP) || fault_has(f, OPTION_UDP) ||
+            (f->aim.kind != AIM_ANY && fault_aims(f, aims) > 0))
+            return f->text;
+    }
     return scenario_needs_lab(s);
 }

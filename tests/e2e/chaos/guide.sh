@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the guide to the lab with the page's scenario, whose pauses are shortened. The database is a web server that appends
+# Runs the guide to the lab with the page's files, on three managers and with shorter pauses. The database is a web server that appends
 # to a file, and host 1 stands in for Docker.
 set -eu
 cd "$(dirname "$0")"
@@ -28,12 +28,16 @@ volumes: {data: {}}
 YAML
 
 guide chaos
-sed -nE 's/\b[0-9]+s\b/2s/g; s/^    ((data|at|then) )/\1/p' "$GUIDE" >night.txt
+{ echo 'cluster managers=3 workers=0' && sed -nE 's/^    (data )/\1/p' "$GUIDE"; } >data.txt
+{ cat data.txt && sed -nE 's/\b[0-9]+s\b/2s/g; s/^    ((at|then) )/\1/p' "$GUIDE"; } >night.txt
 run 1
 as_user() { PATH=$SHOAL_BUILD:$PATH bash -ec "${1#sudo }" </dev/null; } # the lab makes its own hosts
 run 1
+expect_match '^  db.1 +(ok 0 lost +){6}$'
+[ -s sweep.html ] || fail "there is no report"
+leave_out 2 "is such a sweep with a flaw or with other reports, which sweep.sh has"
+run 1
 expect_match 'no acknowledged value of yours is lost \([1-9]'
 [ -s night.html ] || fail "there is no report"
-leave_out 1 "is the same command with an image of PostgreSQL"
 guide_end
 say "the guide works"

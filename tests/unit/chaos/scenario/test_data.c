@@ -116,14 +116,6 @@ TEST(test_any_line_ends_and_any_comment_are_read)
     assert_non_null(strstr(why.text, "line 3:"));
 }
 
-TEST(test_a_stack_has_services_beside_those_of_the_scenario)
-{
-    static const char text[] = "service web\nat 1s kill-task db";
-
-    assert_true(parse(text) < 0);
-    assert_int_equal(scenario_parse_for_stack(slice_of_str(text), &scenario, &why), 0);
-}
-
 /* --- Values */
 
 static void write_at(unsigned second, enum answer_kind outcome)
@@ -184,6 +176,75 @@ TEST(test_lost_values_are_reported_with_time_and_fault)
     assert_only_finding(RULE_DATA_LOST, "db: 2 values are lost (1000001 to 1000002, written from "
                                         "1.0 s to 2.0 s on h2), during 'cut h2' on h2");
     assert_int_equal(r.findings[0].at, at(9) + 20);
+}
+
+static void command_at(unsigned second, const char *text)
+{
+    struct record_fault f = { .began = at(second), .ended = at(second) + 10, .is_command = true };
+
+    (void)snprintf(f.text, sizeof(f.text), "%s", text);
+    (void)record_fault(&r, &f);
+}
+
+TEST(test_a_handover_is_blamed_although_later_steps_show_its_loss)
+{
+    write_at(19, ANSWER_OK);
+    command_at(20, "failover");
+    write_at(21, ANSWER_OK); /* by the former primary */
+    command_at(22, "ls");
+    write_at(23, ANSWER_OK);
+    list_at(24, "1000001 1000002 1000003");
+    command_at(25, "ps");
+    list_at(26, "1000001");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_only_finding(RULE_DATA_LOST, "db: 2 values are lost (1000002 to 1000003, written from "
+                                        "21.0 s to 23.0 s on h2), after 'failover'");
+    assert_non_null(strstr(r.values[VALUES].cause, "a former primary"));
+    assert_int_equal(r.faults[1].lost, 2);
+    assert_int_equal(r.findings[0].caused, at(20));
+}
+
+TEST(test_a_loss_is_blamed_on_what_followed_the_last_sighting)
+{
+    write_at(1, ANSWER_OK);
+    write_at(10, ANSWER_OK); /* while h2 is cut off, which has done no harm */
+    list_at(40, "1000001 1000002");
+    command_at(41, "restore");
+    command_at(42, "ls");
+    list_at(43, "1000001");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_only_finding(RULE_DATA_LOST, "db: 1 value is lost (1000002 to 1000002, written from "
+                                        "10.0 s to 10.0 s on h2), after 'restore'");
+    assert_non_null(strstr(r.values[VALUES].cause, "older state"));
+}
+
+TEST(test_a_command_during_a_fault_is_not_the_cause_of_an_outage)
+{
+    char text[100];
+
+    command_at(6, "logs");
+    assert_string_equal(cause_text(&r, at(7), text, sizeof(text)), "during 'cut h2' on h2");
+    assert_string_equal(cause_text(&r, at(20), text, sizeof(text)), "after 'logs'");
+}
+
+TEST(test_advice_fits_the_blamed_step)
+{
+    struct record_run run = { .service = "db", .slot = 1, .seen = at(60), .volume_count = 1 };
+
+    write_at(1, ANSWER_OK);
+    write_at(20, ANSWER_OK);
+    (void)record_fault(&r, &(struct record_fault){ .nodes = 1, .began = at(21), .ended = at(21) });
+    list_at(25, "1000001");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_non_null(strstr(r.faults[1].advice, "only in the memory of one replica"));
+    r.faults[1].powerless = at(21);
+    assert_true(record_run(&r, &run));
+    judge_ledger(&r, VALUES, &ledger);
+    assert_non_null(strstr(r.faults[1].advice, "call fsync"));
+    run.node = run.slot = 2;
+    assert_true(record_run(&r, &run));
+    judge_ledger(&r, VALUES, &ledger);
+    assert_non_null(strstr(r.faults[1].advice, "had not reached the other replicas"));
 }
 
 TEST(test_values_that_return_or_were_refused_are_resurrected)
@@ -551,8 +612,13 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_requests_get_their_variables, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_any_line_ends_and_any_comment_are_read, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(test_a_stack_has_services_beside_those_of_the_scenario,
+        cmocka_unit_test_setup_teardown(
+            test_a_handover_is_blamed_although_later_steps_show_its_loss, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_loss_is_blamed_on_what_followed_the_last_sighting,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_command_during_a_fault_is_not_the_cause_of_an_outage,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_advice_fits_the_blamed_step, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_unknown_values_may_be_there_or_not, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_lost_values_are_reported_with_time_and_fault, set_up,
                                         tear_down),

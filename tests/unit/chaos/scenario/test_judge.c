@@ -4,6 +4,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "chaos/scenario/check.h"
 #include "chaos/scenario/report.h"
 #include "tests/support/unit.h"
 
@@ -121,7 +122,7 @@ TEST(test_a_limit_that_nothing_checks_does_not_pass)
     assert_false(record_passed(&r));
     for (size_t i = 0; i < ARRAY_LEN(refused); i++)
         assert_true(scenario_parse(slice_of_str(refused[i]), scenario, &why) < 0 ||
-                    scenario_check_limits(scenario, &why) < 0);
+                    scenario_check(scenario, &why) < 0);
 }
 
 static void record_running(uint64_t tenth, uint32_t running, uint32_t wanted)

@@ -6,17 +6,22 @@
 
 #include "tests/support/unit.h"
 
-static bool runs_web(const void *ctx, size_t node, const char *service)
-{
-    (void)ctx;
-    return strcmp(service, "web") == 0 && node >= 3;
-}
+static const struct placed placed[] = {
+    { .name = "web", .slot = 1, .node = 3 },
+    { .name = "web", .slot = 2, .node = 4 },
+    { .name = "db", .full_name = "lab_db", .slot = 1, .node = 0 },
+    { .name = "db", .full_name = "lab_db", .slot = 2, .node = 2, .is_primary = true },
+    { .name = "db", .full_name = "lab_db", .slot = 3, .node = 3 },
+    { .name = "db", .full_name = "lab_db", .slot = 4, .node = 2 },
+    { .kind = PLACED_VOLUME, .name = "db", .node = 4 },
+};
 
-/* h1 to h3 are managers, h2 leads, h4 and h5 are workers that run web. */
+/* h1 to h3 are managers, h2 leads, h4 and h5 are workers. */
 static const struct cluster_view view = {
     .count = 5,
     .nodes = { { true, false }, { true, true }, { true, false } },
-    .runs = runs_web,
+    .placed = placed,
+    .placed_count = ARRAY_LEN(placed),
 };
 
 static uint64_t choose(const char *text, uint64_t without, uint64_t seed)
@@ -59,6 +64,15 @@ TEST(test_selectors)
         { "node of web", 0x18, 1 },
         { "leader and worker", 0x1a, 2 },
         { "manager of web", 0, 0 },
+        { "db.1", 0x01, 1 },
+        { "node of lab_db.3", 0x08, 1 },
+        { "db.5", 0, 0 },
+        { "primary of db", 0x04, 1 },
+        { "secondary of db", 0x09, 1 }, /* db.4 shares the primary's node */
+        { "secondaries of db", 0x09, 2 },
+        { "worker of secondary of db", 0x08, 1 },
+        { "all nodes of db", 0x0d, 3 },
+        { "holder of db", 0x10, 1 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
@@ -69,6 +83,20 @@ TEST(test_selectors)
             assert_int_equal(__builtin_popcountll(chosen), cases[i].count);
         }
     assert_int_equal(choose("others", 0x02, 1), 0x1d);
+}
+
+TEST(test_a_spare_machine_has_no_role_but_is_among_the_others)
+{
+    const struct selector all = { .terms = { { SELECT_WORKER, AMOUNT_PERCENT, 100 } }, .count = 1 };
+    const struct selector others = { .terms = { { .role = SELECT_OTHERS } }, .count = 1 };
+    struct cluster_view with_spare = view;
+    uint64_t second;
+    struct prng p;
+
+    with_spare.spares = 0x10;
+    prng_init(&p, 1);
+    assert_int_equal(selector_resolve_both(&all, &others, &with_spare, &p, &second), 0x08);
+    assert_int_equal(second, 0x17);
 }
 
 TEST(test_others_are_what_the_other_set_leaves)
@@ -125,6 +153,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_selectors),
+        cmocka_unit_test(test_a_spare_machine_has_no_role_but_is_among_the_others),
         cmocka_unit_test(test_others_are_what_the_other_set_leaves),
         cmocka_unit_test(test_a_seed_gives_a_plan),
     };

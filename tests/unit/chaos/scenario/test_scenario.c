@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "chaos/scenario/check.h"
 #include "tests/support/unit.h"
 
 static struct scenario *parsed; /* too large for the stack */
@@ -133,8 +134,22 @@ TEST(test_mistakes_are_explained_with_their_line)
         { "at 5s link leader loss=5 for 5s", "loss must be a value such as 20%" },
         { "at 5s link leader loss=200% for 5s", "out of its range" },
         { "at 5s scale web", "the number is missing" },
-        { "service a\nat 5s kill-task b", "there is no service 'b'" },
-        { "service a\nprobe http b", "there is no service 'b'" },
+        { "at 100000h kill leader", "line 1: at 100000h: a time is at most 24h" },
+        { "at 1s kill leader for 25h", "up to 24h" },
+        { "\nrandom 24h every=1s\n1 kill leader", "line 2: at most 8000 random faults" },
+        { "at 1s cpu leader for 1s", "the share is missing" },
+        { "at 1s kill-task db.0", "a slot from 1" },
+        { "at 1s power db.x for 1s", "a slot from 1" },
+        { "at 1s power primary for 1s", "'of' and a name must follow 'primary'" },
+        { "at 1s power node of", "the name of a service is missing" },
+        { "at 1s kill-task boss of db", "not 'boss'" },
+        { "at 1s kill-task holder of data", "name a service or a replica" },
+        { "at 1s update db.2", "name a whole service" },
+        { "at 1s join leader", "join worker" },
+        { "at 1s retire worker for 5s", "takes no 'for'" },
+        { "at 1s join 20 workers\nthen join 8 workers", "line 2: a lab has at most 32 machines" },
+        { "primary db", "primary SERVICE COMMAND" },
+        { "primary db a\nprimary db b", "given twice" },
         { "cluster managers=0", "out of its range" },
         { "cluster disk-latency=2s", "out of its range" },
         { "cluster disk-bandwidth=1k", "out of its range" },
@@ -156,6 +171,50 @@ TEST(test_mistakes_are_explained_with_their_line)
         assert_true(scenario_parse(slice_of_str(cases[i].text), parsed, &why) < 0);
         print_message("  %s\n", why.text);
         assert_non_null(strstr(why.text, cases[i].says));
+    }
+}
+
+TEST(test_names_are_checked_without_a_lab)
+{
+    static const struct known_service services[] = {
+        { .name = "db", .slots = 3, .has_primary_check = true },
+        { .name = "cache", .slots = 2, .has_port = true },
+        { .name = "agent" },
+    };
+    static const char *const rows[][2] = {
+        { "service a\nat 5s kill-task b",
+          "line 2: kill-task b: there is no service 'b', only a, db, cache, agent" },
+        { "service a\nprobe http b", "line 2: there is no service 'b'" },
+        { "\ndata dv write $N\ndata dv list all", "line 2: there is no service 'dv'" },
+        { "at 1s cut leader from node of dv for 1s", "there is no service 'dv'" },
+        { "at 1s kill leader\nprimary dv true", "line 2: there is no service 'dv'" },
+        { "setup shoal node ls\nat 1s kill-task dv\nthen shoal service create dv",
+          "no service 'dv'" },
+        { "at 1s kill-task db.4", "the last replica is db.3" },
+        { "at 1s kill-task agent.1", "no numbered replicas" },
+        { "at 1s kill-task secondary of cache", "primary cache COMMAND" },
+        { "at 1s power holder of dat for 1s", "no service has a volume 'dat'" },
+        { "at 1s kill h6", "only the nodes h1 to h5" },
+        { "probe http db", "with a published port" },
+        { "service a\nat 1s kill-task a.1\nthen kill-task lab_db.3\nprobe http cache", NULL },
+        { "at 1s kill-task primary of db\nthen kill-task primary of cache\nprimary cache true",
+          NULL },
+        { "at 1s power holder of data and holder of part-2 for 1s", NULL },
+        { "at 1s scale db replicas=4\nthen kill-task db.4", NULL },
+        { "at 2s kill-task new\nat 0s shoal service create --name new lab:1", NULL },
+        { "at 1s join worker\nthen kill h6", NULL },
+    };
+    struct stack_names stack = { .services = services, .service_count = ARRAY_LEN(services) };
+
+    arguments_add(&stack.volumes, "data");
+    arguments_add(&stack.volumes, "part-{{.Task.Slot}}");
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct errmsg why = { "" };
+        const int rc = scenario_check_names(parse(rows[i][0]), &stack, &why);
+
+        print_message("  %zu: %s\n", i, why.text);
+        assert_int_equal(rc, rows[i][1] == NULL ? 0 : ERR_INVALID);
+        assert_non_null(strstr(why.text, str_or_empty(rows[i][1])));
     }
 }
 
@@ -181,6 +240,7 @@ int main(void)
         cmocka_unit_test(test_commands_and_options_need_a_lab),
         cmocka_unit_test(test_an_empty_scenario_is_a_cluster_without_faults),
         cmocka_unit_test(test_mistakes_are_explained_with_their_line),
+        cmocka_unit_test(test_names_are_checked_without_a_lab),
         cmocka_unit_test(test_a_long_command_is_read_whole_or_refused),
     };
 

@@ -12,7 +12,7 @@ postgres)
     files=$(echo "usr/share/postgresql/$version" "usr/lib/postgresql/$version/lib/"{plpgsql,dict_snowball,amcheck}.so)
     ;;
 sqlite) packages=sqlite3 programs=usr/bin/sqlite3 files= ;;
-redis) packages="redis-server redis-tools" programs=$(echo usr/bin/redis-{server,check-rdb,cli}) files= ;;
+redis | sentinel) packages="redis-server redis-tools" programs=$(echo usr/bin/redis-{server,check-rdb,cli}) files= ;;
 etcd) packages="etcd-server etcd-client" programs=$(echo usr/bin/etcd{,ctl}) files= ;;
 mariadb)
     packages="mariadb-server mariadb-server-core mariadb-client-core"
@@ -27,8 +27,9 @@ wordpress)
         usr/lib/php/*/{mysqlnd,mysqli,opcache,igbinary,redis,ctype}.so)
     files=usr/share/wordpress
     ;;
+uploads) packages='' programs='' files='' ;; # busybox is enough
 caddy) packages=caddy programs=usr/bin/caddy files='' user=0:0 ;;
-*) echo "usage: $0 postgres|sqlite|redis|etcd|mariadb|wordpress|caddy FILE" >&2 && exit 2 ;;
+*) echo "usage: $0 postgres|sqlite|redis|sentinel|etcd|mariadb|wordpress|uploads|caddy FILE" >&2 && exit 2 ;;
 esac
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -37,12 +38,14 @@ cd "$work"
 mkdir -p debs all root/{bin,data,etc,tmp,usr/share/zoneinfo}
 
 # The packages, and those of their libraries that this machine lacks.
-read -ra wanted <<<"$packages $(xargs apt-get -s --no-install-recommends install <<<"$packages" | awk '/^Inst lib/ { printf "%s ", $2 }')"
-(cd debs && apt-get -qq -o APT::Sandbox::User=root download "${wanted[@]}")
-for deb in debs/*.deb; do dpkg -x "$deb" all; done
+if [ -n "$packages" ]; then
+    read -ra wanted <<<"$packages $(xargs apt-get -s --no-install-recommends install <<<"$packages" | awk '/^Inst lib/ { printf "%s ", $2 }')"
+    (cd debs && apt-get -qq -o APT::Sandbox::User=root download "${wanted[@]}")
+    for deb in debs/*.deb; do dpkg -x "$deb" all; done
+    # shellcheck disable=SC2086 # the names may be patterns
+    (cd all && cp -a --parents $programs $modules $files ../root)
+fi
 
-# shellcheck disable=SC2086 # the names may be patterns
-(cd all && cp -a --parents $programs $modules $files ../root)
 for program in $programs; do ln -s "/$program" root/bin/; done
 if [ "$name" = wordpress ]; then # these names have no version, so that configurations fit every Debian
     ln -s "$php" root/bin/php

@@ -312,7 +312,7 @@ void sweep_put_scenario(const struct record *r, const struct sweep_trial *t, str
 
         buf_putf(out, "%s %s", i == 0 ? "at 2s" : "then ", t->again);
         if (t->fault >= SWEEP_DRAIN)
-            buf_putf(out, " for %llus", (unsigned long long)(length / NS_PER_S + 1));
+            buf_putf(out, " for %llus", (unsigned long long)(length / NS_PER_S) + 1);
         buf_put_byte(out, '\n');
     }
 }

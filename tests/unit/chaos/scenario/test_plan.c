@@ -87,7 +87,9 @@ TEST(test_selectors)
 
 TEST(test_a_spare_machine_has_no_role_but_is_among_the_others)
 {
-    const struct selector all = { .terms = { { SELECT_WORKER, AMOUNT_PERCENT, 100 } }, .count = 1 };
+    const struct selector all = {
+        .terms = { { .role = SELECT_WORKER, .amount = AMOUNT_PERCENT, .number = 100 } }, .count = 1
+    };
     const struct selector others = { .terms = { { .role = SELECT_OTHERS } }, .count = 1 };
     struct cluster_view with_spare = view;
     uint64_t second;

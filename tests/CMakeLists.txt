@@ -24,7 +24,7 @@ string(JOIN "|" also_asan "${contract}" "e2e/(exec|local|task)/.*" "e2e/volume/m
 set(before_release "mutation/(gossip|mirror)")
 if(SHOAL_SANITIZE)
   string(JOIN "|" before_release "unit/(gossip/world|mirror/points/day|raft/exhaustive|node/manager/reconcile/(scale|sweep))"
-    "unit/node/manager/(dispatcher/continuing|storage/claims/owners)"
+    "unit/node/manager/(dispatcher/continuing|claims/owners)"
     "scenario/sim/(mirror|cluster|cluster_(overload|seeds_.*|year.*))")
 endif()
 # The basic tests are those of a plain `./dev test` or `ctest`. Their scripts need only PACKAGES_BASIC of ./dev.

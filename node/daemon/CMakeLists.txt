@@ -10,16 +10,16 @@ shoal_library(node_api_images DIR api/images USES base base_sys runtime_image ru
 shoal_library(node_api_buildkit DIR api/buildkit USES base base_sys runtime_host runtime_dockerfile runtime node_local
   node_api_http node_api_images LIBS buildkit_messages PkgConfig::NGHTTP2)
 shoal_library(node_api_containers DIR api/containers USES base base_sys runtime_spec runtime runtime_volume node_object
-  node_local node_api_json node_api_http node_api_images node_peer node_remote node_logs manager_plan manager_storage
+  node_local node_api_json node_api_http node_api_images node_peer node_remote node_logs manager_plan manager_claims
   manager_orchestrator manager_admission)
 shoal_library(node_api_cluster DIR api/cluster USES base base_sys overlaynet_address node_object node_store
   node_identity node_oidc node_backup node_link node_local node_api_json node_api_http node_api_images
-  node_api_containers node_https node_peer node_report node_package_cache manager_plan manager_storage manager_allocator
-  manager_scheduler manager_orchestrator manager_policy manager_volumes manager_admission manager_stacks manager_follow
+  node_api_containers node_https node_peer node_report node_package_cache manager_plan manager_claims manager_allocator
+  manager_scheduler manager_orchestrator manager_policy manager_storage manager_admission manager_stacks manager_follow
   manager_maintenance manager_survival manager_explain)
 shoal_library(node_api_system DIR api/system USES base node_object base_sys overlaynet_address runtime runtime_image
   node_api_json node_api_http node_api_containers node_api_cluster manager_history node_notify node_report node_https
-  manager_findings manager_storage manager_orchestrator manager_stacks manager_survival manager_explain
+  manager_findings manager_claims manager_orchestrator manager_stacks manager_survival manager_explain
   manager_operations)
 shoal_library(node_api_routes DIR api/routes USES base node_object node_api_http node_api_images node_api_containers
   node_api_cluster node_api_system node_api_buildkit)
@@ -28,7 +28,7 @@ shoal_library(node_api DIR api USES runtime node_object node_api_json node_api_h
 shoal_library(node_member DIR member FOLDERS join leave migrate recover USES base base_sys runtime_host node_storage node_floating
   manager_history gossip overlaynet overlaynet_address runtime runtime_spec runtime_container runtime_volume node_object
   node_store node_identity node_backup node_driver node_link manager_role node_agent node_host node_peer node_oidc node_task_tokens manager_plan
-  manager_storage manager_images manager_volumes manager_admission manager_takeover manager_explain LIBS PkgConfig::UV
+  manager_claims manager_images manager_storage manager_admission manager_takeover manager_explain LIBS PkgConfig::UV
   PURE_FILES member_list.c member_strain.c)
 shoal_library(node_maintenance DIR maintenance USES base base_sys runtime_host node_object node_release
   node_package_cache node_host node_peer manager_role node_member manager_maintenance LIBS PkgConfig::UV)

@@ -11,9 +11,9 @@ shoal_library(node_host DIR host USES base base_sys overlaynet_address overlayne
   node_space runtime_host LIBS PkgConfig::UV)
 shoal_library(node_floating DIR floating USES base base_sys overlaynet_wire overlaynet_kernel node_object node_host
   LIBS PkgConfig::UV PURE_FILES holding.c hook_schedule.c)
-shoal_library(node_peer DIR images FOLDERS ../peer USES base base_sys runtime runtime_host runtime_volume node_object
-  node_report node_link node_agent LIBS PkgConfig::UV PURE_FILES image_fallback.c image_relay.c image_search.c
-  registry_silence.c)
+shoal_library(node_peer DIR peer FOLDERS images USES base base_sys runtime runtime_host runtime_volume node_object
+  node_report node_link node_agent LIBS PkgConfig::UV PURE_FILES images/image_fallback.c images/image_relay.c
+  images/image_search.c images/registry_silence.c)
 shoal_library(node_task_api DIR task_api USES base base_sys runtime node_object node_store node_host node_peer
   LIBS PkgConfig::UV PURE_FILES request_line.c)
 shoal_library(node_task_tokens DIR task_tokens USES base base_sys runtime_host runtime node_object node_oidc node_peer

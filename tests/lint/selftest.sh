@@ -106,14 +106,14 @@ catches includes test_raft.c "a test that includes what its library does not lin
 fresh && printf '#include "base/b.h"\n' >base/a.h && printf '#include "base/a.h"\n' >base/b.h
 catches includes 'cycle' "an include cycle"
 
-storage_tree() { fresh && mkdir -p node/manager/{scheduler,storage/claims} && printf '%s\n' "$2" >"node/manager/$1/a.c"; }
-storage_tree storage/claims 'int n = v->mirror->size;'
+storage_tree() { fresh && mkdir -p node/manager/{scheduler,claims} && printf '%s\n' "$2" >"node/manager/$1/a.c"; }
+storage_tree claims 'int n = v->mirror->size;'
 passes storage
-storage_tree scheduler '#include "node/manager/storage/storage.h"'
+storage_tree scheduler '#include "node/manager/claims/claims.h"'
 passes storage
 storage_tree scheduler 'int n = v->mirror->size;'
 catches storage scheduler/a.c "a reach into a mirror's record"
-storage_tree scheduler '#include "node/manager/storage/claims/claim.h"'
+storage_tree scheduler '#include "node/manager/claims/claim.h"'
 catches storage scheduler/a.c "an inner header of storage"
 
 fresh && printf '#include <time.h>\nlong now(void) { return (long)time(NULL); }\n' >>raft/raft.c && compile

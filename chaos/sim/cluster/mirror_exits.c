@@ -12,9 +12,9 @@
 #include "base/text/parse.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
+#include "node/manager/claims/activity.h"
 #include "node/manager/explain/health.h"
 #include "node/manager/stacks/stacks.h"
-#include "node/manager/storage/claims/activity.h"
 #include "node/manager/storage/requests.h"
 #include "node/shared/object/volume_mirror.h"
 

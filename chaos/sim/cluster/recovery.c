@@ -9,9 +9,9 @@
 #include "base/check.h"
 #include "base/sys/file.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/manager/storage/claims/needs.h"
-#include "node/manager/storage/claims/recovery.h"
-#include "node/manager/storage/claims/stray.h"
+#include "node/manager/claims/needs.h"
+#include "node/manager/claims/recovery.h"
+#include "node/manager/claims/stray.h"
 #include "node/shared/backup/backup.h"
 
 #define VOLUME  "v0"

@@ -168,7 +168,7 @@ struct api_backend {
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner);
-    /* Copies a built image to other managers: images_share() of node/worker/images/images.h. */
+    /* Copies a built image to other managers: images_share() of node/worker/peer/images/images.h. */
     void (*share_image)(void *ctx, const char *reference, uint64_t namer, api_done done,
                         void *owner);
     /* Which volumes a prune must spare, or where the volume `name` is: node/shared/object/deletion.h. NULL: none. */

@@ -1,7 +1,7 @@
 /* node/daemon/catalog/catalog.h - Reads and writes catalogs on a manager. A catalog is the restic
  * repository that holds the manifests of stack backups; see docs/formats/stack-backups.md.
  *
- * The code in node/manager/storage/stack_backup decides which jobs are due, and the leader runs
+ * The code in node/manager/stacks/backup decides which jobs are due, and the leader runs
  * them. Any manager can list and restore backups for a client. */
 #ifndef NODE_DAEMON_CATALOG_CATALOG_H
 #define NODE_DAEMON_CATALOG_CATALOG_H

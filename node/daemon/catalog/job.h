@@ -6,7 +6,7 @@
 #include "base/collections/list.h"
 #include "node/daemon/catalog/catalog.h"
 #include "node/manager/role/manager.h"
-#include "node/manager/storage/stack_backup/stack_backup.h"
+#include "node/manager/stacks/backup/stack_backup.h"
 #include "node/worker/storage/backup/restic.h"
 
 struct catalog {

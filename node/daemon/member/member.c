@@ -13,7 +13,7 @@
 #include "node/daemon/member/member_impl.h"
 #include "node/daemon/member/migrate/migrate.h"
 #include "node/worker/host/memory.h"
-#include "node/worker/images/images.h"
+#include "node/worker/peer/images/images.h"
 #include "node/worker/peer/one_off_process.h"
 #include "node/worker/storage/copier.h"
 #include "node/worker/task_tokens/task_tokens.h"

@@ -182,7 +182,7 @@ const struct node_description *member_description(const struct member *m);
 /* From another node or a registry, as for tasks. */
 void member_fetch_image(struct member *m, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, member_done done, void *owner);
-/* What it means in the cluster: images_resolve() of node/worker/images/images.h. */
+/* What it means in the cluster: images_resolve() of node/worker/peer/images/images.h. */
 typedef void (*member_image_resolved)(void *owner, int err, const char *message,
                                       const struct distribution_info *info);
 void member_resolve_image(struct member *m, const char *reference, const char *present,
@@ -194,7 +194,7 @@ typedef void (*member_keeper_found)(void *owner, int err, enum image_origin orig
 void member_find_image_keeper(struct member *m, const char *reference, bool wants_source,
                               member_keeper_found done, void *owner);
 
-/* As images_share() of node/worker/images/images.h, on a manager. */
+/* As images_share() of node/worker/peer/images/images.h, on a manager. */
 void member_share_image(void *member, const char *reference, uint64_t namer, member_done done,
                         void *owner);
 

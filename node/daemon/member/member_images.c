@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/manager/images/image_keepers.h"
-#include "node/worker/images/images.h"
+#include "node/worker/peer/images/images.h"
 
 int member_list_service_images(void *member, struct service_images *out)
 {

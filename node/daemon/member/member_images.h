@@ -13,7 +13,7 @@ void member_confirm_service_images(void *member, service_images_found done, void
 void member_each_kept_image(void *member, void (*on_image)(void *ctx, const char *image),
                             void *ctx);
 
-/* As images_take_announced() of node/worker/images/images.h. */
+/* As images_take_announced() of node/worker/peer/images/images.h. */
 struct service_images member_take_announced_images(void *member);
 
 #endif /* NODE_DAEMON_MEMBER_MEMBER_IMAGES_H */

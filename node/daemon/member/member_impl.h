@@ -19,8 +19,8 @@
 #include "node/worker/agent/agent_driver.h"
 #include "node/worker/host/daemon_options.h"
 #include "node/worker/host/host_address.h"
-#include "node/worker/images/images.h"
 #include "node/worker/peer/finder.h"
+#include "node/worker/peer/images/images.h"
 #include "node/worker/peer/requests.h"
 
 #define DATA_KEY_LEN        32

@@ -2,7 +2,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/manager/storage/claims/needs.h"
+#include "node/manager/claims/needs.h"
 #include "node/worker/peer/deadline.h"
 
 #define WAIT_MS 10000

@@ -193,7 +193,7 @@ static bool needs_relay(const struct member *m)
     return false;
 }
 
-/* --- A takeover by the other of two machines: node/manager/storage/claims/two_machines.h */
+/* --- A takeover by the other of two machines: node/manager/claims/two_machines.h */
 
 /* How long to wait before dialing again after a refused connection, so that refusals do not flood
  * the log. The pause must stay below 30 s, because `shoal doctor` shows only the refusals of the

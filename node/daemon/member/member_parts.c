@@ -24,7 +24,7 @@
 #include "node/worker/host/description.h"
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/priority.h"
-#include "node/worker/images/images.h"
+#include "node/worker/peer/images/images.h"
 #include "node/worker/storage/copier.h"
 #include "node/worker/task_tokens/task_tokens.h"
 

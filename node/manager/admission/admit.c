@@ -8,9 +8,9 @@
 #include "base/slice.h"
 #include "base/version.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/policy/removed.h"
-#include "node/manager/storage/storage.h"
 
 int check_version(struct admit *a, const struct version *stored, uint64_t version)
 {

@@ -14,9 +14,9 @@
 #include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "base/invariant.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/dispatcher/feed.h"
 #include "node/manager/dispatcher/rows.h"
-#include "node/manager/storage/storage.h"
 
 #define AGENTS_MAX     16384
 #define PASS_ROWS_MAX  4096                       /* that a pass derives: some 20 ms */

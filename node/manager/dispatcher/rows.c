@@ -9,7 +9,7 @@
 
 #include "base/collections/omap_records.h"
 #include "base/slice.h"
-#include "node/manager/storage/storage.h"
+#include "node/manager/claims/claims.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/object/readiness.h"

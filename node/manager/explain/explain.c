@@ -15,6 +15,7 @@
 #include "base/slice.h"
 #include "node/manager/admission/https.h"
 #include "node/manager/allocator/port.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/explain/impl.h"
 #include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/periodic.h"
@@ -23,7 +24,6 @@
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/scheduler/successor.h"
 #include "node/manager/storage/hooks.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/task_order.h"
 #include "node/shared/object/work.h"
 

@@ -1,11 +1,11 @@
 /* Explains why tasks are still on a node that they have to leave. Each such node gets one reason, and
  * one more if a move from it is blocked. */
+#include "node/manager/claims/claims.h"
 #include "node/manager/explain/impl.h"
 #include "node/manager/orchestrator/handover.h"
 #include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/storage.h"
 
 #define REASONS_MAX 64
 

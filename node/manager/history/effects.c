@@ -10,11 +10,11 @@
 #include <string.h>
 
 #include "base/collections/omap_records.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/explain/outage.h"
 #include "node/manager/history/span.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/storage.h"
 
 #define NAMED_MAX 3 /* stacks, and volumes; a notice has room for no more */
 /* A node that is marked as down this soon after the loss may have failed at the same moment. */

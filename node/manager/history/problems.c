@@ -19,11 +19,11 @@
 
 #include "base/collections/omap_records.h"
 #include "base/time/timer_scale.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/explain/outage.h"
 #include "node/manager/history/step.h"
 #include "node/manager/maintenance/request.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/storage.h"
 
 #define RECURS_NS MINUTES(15) /* a recurring problem ends only after it has been gone this long */
 /* How long a node must keep reporting a problem before the history records it. The wait lets

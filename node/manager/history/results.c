@@ -6,10 +6,10 @@
 
 #include "base/hash.h"
 #include "base/unconst.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/history/step.h"
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/orchestrator/revisions.h"
-#include "node/manager/storage/storage.h"
 
 static bool is_failure(enum outcome_state state)
 {

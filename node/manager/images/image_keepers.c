@@ -18,9 +18,9 @@
 #include <stdlib.h>
 
 #include "base/collections/omap_records.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/images/image_sources.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/storage.h"
 
 /* After this many nodes have failed to fetch an image, no further node tries, because the sending
  * node is probably at fault. */

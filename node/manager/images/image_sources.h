@@ -1,7 +1,7 @@
 /* node/manager/images/image_sources.h - Finds where a node could fetch an image. Pure.
  *
  * A node that needs an image first asks all other nodes, and then the image's registry
- * (node/worker/images/images.h). Unlike a registry, a node can supply the layers only for its own
+ * (node/worker/peer/images/images.h). Unlike a registry, a node can supply the layers only for its own
  * architecture. */
 #ifndef NODE_MANAGER_IMAGES_IMAGE_SOURCES_H
 #define NODE_MANAGER_IMAGES_IMAGE_SOURCES_H

@@ -15,8 +15,7 @@
  * which probably lack it too. */
 #include "node/manager/liveness/liveness.h"
 #include "base/collections/omap_records.h"
-#include "node/manager/storage/hooks.h"
-#include "node/manager/storage/storage.h"
+#include "node/manager/claims/claims.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/lease.h"
 

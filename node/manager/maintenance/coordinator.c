@@ -20,11 +20,11 @@
 
 #include "base/err.h"
 #include "base/invariant.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/maintenance/impl.h"
 #include "node/manager/maintenance/request.h"
 #include "node/manager/orchestrator/members.h"
 #include "node/manager/plan/leave.h"
-#include "node/manager/storage/storage.h"
 
 /* --- Watches */
 

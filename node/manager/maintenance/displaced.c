@@ -2,9 +2,9 @@
  *
  * Only what worked before counts. Otherwise one broken service would stop every reboot. */
 #include "base/err.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/maintenance/impl.h"
 #include "node/manager/plan/leave.h"
-#include "node/manager/storage/storage.h"
 
 struct task_counts {
     uint64_t ready, wanted;

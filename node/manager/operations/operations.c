@@ -14,6 +14,7 @@
 #include "base/text/parse.h"
 #include "base/utf8.h"
 #include "node/manager/admission/admit.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/explain/explain.h"
 #include "node/manager/explain/health.h"
 #include "node/manager/keys/gossip_key.h"
@@ -25,7 +26,6 @@
 #include "node/manager/policy/floating.h"
 #include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/hooks.h"
-#include "node/manager/storage/storage.h"
 
 struct walk {
     struct operation_view view;

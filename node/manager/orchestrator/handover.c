@@ -1,7 +1,7 @@
 /* Says whether the volumes of a task keep it on its node, or make it stop. */
 #include "node/manager/orchestrator/handover.h"
 
-#include "node/manager/storage/storage.h"
+#include "node/manager/claims/claims.h"
 
 enum handover handover_of(const struct plan *p, const struct task *t)
 {

@@ -1,8 +1,8 @@
 /* Limits the history of a service's tasks.
  * Some stopped tasks of each slot are kept, so that users can inspect them. */
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/service.h"
-#include "node/manager/storage/storage.h"
 
 static bool is_reapable(struct plan *p, const struct task *t)
 {

@@ -7,8 +7,8 @@
 
 #include "base/err.h"
 #include "base/utf8.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/sources.h"
 #include "runtime/spec/names.h"
 

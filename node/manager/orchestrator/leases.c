@@ -3,10 +3,10 @@
 #include "node/manager/orchestrator/leases.h"
 
 #include "base/previous/previous.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/storage.h"
 
 static bool suits_another_node(const struct plan *p, const struct task *t)
 {

@@ -7,8 +7,8 @@
 #ifndef NODE_MANAGER_ORCHESTRATOR_MEMBERS_H
 #define NODE_MANAGER_ORCHESTRATOR_MEMBERS_H
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/plan.h"
-#include "node/manager/storage/storage.h"
 
 /* Whether the service's label lifts the budget for good. */
 bool service_ignores_quorum(const struct service *s);

@@ -12,11 +12,11 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/handover.h"
 #include "node/manager/orchestrator/replace.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/fit.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
 

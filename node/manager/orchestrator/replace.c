@@ -24,6 +24,7 @@
 
 #include <errno.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/handover.h"
 #include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/members.h"
@@ -33,7 +34,6 @@
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/reason.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/sidecar.h"
 
 #define SHUTDOWN_WAIT_NS (INT64_C(5) * 1000000000)

@@ -16,9 +16,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/storage.h"
 
 #define RANK_TIED    3
 #define RANK_PRIMARY 4

@@ -7,6 +7,7 @@
 
 #include "base/invariant.h"
 #include "node/manager/allocator/allocate.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/allow.h"
 #include "node/manager/orchestrator/canary.h"
 #include "node/manager/orchestrator/leases.h"
@@ -20,7 +21,6 @@
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/share.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/compose_view.h"
 #include "node/shared/store/survey.h"
 

@@ -9,8 +9,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/update.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/sources.h"

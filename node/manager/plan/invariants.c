@@ -24,7 +24,7 @@ void plan_refuse(struct plan *p, const char *subject, const char *condition)
     p->err = -ECANCELED;
 }
 
-/* --- Volumes: storage/claims/claim.c and volume_mirror.c state these invariants. */
+/* --- Volumes: claims/claim.c and volume_mirror.c state these invariants. */
 
 /* Returns whether both volumes have the same mirrored data. A mirror that is given up and requested
  * again has a new holder's copy, and counts its versions from 0. */

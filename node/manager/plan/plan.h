@@ -45,7 +45,7 @@ struct plan {
     struct tasks_view listed_tasks;           /* .. those that the store has of it .. */
     const struct object **listed_now;         /* .. and each as the plan has it; NULL: removed */
     const struct focus *focus;                /* NULL: the pass is a full one */
-    const struct mounters *mounters;          /* storage/claims/mounters.h; NULL: not yet needed */
+    const struct mounters *mounters;          /* claims/mounters.h; NULL: not yet needed */
     const struct busy_node *busy_nodes;       /* storage/replication/fill_turns.c */
     struct arena arena;                       /* lists that live as long as the pass */
     struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */

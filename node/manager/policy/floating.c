@@ -19,8 +19,8 @@
 #include <string.h>
 
 #include "base/invariant.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/scheduler/constraint.h"
-#include "node/manager/storage/storage.h"
 
 const struct floating_address *floating_named(const struct store *s, const char *name)
 {

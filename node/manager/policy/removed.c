@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/storage.h"
 
 static bool uses(const struct service_spec *spec, unsigned kind, const struct id *id)
 {
@@ -70,7 +70,7 @@ static bool deploy_needs(const struct store *store, unsigned kind, const struct 
 }
 
 /* Returns whether all services of `stack` have been removed, but the stack's specs still have to be
- * saved. storage/deploys/past.c saves them so that a user can later clone the removed stack. This applies
+ * saved. stacks/data/past.c saves them so that a user can later clone the removed stack. This applies
  * only if a volume of the stack keeps rewind points.
  *
  * The specs are saved after the removal, from the stack's object in the store, because the managers

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/allow.h"
 
 /* One more than can be changed, so that the pass notices that it is unfinished. */

@@ -2,7 +2,7 @@
  * had from the last change of its object. */
 #include "node/manager/reconcile/times.h"
 
-#include "node/manager/storage/hooks.h"
+#include "node/manager/claims/claims.h"
 
 #define TOLERANCE_NS (60 * (wall_ns)NS_PER_S)
 #define NEVER_SET_NS (INT64_C(365) * 24 * 3600 * 1000000000) /* before the cluster's creation */

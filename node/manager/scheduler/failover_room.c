@@ -11,9 +11,9 @@
  * jobs and global services. The volume then no longer counts as protected. */
 #include <errno.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
-#include "node/manager/storage/storage.h"
 
 typedef void (*visit_task)(void *ctx, const struct task *t, const struct volume *v);
 

@@ -3,9 +3,9 @@
  * tasks. */
 #include "node/manager/scheduler/fit.h"
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/storage.h"
 
 static bool mounts_group(const struct plan *p, const struct task *t, const struct group *g)
 {

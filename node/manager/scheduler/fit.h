@@ -3,8 +3,8 @@
 #ifndef NODE_MANAGER_SCHEDULER_FIT_H
 #define NODE_MANAGER_SCHEDULER_FIT_H
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/scheduler/schedule.h"
-#include "node/manager/storage/storage.h"
 
 enum fit_question {
     FIT_AT_ALL,     /* could they run there once host ports and disk space are free? */

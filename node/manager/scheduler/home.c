@@ -13,9 +13,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/sources.h"
 

@@ -3,8 +3,8 @@
 #ifndef NODE_MANAGER_SCHEDULER_IMPL_H
 #define NODE_MANAGER_SCHEDULER_IMPL_H
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/scheduler/schedule.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/store/survey.h"
 
 /* A task that got a node in this pass, or claimed room there. The store's index of the node lacks it. */

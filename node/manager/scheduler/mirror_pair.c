@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/scheduler/fit.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/stack.h"
 
 /* A disk with at least AMPLE_ROOM free never counts as small, however large the other nodes' disks

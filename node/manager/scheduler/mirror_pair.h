@@ -7,8 +7,8 @@
 #ifndef NODE_MANAGER_SCHEDULER_MIRROR_PAIR_H
 #define NODE_MANAGER_SCHEDULER_MIRROR_PAIR_H
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/storage.h"
 
 /* Describes the volumes to be placed. Leave it zeroed to rate a swap of roles between holder and
  * mirror, which needs no additional space. */

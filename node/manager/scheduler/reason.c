@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/scheduler/constraint.h"
-#include "node/manager/storage/storage.h"
 
 #define REASON_MAX 512
 #define UNSUITABLE "no suitable node"

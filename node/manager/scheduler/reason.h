@@ -30,7 +30,7 @@ void schedule_set_tied(struct plan *p, const struct task *t, const struct volume
 bool schedule_is_tied(const struct task *t);
 
 /* Returns whether the task must wait because some node has a stray copy of the task's volume. A
- * stray copy is one that the managers have no record of (storage/claims/stray.h). If the task must wait,
+ * stray copy is one that the managers have no record of (claims/stray.h). If the task must wait,
  * stores the reason in the task. */
 bool schedule_hold_for_stray(struct plan *p, const struct task *t);
 

@@ -8,11 +8,11 @@
 
 #include "base/check.h"
 #include "base/collections/omap_records.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/leave.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/compose_view.h"
 #include "node/shared/object/host_access.h"
 #include "node/shared/object/programs.h"

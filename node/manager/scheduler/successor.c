@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "base/previous/errors.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/impl.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/storage.h"
 
 #define PARTNERS_MAX 32 /* held updates that are tried for an exchange of places */
 

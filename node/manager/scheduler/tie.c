@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "base/unconst.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/impl.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/store/acts_as.h"
 
 /* Returns whether the predecessor `old` has run with a volume of this name without having its

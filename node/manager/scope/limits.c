@@ -8,9 +8,9 @@
 
 #include "base/collections/omap_records.h"
 #include "base/err.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scope/impl.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/points_wish.h"
 #include "node/shared/object/sidecar.h"
 

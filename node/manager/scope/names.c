@@ -1,5 +1,5 @@
 /* Decides which names a grant may use: the names that its scope lists, and the names that belong to
- * its stacks. A volume that exists belongs to its recorded owner (storage/claims/owner.c), whatever its name.
+ * its stacks. A volume that exists belongs to its recorded owner (claims/owner.c), whatever its name.
  *
  * Terms:
  *   - A grant gives a role to a credential. Its scope lists stacks, and further names that the
@@ -26,8 +26,8 @@
 #include "base/text/cluster_registry.h"
 #include "base/text/parse.h"
 #include "base/text/reference.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/scope/impl.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/sidecar.h"
 

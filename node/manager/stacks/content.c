@@ -6,12 +6,12 @@
 
 #include "base/err.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/replica_count.h"
 #include "node/manager/orchestrator/revisions.h"
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/policy/removed.h"
 #include "node/manager/stacks/impl.h"
-#include "node/manager/storage/storage.h"
 
 static_assert((int)STACK_NETWORK == OBJECT_NETWORK && (int)STACK_SECRET == OBJECT_SECRET &&
                   (int)STACK_CONFIG == OBJECT_CONFIG,

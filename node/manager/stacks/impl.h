@@ -31,13 +31,13 @@ struct clone_source {
 NODISCARD int request_begin(struct admit *a, const char *name, const struct stack_request *r,
                             const struct clone_source *source, uint64_t *out_revision);
 
-/* --- storage/deploys/clone.c */
+/* --- stacks/data/clone.c */
 
 /* Checks that a clone or restore may use the stack name. Fails with ERR_CONFLICT if that stack is
  * being deployed, or if it has services other than those left by a failed clone or restore. */
 NODISCARD int check_stack_is_new(struct admit *a, const char *name);
 
-/* --- storage/deploys/data.c: the part of a rollback or clone that concerns volumes */
+/* --- stacks/data/data.c: the part of a rollback or clone that concerns volumes */
 
 /* These two functions begin to rewind or fill the volumes for the stack's newest revision. They
  * also protect the required rewind points from deletion. */
@@ -59,7 +59,7 @@ NODISCARD int data_advance(struct admit *a, struct stack *st, wall_ns listens_si
  * again, and stops any copying into their volumes. */
 NODISCARD int data_release(struct admit *a);
 
-/* --- storage/deploys/past.c: the services that a stack had at a time, also after its removal */
+/* --- stacks/data/past.c: the services that a stack had at a time, also after its removal */
 
 /* Reads the services that the stack had at `time` into *out, which is empty if nothing is known of
  * the stack. `warnings` gets a sentence for each service whose spec at that time is unknown. The
@@ -76,7 +76,7 @@ NODISCARD int past_sweep(struct admit *a);
 /* Returns when a stack's backups ended with its services, as long as their volumes remain; else 0. */
 wall_ns past_backups_ended_at(const struct store *s, const char *name);
 
-/* --- storage/stack_backup/relabel.c: changes a stack's backup settings without a change of its services */
+/* --- stacks/backup/relabel.c: changes a stack's backup settings without a change of its services */
 
 /* Returns 1 if `wanted` is valid, and differs from the service in backup labels and nothing else. */
 NODISCARD int relabel_suffices(const struct admit *a, const struct service *live,
@@ -88,7 +88,7 @@ NODISCARD int relabel_suffices(const struct admit *a, const struct service *live
 NODISCARD int relabel_services(struct admit *a, const struct stack *st,
                                const struct stack_content *wanted);
 
-/* --- storage/stack_backup/settings.c */
+/* --- stacks/backup/settings.c */
 
 /* Records in `st` that the backups of a removed stack of its name have ended, unless `deploy` resumes them. */
 void backups_inherit_end(const struct store *s, const struct stack_service_list *deploy,
@@ -201,7 +201,7 @@ NODISCARD int internal_end(struct admit *a, const struct stack *st,
 /* --- rehearse.c: as admit_stack_specs() */
 NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_request *request);
 
-/* --- storage/deploys/protect.c: the copies of volumes that labels ask for */
+/* --- stacks/data/protect.c: the copies of volumes that labels ask for */
 
 /* Both let failed attempts be repeated: the first when a spec is sent, the second for the other services
  * when all are done. The second also begins the wait, if a label asks for anything. */
@@ -229,6 +229,13 @@ NODISCARD int protect_end(struct stack *st, const char *failure, wall_ns now);
 
 /* --- deploy.c. Appends its next step, if it has one. Timeouts count from `listens_since` at the earliest. */
 NODISCARD int deploy_advance(struct admit *a, const struct stack *st, wall_ns listens_since);
+
+/* --- backup/: the backups of a whole stack */
+
+bool backups_concern(const struct store *s, const struct stack *st);
+NODISCARD int backups_advance(struct admit *a, const struct stack *st, wall_ns *out_due);
+/* Removes what a backup in progress has stored, for a stack that is removed. */
+NODISCARD int backups_forget(struct admit *a, const struct stack *st);
 
 /* --- standstill.c */
 

@@ -3,9 +3,9 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/stacks/impl.h"
 #include "node/manager/storage/hooks.h"
-#include "node/manager/storage/storage.h"
 
 #define WATCH_NS (200 * NS_PER_MS) /* the interval between checks of a deploy's services */
 #define SWEEP_NS (60 * NS_PER_S)

@@ -6,11 +6,11 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/followed.h"
 #include "node/manager/orchestrator/kept_volumes.h"
 #include "node/manager/stacks/impl.h"
 #include "node/manager/storage/hooks.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/oidc/issuer.h"
 

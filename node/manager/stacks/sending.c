@@ -4,10 +4,10 @@
 #include <errno.h>
 
 #include "base/err.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/orchestrator/periodic.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/stacks/run.h"
-#include "node/manager/storage/storage.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/point_marks.h"

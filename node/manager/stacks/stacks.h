@@ -13,6 +13,7 @@
 
 struct clone_answer;
 struct clone_request;
+struct cluster_health;
 
 /* --- Requests. Errors are those of admit.h. */
 
@@ -191,5 +192,9 @@ void stacks_changed(struct stacks *all, const struct store_change *change);
 /* Appends the next step of one stack to `out`, which is empty, or nothing. Sets `due`.  -ENOMEM */
 NODISCARD int stacks_pass(struct stacks *all, const struct store *s, struct control_time now,
                           struct prng *ids, struct transaction *out);
+
+/* Adds the findings of `doctor` about the backups of stacks. Returns out->err. */
+NODISCARD int health_check_stack_backups(const struct store *s, wall_ns now,
+                                         struct cluster_health *out);
 
 #endif /* NODE_MANAGER_STACKS_STACKS_H */

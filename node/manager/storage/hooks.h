@@ -10,19 +10,6 @@
 
 /* --- Reconcile passes */
 
-/* After nodes have changed: sizes, volumes that were removed or are missing, and holders with a new id. */
-void volumes_follow_nodes(struct plan *p);
-
-/* Before the service is reconciled, which may forget its tasks. A claim is bound once a task has run, and
- * ends if its only task never started. Running writers claim what nobody holds. */
-void volumes_follow_tasks(struct plan *p, const struct id *service_id);
-
-/* Whether sizes of volumes are all that has changed, which moves no task. Accepts NULL. */
-bool volumes_only_resized(const struct node *before, const struct node *after);
-
-/* Logs data that was given up. True: services may have to be placed differently. */
-bool volume_changed(const struct volume *before, const struct volume *after);
-
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r);
 /* Whether the report counts even if a newer one has come. Its node may be trying again by now, and then no
  * longer tells of the failure. */
@@ -31,37 +18,10 @@ bool copies_report_has_failure(const struct copy_report *r);
 /* Call it before the services are reconciled. True: tasks have to stop, or may get a node. */
 bool copies_reconcile(struct plan *p);
 
-/* The times in the record that a clock which was ahead may have written. An event may be NULL. */
-struct volume_times {
-    wall_ns *events[3], *deadlines[2];
-};
-struct volume_times volume_times(struct volume *v);
-
-/* Marks the volume copies on `node` as in doubt. Acts only on the worker of a two-node cluster,
- * because that worker may have continued alone as a new cluster. Call it when a node is marked down
- * without ever having reported to this manager process. */
-void two_machines_doubt_copies(struct plan *p, const struct id *node);
-
-/* Pauses the manager's node and kills its tasks, if the worker is known to have continued alone as
- * a new cluster. Also sets the worker's `has_taken_over` flag. The pause lasts at least until a
- * user removes the worker or adds a node.
- *
- * Call it for each node; it acts only when `node` is that worker. */
-void two_machines_fence(struct plan *p, const struct id *node);
-
-/* --- The passes over stacks. stacks/impl.h has the steps of a deploy. */
-
-bool backups_concern(const struct store *s, const struct stack *st);
-NODISCARD int backups_advance(struct admit *a, const struct stack *st, wall_ns *out_due);
-/* Removes what a backup in progress has stored, for a stack that is removed. */
-NODISCARD int backups_forget(struct admit *a, const struct stack *st);
-
 /* --- Findings of `doctor`. Those that return int return out->err. */
 
 NODISCARD int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out);
 NODISCARD int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out);
-NODISCARD int health_check_stack_backups(const struct store *s, wall_ns now,
-                                         struct cluster_health *out);
 /* Adds a finding wherever labels for backups, standby copies or mirrors are not in force. */
 void health_check_protection(const struct store *s, wall_ns now, struct cluster_health *out);
 /* Adds a finding for each stack that would not survive, and each forgotten volume. */
@@ -72,10 +32,6 @@ void health_check_survival(const struct store *s, wall_ns now, struct cluster_he
 /* What standby copies and moves of a lost volume have left on nodes that are up, each after "; "; else "". */
 #define KEPT_TEXT_MAX 1024
 void volume_kept_text(const struct store *s, const struct volume *v, char out[KEPT_TEXT_MAX]);
-
-/* What nodes report against the work that keeps the volume's tasks stopped, each after "; "; else "". */
-#define PAUSE_ERRORS_MAX 4096
-void volume_pause_errors(const struct store *s, const struct volume *v, char out[PAUSE_ERRORS_MAX]);
 
 bool node_holds_volumes(const struct store *s, const struct id *node);
 

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/storage.h"
 
 /* A node that has never described itself has no version, and may have any. */
 static bool is_behind(const struct node *n)

@@ -4,7 +4,7 @@
  * Terms:
  *   - The cause is why the node considers the deletion.
  *   - The needs are the leader's answer about what the cluster uses the node's volumes for
- *     (node/manager/storage/claims/needs.c).
+ *     (node/manager/claims/needs.c).
  *   - A set-aside volume is data that was set aside as NAME.moved-ID, NAME.diverged-ID,
  *     NAME.copied-ID or NAME.removed-ID. It is superseded if the holder of NAME has data that makes
  *     it redundant.

@@ -64,33 +64,33 @@ FIELDS_STRUCT(keys_test, KEYS_TEST_FIELDS);
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 
-#define VOLUME_FIELDS(X, S)                                                                            \
-    OBJECT_HEAD_FIELDS(X, S)                                                                           \
-    X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                                  \
-    X(S, 6, ID, ANY, node_id, "NodeID", OPTIONAL)       /* the holder; it may be removed */            \
-    X(S, 7, STR, LEN(256), node_name, "Node", OPTIONAL) /* of the present or last holder */            \
-    X(S, 8, U64, ANY, epoch, "Epoch", ALWAYS)           /* from 1; grows with each new holder */       \
-    X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                                \
-    X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */                \
-    X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */           \
-    X(S, 12, TIME, ANY, unbound_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */      \
-    /* by name: those that have used it since then */                                                  \
-    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                           \
-    /* that has used it first, if it is named after that stack: node/manager/storage/claims/owner.c */ \
-    X(S, 14, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                                  \
-    /* A task has put a project's files into it, and its mirror had them: project_files.h */           \
-    X(S, 15, BOOL, ANY, is_filled, "Filled", OPTIONAL)                                                 \
-    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                                 \
-    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                                    \
-    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                        \
-    X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)                  \
-    X(S, 51, STRUCT, leftover_obstacle, leftover_obstacle, NULL, OPTIONAL)                             \
-    X(S, 24, OPT, volume_mirror, mirror, "Mirror", OPTIONAL)                                           \
-    /* the ids of the copies by which the present data has moved here */                               \
-    X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                         \
-    X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)                                        \
-    X(S, 60, STRUCT, volume_clone, clone, "Clone", OPTIONAL)                                           \
-    X(S, 70, STRUCT, volume_copying, copying, NULL, OPTIONAL)                                          \
+#define VOLUME_FIELDS(X, S)                                                                       \
+    OBJECT_HEAD_FIELDS(X, S)                                                                      \
+    X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                             \
+    X(S, 6, ID, ANY, node_id, "NodeID", OPTIONAL)       /* the holder; it may be removed */       \
+    X(S, 7, STR, LEN(256), node_name, "Node", OPTIONAL) /* of the present or last holder */       \
+    X(S, 8, U64, ANY, epoch, "Epoch", ALWAYS)           /* from 1; grows with each new holder */  \
+    X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                           \
+    X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */           \
+    X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */      \
+    X(S, 12, TIME, ANY, unbound_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */ \
+    /* by name: those that have used it since then */                                             \
+    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                      \
+    /* that has used it first, if it is named after that stack: node/manager/claims/owner.c */    \
+    X(S, 14, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                             \
+    /* A task has put a project's files into it, and its mirror had them: project_files.h */      \
+    X(S, 15, BOOL, ANY, is_filled, "Filled", OPTIONAL)                                            \
+    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                            \
+    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                               \
+    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                   \
+    X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)             \
+    X(S, 51, STRUCT, leftover_obstacle, leftover_obstacle, NULL, OPTIONAL)                        \
+    X(S, 24, OPT, volume_mirror, mirror, "Mirror", OPTIONAL)                                      \
+    /* the ids of the copies by which the present data has moved here */                          \
+    X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                    \
+    X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)                                   \
+    X(S, 60, STRUCT, volume_clone, clone, "Clone", OPTIONAL)                                      \
+    X(S, 70, STRUCT, volume_copying, copying, NULL, OPTIONAL)                                     \
     X(S, 50, STRUCT, volume_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 

@@ -17,7 +17,7 @@ struct built_gc_config { /* all borrowed until built_gc_close() */
     void *ctx;
     /* What the cluster needs at this moment. It fails outside a cluster, and without a leader. */
     void (*find_needs)(void *ctx, service_images_found done, void *owner);
-    /* As images_take_announced() of node/worker/images/images.h. */
+    /* As images_take_announced() of node/worker/peer/images/images.h. */
     struct service_images (*take_announced)(void *ctx);
 };
 

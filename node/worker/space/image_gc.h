@@ -21,7 +21,7 @@ struct image_gc_config { /* all borrowed until image_gc_close() */
     struct image_limits limits;
 
     void *ctx;
-    /* As images_find_keeper() of node/worker/images/images.h. */
+    /* As images_find_keeper() of node/worker/peer/images/images.h. */
     void (*find_keeper)(void *ctx, const char *reference, bool wants_source, image_gc_found done,
                         void *owner);
     /* Whether the image counts as used: an update has pre-pulled it, or the leader has told this

@@ -2,7 +2,7 @@
  * docs/formats/stack-backups.md. */
 #include "base/err.h"
 #include "node/daemon/api/http/server.h"
-#include "node/manager/storage/stack_backup/stack_backup.h"
+#include "node/manager/stacks/backup/stack_backup.h"
 
 static void begin(struct request *r, enum stack_work work)
 {

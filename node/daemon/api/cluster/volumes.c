@@ -5,8 +5,8 @@
 #include "base/time/time_text.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
+#include "node/manager/claims/stray.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/stray.h"
 #include "node/shared/object/volume_mirror.h"
 
 static json_t *row(const char *name, const struct id *node_id, const char *node, const char *state,

@@ -15,8 +15,8 @@
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/map.h"
 #include "node/daemon/api/json/unset.h"
+#include "node/manager/claims/needs.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/needs.h"
 #include "node/worker/peer/node_volume.h"
 #include "runtime/volume/retired.h"
 

@@ -1,7 +1,7 @@
 /* Kills the containers that write to a copied volume on a machine that the other of two has replaced. That
  * machine has a mirror or standby copy of the volume, and may have continued with it.
  *
- * An only manager also stops its tasks through its log: node/manager/storage/claims/two_machines.h. But a
+ * An only manager also stops its tasks through its log: node/manager/claims/two_machines.h. But a
  * worker or one of two managers can commit nothing, and no plan reaches a standalone container. */
 #include <signal.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
-#include "node/manager/storage/claims/two_machines.h"
+#include "node/manager/claims/two_machines.h"
 
 static bool has_been_removed(const struct member *m)
 {

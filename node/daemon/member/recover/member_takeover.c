@@ -9,7 +9,7 @@
  *   - Until the first change to the cluster, the reasons for the takeover must still hold. If they do not,
  *     or if that step fails, the file is removed: it must not act in a cluster that works again.
  *   - A worker's new cluster has the worker's keys and addresses. By them a former manager that returns
- *     finds the survivor, and learns of the takeover: node/manager/storage/claims/two_machines.h.
+ *     finds the survivor, and learns of the takeover: node/manager/claims/two_machines.h.
  *   - The file counts only in the cluster where it was written, and in the one that has its keys.
  *
  * A stored file with `awaits_init` has no choice. It only carries keys and addresses from a leave to

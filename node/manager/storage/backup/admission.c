@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/storage/backup/backup_jobs.h"
-#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/requests.h"
 

@@ -18,10 +18,10 @@
 #include "base/text/encoding.h"
 #include "base/time/cron.h"
 #include "base/unconst.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/backup/backup_jobs.h"
 #include "node/manager/storage/backup/stack_parts.h"
-#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/text/s3_credentials.h"
 

@@ -4,9 +4,9 @@
  * the image is a part of the job, and goes with it. */
 #include "node/manager/storage/backup/fetched_image.h"
 
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/mirror_size.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/protection/protection.h"
 
 static bool is_possible(const struct volume *v, const struct node *n)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/time/time_text.h"
-#include "node/manager/storage/claims/recovery.h"
+#include "node/manager/claims/recovery.h"
 #include "node/manager/storage/hooks.h"
 
 /* A volume's backup is reported as late once it is overdue by more than this. */

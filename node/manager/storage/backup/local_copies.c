@@ -7,10 +7,10 @@
 
 #include "base/previous/previous.h"
 #include "base/text/scan.h"
+#include "node/manager/claims/owner.h"
+#include "node/manager/claims/slot_claims.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/storage/backup/stack_parts.h"
-#include "node/manager/storage/claims/owner.h"
-#include "node/manager/storage/claims/slot_claims.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/image_volumes.h"

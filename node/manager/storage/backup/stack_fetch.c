@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/claims/copying.h"
 #include "node/manager/storage/backup/fetched_image.h"
 #include "node/manager/storage/backup/stack_parts.h"
-#include "node/manager/storage/claims/copying.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/slot_data.h"
 

@@ -19,7 +19,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/wanted.h"
+#include "node/manager/claims/wanted.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/volumes/impl.h"
 

@@ -8,8 +8,8 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "node/manager/admission/impl.h"
+#include "node/manager/stacks/backup/stack_backup.h"
 #include "node/manager/stacks/stacks.h"
-#include "node/manager/storage/stack_backup/stack_backup.h"
 #include "node/manager/storage/volumes/copies.h"
 
 /* Whether the ID of `op` refers to the volume's activity `a`, such as a move. Three forms of ID are

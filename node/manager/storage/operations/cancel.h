@@ -2,7 +2,7 @@
 #ifndef NODE_MANAGER_STORAGE_OPERATIONS_CANCEL_H
 #define NODE_MANAGER_STORAGE_OPERATIONS_CANCEL_H
 
-#include "node/manager/storage/claims/activity.h"
+#include "node/manager/claims/activity.h"
 #include "node/shared/object/operation.h"
 
 /* Finds the activity, such as a move or a backup, that corresponds to `op`. Returns ACTIVITY_COUNT

@@ -2,12 +2,12 @@
 #include <errno.h>
 
 #include "base/utf8.h"
-#include "node/manager/storage/claims/copying.h"
-#include "node/manager/storage/claims/obstacle.h"
-#include "node/manager/storage/claims/task_group.h"
+#include "node/manager/claims/copying.h"
+#include "node/manager/claims/obstacle.h"
+#include "node/manager/claims/task_group.h"
+#include "node/manager/stacks/backup/operations.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/storage/operations/cancel.h"
-#include "node/manager/storage/stack_backup/operations.h"
 #include "node/manager/storage/volumes/copies.h"
 #include "node/manager/storage/volumes/last_copies.h"
 #include "node/manager/storage/volumes/moments.h"

@@ -21,8 +21,8 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/manager/storage/claims/mirror_size.h"
-#include "node/manager/storage/claims/mounters.h"
+#include "node/manager/claims/mirror_size.h"
+#include "node/manager/claims/mounters.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/mirror_writes.h"
 #include "node/shared/object/points_wish.h"

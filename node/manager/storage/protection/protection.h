@@ -3,8 +3,8 @@
 #ifndef NODE_MANAGER_STORAGE_PROTECTION_PROTECTION_H
 #define NODE_MANAGER_STORAGE_PROTECTION_PROTECTION_H
 
+#include "node/manager/claims/wanted.h"
 #include "node/manager/plan/plan.h"
-#include "node/manager/storage/claims/wanted.h"
 #include "node/manager/storage/requests.h"
 #include "node/shared/object/stack.h"
 #include "node/shared/object/volume_mirror.h"

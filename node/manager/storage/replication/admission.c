@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/storage/replication/rebalance.h"
 #include "node/manager/storage/requests.h"
 #include "node/manager/storage/volumes/impl.h"

@@ -2,7 +2,7 @@
  * another, so a copy that is stuck leaves no other volume without a mirror. */
 #include "node/manager/storage/replication/fill_turns.h"
 
-#include "node/manager/storage/claims/copying.h"
+#include "node/manager/claims/copying.h"
 #include "node/manager/storage/replication/mirror.h"
 
 static bool is_filled(const struct plan *p, const struct mirror_copy *copy,

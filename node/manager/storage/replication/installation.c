@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/manager/storage/claims/mirror_size.h"
+#include "node/manager/claims/mirror_size.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/mirror.h"
 

@@ -21,8 +21,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/recovery.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/recovery.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/mirror.h"
 

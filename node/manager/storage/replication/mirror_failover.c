@@ -10,7 +10,7 @@
  *     be mounted. A whole copy may still lack recent writes.
  *   - A view is what the managers have recorded from the reports of one of the two nodes.
  *   - The in-sync list is in doubt after the cluster's state was restored or recovered, because the nodes
- *     may then know a newer list than the managers do. storage/claims/two_machines.h has a third cause.
+ *     may then know a newer list than the managers do. claims/two_machines.h has a third cause.
  *   - A group is the volumes that tasks mount together.
  *
  * Invariants:
@@ -26,13 +26,13 @@
 
 #include "base/err.h"
 #include "base/previous/mirror_protocols.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/mirror_size.h"
+#include "node/manager/claims/recovery.h"
+#include "node/manager/claims/two_machines.h"
 #include "node/manager/orchestrator/leases.h"
 #include "node/manager/plan/invariants.h"
 #include "node/manager/plan/reach.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/mirror_size.h"
-#include "node/manager/storage/claims/recovery.h"
-#include "node/manager/storage/claims/two_machines.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/shared/object/mirror_writes.h"

@@ -27,10 +27,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "node/manager/claims/mirror_size.h"
 #include "node/manager/plan/invariants.h"
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/scheduler/reason.h"
-#include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/fill_turns.h"
 #include "node/manager/storage/replication/mirror.h"

@@ -18,9 +18,9 @@
 
 #include "base/err.h"
 #include "base/time/cron.h"
+#include "node/manager/claims/mirror_size.h"
 #include "node/manager/orchestrator/members.h"
 #include "node/manager/scheduler/mirror_pair.h"
-#include "node/manager/storage/claims/mirror_size.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/shared/object/stack.h"
 

@@ -3,7 +3,7 @@
 #ifndef NODE_MANAGER_STORAGE_REPLICATION_REBALANCE_H
 #define NODE_MANAGER_STORAGE_REPLICATION_REBALANCE_H
 
-#include "node/manager/storage/claims/task_group.h"
+#include "node/manager/claims/task_group.h"
 #include "node/manager/storage/requests.h"
 #include "node/shared/object/answers.h"
 

@@ -16,7 +16,7 @@
 
 #include "base/err.h"
 #include "base/previous/mirror_protocols.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/storage/replication/mirror.h"
 
 bool spare_is_possible(const struct plan *p, const struct volume *v)

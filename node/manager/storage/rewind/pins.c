@@ -23,7 +23,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/activity.h"
+#include "node/manager/claims/activity.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/point_marks.h"
 #include "node/shared/object/volume_mirror.h"

@@ -1,6 +1,6 @@
 /* node/manager/storage/rewind/pins.h - Keeps points (saved past states of volumes) from being
  * deleted while a rollback or clone needs them, and fills a clone's volumes from those points.
- * Pure. storage/deploys/data.c calls these functions as a deploy goes through its phases. */
+ * Pure. stacks/data/data.c calls these functions as a deploy goes through its phases. */
 #ifndef NODE_MANAGER_STORAGE_REWIND_PINS_H
 #define NODE_MANAGER_STORAGE_REWIND_PINS_H
 

@@ -19,8 +19,8 @@
 #include "base/err.h"
 #include "base/invariant.h"
 #include "base/time/time_text.h"
+#include "node/manager/claims/obstacle.h"
 #include "node/manager/plan/invariants.h"
-#include "node/manager/storage/claims/obstacle.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/shared/object/point_marks.h"
 

@@ -1,6 +1,6 @@
 /* Finds the data, the constraints and the ports of a service that depend on a single machine. */
 #include "node/manager/storage/survival/exposure.h"
-#include "node/manager/storage/claims/owner.h"
+#include "node/manager/claims/owner.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -9,11 +9,11 @@
 
 #include "base/time/time_text.h"
 #include "base/utf8.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/findings/findings.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/constraint.h"
 #include "node/manager/scheduler/schedule.h"
-#include "node/manager/storage/claims/claim.h"
 #include "node/shared/object/image_volumes.h"
 #include "node/shared/object/points_wish.h"
 #include "node/shared/object/sidecar.h"

@@ -17,6 +17,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/manager/claims/claim.h"
 #include "node/manager/findings/findings.h"
 #include "node/manager/orchestrator/leases.h"
 #include "node/manager/orchestrator/members.h"
@@ -25,7 +26,6 @@
 #include "node/manager/orchestrator/writers.h"
 #include "node/manager/policy/floating.h"
 #include "node/manager/scheduler/successor.h"
-#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/survival/exposure.h"
 #include "node/manager/storage/survival/survival_impl.h"
 #include "node/manager/storage/volumes/copies.h"

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "base/utf8.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/orchestrator/allow.h"
 #include "node/manager/orchestrator/service.h"
-#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/survival/survival_impl.h"
 #include "node/shared/https/proxy.h"
 #include "node/shared/object/api_access.h"

@@ -13,9 +13,9 @@
 #include "base/err.h"
 #include "base/time/time_text.h"
 #include "base/unconst.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/recovery.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/recovery.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/volume_mirror.h"
 

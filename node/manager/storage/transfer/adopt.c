@@ -16,7 +16,7 @@
 #include <errno.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/claim.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/object/deletion.h"

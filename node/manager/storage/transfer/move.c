@@ -29,12 +29,12 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/recovery.h"
 #include "node/manager/orchestrator/members.h"
 #include "node/manager/orchestrator/update.h"
 #include "node/manager/plan/invariants.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/recovery.h"
 #include "node/manager/storage/replication/mirror.h"
 
 /* The base of a phase's time limit. is_overdue() adds ten times the expected pause. */

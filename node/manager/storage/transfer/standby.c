@@ -25,9 +25,9 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/recovery.h"
 #include "node/manager/plan/invariants.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/recovery.h"
 #include "node/manager/storage/volumes/impl.h"
 
 /* How long a standby node may be down before it is replaced. A reboot takes less. */

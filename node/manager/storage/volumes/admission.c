@@ -2,10 +2,10 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/claims/activity.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/owner.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/activity.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/owner.h"
 #include "node/manager/storage/requests.h"
 #include "node/manager/storage/volumes/impl.h"
 

@@ -11,7 +11,7 @@
 #include <errno.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/obstacle.h"
+#include "node/manager/claims/obstacle.h"
 #include "node/manager/storage/replication/mirror.h"
 
 static int cancel_move(struct plan *p, struct volume *v)

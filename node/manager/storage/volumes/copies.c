@@ -19,10 +19,10 @@
 #include <limits.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/copying.h"
-#include "node/manager/storage/claims/obstacle.h"
-#include "node/manager/storage/claims/recovery.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/copying.h"
+#include "node/manager/claims/obstacle.h"
+#include "node/manager/claims/recovery.h"
 #include "node/manager/storage/protection/protection.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/manager/storage/replication/rebalance.h"

@@ -6,10 +6,10 @@
 #ifndef NODE_MANAGER_STORAGE_VOLUMES_COPIES_H
 #define NODE_MANAGER_STORAGE_VOLUMES_COPIES_H
 
+#include "node/manager/claims/activity.h"
+#include "node/manager/claims/claims.h"
 #include "node/manager/plan/plan.h"
-#include "node/manager/storage/claims/activity.h"
 #include "node/manager/storage/hooks.h"
-#include "node/manager/storage/storage.h"
 
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. */
 

@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "base/time/time_text.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/needs.h"
+#include "node/manager/claims/recovery.h"
+#include "node/manager/claims/stray.h"
+#include "node/manager/claims/task_group.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/needs.h"
-#include "node/manager/storage/claims/recovery.h"
-#include "node/manager/storage/claims/stray.h"
-#include "node/manager/storage/claims/task_group.h"
 #include "node/shared/object/volume_mirror.h"
 
 bool node_holds_volumes(const struct store *s, const struct id *node)

@@ -7,12 +7,12 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/owner.h"
+#include "node/manager/claims/recovery.h"
+#include "node/manager/claims/stray.h"
 #include "node/manager/orchestrator/service.h"
 #include "node/manager/plan/nodes.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/owner.h"
-#include "node/manager/storage/claims/recovery.h"
-#include "node/manager/storage/claims/stray.h"
 #include "node/manager/storage/volumes/findings.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/volume_mirror.h"

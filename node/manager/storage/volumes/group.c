@@ -15,9 +15,9 @@
 #include <errno.h>
 
 #include "base/err.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/wanted.h"
 #include "node/manager/scheduler/constraint.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/wanted.h"
 #include "node/manager/storage/volumes/impl.h"
 #include "node/shared/store/acts_as.h"
 

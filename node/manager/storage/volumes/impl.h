@@ -4,13 +4,13 @@
 #define NODE_MANAGER_STORAGE_VOLUMES_IMPL_H
 
 #include "base/time/timer_scale.h"
+#include "node/manager/claims/activity.h"
+#include "node/manager/claims/claim.h"
+#include "node/manager/claims/task_group.h"
 #include "node/manager/plan/due.h"
 #include "node/manager/plan/nodes.h"
 #include "node/manager/scheduler/fit.h"
 #include "node/manager/storage/backup/backup_jobs.h"
-#include "node/manager/storage/claims/activity.h"
-#include "node/manager/storage/claims/claim.h"
-#include "node/manager/storage/claims/task_group.h"
 #include "node/manager/storage/volumes/copies.h"
 
 /* `ids` may be NULL. */

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "node/manager/storage/claims/recovery.h"
-#include "node/manager/storage/claims/task_group.h"
+#include "node/manager/claims/recovery.h"
+#include "node/manager/claims/task_group.h"
 
 static bool comes_along(const struct store *s, const struct volume *v, const struct volume *other,
                         enum data_change change)

@@ -5,7 +5,7 @@
  * therefore counts as stuck if that record has not changed for a long time. A single step may have
  * to copy the whole volume, so the time limit grows with the volume's size. */
 #include "base/time/time_text.h"
-#include "node/manager/storage/claims/obstacle.h"
+#include "node/manager/claims/obstacle.h"
 #include "node/manager/storage/volumes/findings.h"
 
 #define SECONDS(n) ((int64_t)(n) * (int64_t)NS_PER_S)

@@ -14,7 +14,7 @@
 #include "base/time/time_text.h"
 #include "node/shared/translate/translate_trial.h"
 #include "node/worker/agent/login.h"
-#include "node/worker/images/images.h"
+#include "node/worker/peer/images/images.h"
 #include "node/worker/storage/set.h"
 #include "runtime/copy/walk.h"
 

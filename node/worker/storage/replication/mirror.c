@@ -28,7 +28,7 @@
 #include "mirror/ext4.h"
 #include "mirror/image.h"
 #include "mirror/write_back.h"
-#include "node/worker/images/images.h"
+#include "node/worker/peer/images/images.h"
 #include "node/worker/storage/replication/fetched_image.h"
 #include "node/worker/storage/reserve.h"
 #include "runtime/volume/mirrored.h"

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_NODE_MANAGER_SUPPORT_STACK_BACKUPS_H
 #define TESTS_UNIT_NODE_MANAGER_SUPPORT_STACK_BACKUPS_H
 
-#include "node/manager/storage/stack_backup/stack_backup.h"
+#include "node/manager/stacks/backup/stack_backup.h"
 #include "tests/unit/node/manager/support_volume.h"
 
 #define A_SNAPSHOT "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"

@@ -1,9 +1,9 @@
 /* The job of a one-off command: its node, its spec, its volumes and its lease. */
 #include <errno.h>
 
+#include "node/manager/claims/task_group.h"
+#include "node/manager/claims/wanted.h"
 #include "node/manager/orchestrator/one_off.h"
-#include "node/manager/storage/claims/task_group.h"
-#include "node/manager/storage/claims/wanted.h"
 #include "node/shared/store/acts_as.h"
 #include "tests/unit/node/manager/support_sketch.h"
 

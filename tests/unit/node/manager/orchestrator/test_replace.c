@@ -1,9 +1,9 @@
 /* One replacement of a task, for each cause: its order, its deadline and its outcome. */
 #include <stdio.h>
 
+#include "node/manager/claims/claim.h"
 #include "node/manager/explain/health.h"
 #include "node/manager/plan/plan.h"
-#include "node/manager/storage/claims/claim.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_volume.h"
 

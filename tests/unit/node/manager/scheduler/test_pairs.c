@@ -2,9 +2,9 @@
 #include <errno.h>
 
 #include "base/err.h"
+#include "node/manager/claims/claim.h"
 #include "node/manager/scheduler/mirror_pair.h"
 #include "node/manager/scheduler/schedule.h"
-#include "node/manager/storage/claims/claim.h"
 #include "node/manager/storage/replication/mirror.h"
 #include "node/manager/storage/replication/rebalance.h"
 #include "node/manager/storage/volumes/findings.h"

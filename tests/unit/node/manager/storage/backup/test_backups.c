@@ -4,8 +4,8 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/claims/needs.h"
 #include "node/manager/operations/operations.h"
-#include "node/manager/storage/claims/needs.h"
 #include "node/manager/storage/volumes/copies.h"
 #include "node/manager/storage/volumes/findings.h"
 #include "tests/support/unit.h"

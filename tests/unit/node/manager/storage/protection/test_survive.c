@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/mirror_size.h"
+#include "node/manager/claims/mirror_size.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_stack.h"
 

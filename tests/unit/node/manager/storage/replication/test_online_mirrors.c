@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/manager/storage/storage.h"
+#include "node/manager/claims/claims.h"
 #include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_mirrors.h"

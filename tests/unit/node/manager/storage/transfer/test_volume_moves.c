@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/manager/storage/claims/needs.h"
+#include "node/manager/claims/needs.h"
 #include "node/manager/storage/volumes/findings.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_explain.h"

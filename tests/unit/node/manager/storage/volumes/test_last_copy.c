@@ -4,9 +4,9 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/claims/needs.h"
+#include "node/manager/claims/recovery.h"
 #include "node/manager/explain/health.h"
-#include "node/manager/storage/claims/needs.h"
-#include "node/manager/storage/claims/recovery.h"
 #include "node/manager/storage/volumes/findings.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node/manager/support_explain.h"

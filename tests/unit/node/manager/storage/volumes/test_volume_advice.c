@@ -1,7 +1,7 @@
 /* What users are told about a lost volume, and what nodes are told before they delete one. */
 #include "base/err.h"
-#include "node/manager/storage/claims/needs.h"
-#include "node/manager/storage/claims/recovery.h"
+#include "node/manager/claims/needs.h"
+#include "node/manager/claims/recovery.h"
 #include "tests/unit/node/manager/support_sketch.h"
 
 #define FAILOVER           ": `shoal volume failover v1`, or "

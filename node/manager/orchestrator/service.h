@@ -133,10 +133,18 @@ bool update_slot(struct plan *p, const struct service *s, struct slot *slot);
 /* update_status.c: an update or rollback is in progress or paused, or begins when the service has its turn. */
 bool update_is_unfinished(const struct plan *p, const struct service *s);
 
-/* update.c: the task has an earlier spec, and occupied a node when the service's last update began. */
+/* update.c: the settings of its updates, or of its rollback while that lasts. */
+const struct update_config *update_config_of(const struct service *s);
+
+/* update_progress.c: whether the slot has to be replaced, and can be now. */
+bool update_slot_is_dirty(struct plan *p, const struct service *s, const struct slot *slot);
+/* update_progress.c: whether the update tolerates so many failed slots. */
+bool update_is_within_ratio(const struct service *s, size_t failed, size_t total);
+
+/* update_progress.c: the task has an earlier spec, and occupied a node when the service's last update began. */
 bool update_began_with(struct plan *p, const struct service *s, const struct task *t);
 
-/* update.c: a new task that exits with status 0 sooner than this has failed. 0: the service's tasks are
+/* update_progress.c: a new task that exits with status 0 sooner than this has failed. 0: the service's tasks are
  * not known to keep running. */
 int64_t update_run_expected(struct plan *p, const struct service *s);
 
@@ -145,7 +153,7 @@ static inline bool task_completed_within(const struct task *t, int64_t time)
     return t->status.state == TASK_COMPLETE && task_run_time(t) < time;
 }
 
-/* update.c: the progress of an update or rollback. */
+/* update_progress.c: the progress of an update or rollback. */
 struct update_progress {
     size_t dirty;    /* slots whose task has to be replaced */
     size_t busy;     /* slots whose new task is monitored */
@@ -170,7 +178,7 @@ struct update_stalled {
     size_t overdue;      /* the new task has a node, and is not ready by the progress deadline */
 };
 
-/* update.c: what slots add to the progress, before any permit is released. */
+/* update_progress.c: what slots add to the progress, before any permit is released. */
 struct update_counts {
     struct update_progress progress;
     struct update_stalled stalled;

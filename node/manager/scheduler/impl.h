@@ -118,7 +118,7 @@ static inline const struct resources *reservations(const struct task *t)
     return t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
 }
 
-/* schedule.c: returns the candidate for the node, or NULL if there is no such node. */
+/* candidates.c: returns the candidate for the node, or NULL if there is no such node. */
 struct candidate *schedule_candidate(struct schedule *s, const struct id *node);
 /* Counts the tasks of the task's service, finds their homes, and rates the nodes for its spec. */
 void schedule_prepare(struct schedule *s, struct plan *p, const struct task *t);
@@ -126,7 +126,14 @@ bool candidate_keeps_failing(const struct candidate *c); /* it ranks last for th
 void candidate_count_task(struct candidate *c, const struct task *t);
 void candidate_add_arrival(struct plan *p, struct candidate *c, const struct task *t);
 
-/* schedule.c: the stored tasks of a node and its arrivals, as the plan has them now. NULL: no more. */
+/* candidates.c: the steps of that preparation, for those who rank nodes by themselves. */
+void schedule_count_service(struct schedule *s, struct plan *p, const struct id *service);
+void schedule_group_nodes(struct schedule *s, struct plan *p, const struct placement *placement);
+void schedule_count_failures(struct schedule *s, struct plan *p, const struct task_spec *spec);
+enum marking { MARK, UNMARK };
+void schedule_mark_replaced(struct schedule *s, const struct task *t, enum marking how);
+
+/* candidates.c: the stored tasks of a node and its arrivals, as the plan has them now. NULL: no more. */
 struct node_iter {
     struct store_iter it;
     const struct task *stored;

@@ -29,6 +29,7 @@ int canary_promote(struct service *s, wall_ns now)
         return 0;
     s->update_status->progressed_at = now; /* the wait for promotion does not count */
     s->update_status->obstacle_at = 0;
+    s->update_status->awaits_member = false;
     return str_set(&s->update_status->message, "update in progress");
 }
 
@@ -184,6 +185,7 @@ static void hold(struct plan *p, const struct id *id)
         return;
     s->canary->is_proven = true;
     s->update_status->obstacle_at = 0;
+    s->update_status->awaits_member = false;
     if (str_set(&s->update_status->message, canary_has_check(&s->spec)
                                                 ? "the canaries are being checked"
                                                 : "the canaries wait for promotion") < 0)

@@ -121,9 +121,9 @@ void update_set_status(struct plan *p, const struct id *service_id, enum update_
 void update_fail(struct plan *p, const struct service *s, enum failure_action action,
                  const char *cause);
 
-/* update_status.c: puts `lead`, which is UPDATE_HELD or UPDATE_WAITS, and the obstacle at the end of the update's
+/* update_status.c: puts the obstacle at the end of the update's
  * message. An obstacle of "" removes both. */
-void update_note_obstacle(struct plan *p, const struct service *s, const char *lead,
+void update_note_obstacle(struct plan *p, const struct service *s, bool awaits_member,
                           const char *obstacle);
 
 /* update.c: replaces the slot's task by one of the service's spec, unless its successor would fit nowhere or the

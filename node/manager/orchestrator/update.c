@@ -179,7 +179,7 @@ static bool is_last_resort(struct plan *p, const struct service *s, const struct
 
 /* What holds an update. */
 struct hold {
-    const char *lead; /* UPDATE_HELD or UPDATE_WAITS */
+    bool awaits_member; /* else a new task would fit on no node */
     struct errmsg why;
 };
 
@@ -192,18 +192,18 @@ static bool is_held(struct plan *p, const struct service *s, const struct slot *
     const enum stop_answer answer = members_allow_update(p, old, &why);
 
     if (answer >= STOP_WAITS)
-        *out = (struct hold){ UPDATE_WAITS, why };
+        *out = (struct hold){ .awaits_member = true, .why = why };
     return answer != STOP_ALLOWED || must_hold(p, s, slot, &out->why);
 }
 
 bool update_slot(struct plan *p, const struct service *s, struct slot *slot)
 {
-    struct hold hold = { .lead = UPDATE_HELD };
+    struct hold hold = {};
     const bool begins = !is_held(p, s, slot, &hold) && plan_step(p);
 
     if (begins)
         replace_begin(p, s, slot, REPLACE_UPDATE);
-    update_note_obstacle(p, s, hold.lead, hold.why.text);
+    update_note_obstacle(p, s, hold.awaits_member, hold.why.text);
     return begins;
 }
 
@@ -236,7 +236,7 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
 {
     const size_t limit =
         service_has_members(p, s) && !service_ignores_quorum(s) ? 1 : update_parallelism(s);
-    struct hold hold = { .lead = UPDATE_HELD };
+    struct hold hold = {};
     struct errmsg of_unplaced = { "" }, away = { "" };
     bool has_begun = false;
 
@@ -271,9 +271,9 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
             has_begun = true;
         }
     if (now.busy == 0)
-        hold = away.text[0] != '\0' ? (struct hold){ UPDATE_WAITS, away }
-                                    : (struct hold){ UPDATE_HELD, of_unplaced };
-    update_note_obstacle(p, s, hold.lead, hold.why.text);
+        hold = away.text[0] != '\0' ? (struct hold){ .awaits_member = true, .why = away }
+                                    : (struct hold){ .why = of_unplaced };
+    update_note_obstacle(p, s, hold.awaits_member, hold.why.text);
     return has_begun;
 }
 
@@ -386,7 +386,7 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     }
     if (update_obstacle(s) != NULL && (now.dirty == 0 || now.busy >= parallelism) && now.busy > 0 &&
         !has_unplaced_successor(p, s, slots)) {
-        update_note_obstacle(p, s, "", "");
+        update_note_obstacle(p, s, /*awaits_member=*/false, "");
         s = plan_get_service(p, id);
     }
     if (now.dirty == 0 && now.busy == 0)
@@ -415,7 +415,7 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
     struct update_progress now;
 
     if (!has_dirty(p, s, slots)) {
-        update_note_obstacle(p, s, "", "");
+        update_note_obstacle(p, s, /*awaits_member=*/false, "");
         return;
     }
     now = update_measure(p, s, slots);

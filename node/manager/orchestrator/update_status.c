@@ -40,6 +40,7 @@ void update_set_status(struct plan *p, const struct id *service_id, enum update_
         return;
     }
     s->update_status->obstacle_at = 0;
+    s->update_status->awaits_member = false;
     if (state == UPDATE_UPDATING || state == UPDATE_ROLLBACK_STARTED) {
         s->update_status->started_at = p->now.wall;
         s->update_status->completed_at = 0;
@@ -142,24 +143,33 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
         roll_back(p, &id, why);
 }
 
-void update_note_obstacle(struct plan *p, const struct service *s, const char *lead,
+/* The words in the message of a held update, before the obstacle. */
+static const char *lead_of(bool awaits_member)
+{
+    return awaits_member ? "; the old tasks keep running, because "
+                         : "; the old tasks keep running, because a new one would have ";
+}
+
+void update_note_obstacle(struct plan *p, const struct service *s, bool awaits_member,
                           const char *obstacle)
 {
     const char *message = str_or_empty(s->update_status->message), *former = update_obstacle(s);
-    const char *end = former == NULL ? NULL : strstr(message, UPDATE_WAITS);
-    const size_t len = end == NULL ? strlen(message) : (size_t)(end - message);
+    const size_t before = former == NULL ? strlen(message) : (size_t)(former - message);
+    const size_t len =
+        before - (former == NULL ? 0 : MIN(before, strlen(lead_of(update_awaits_member(s)))));
+    const char *lead = *obstacle == '\0' ? "" : lead_of(awaits_member);
     char text[2 * PREPULL_TEXT_MAX];
     struct service *edited;
 
     if (strcmp(str_or_empty(former), obstacle) == 0)
         return;
-    (void)snprintf(text, sizeof(text), "%.*s%s%s", (int)len, message, *obstacle == '\0' ? "" : lead,
-                   obstacle);
+    (void)snprintf(text, sizeof(text), "%.*s%s%s", (int)len, message, lead, obstacle);
     utf8_repair(text);
     edited = plan_edit_service(p, &s->id);
     if (edited == NULL)
         return;
     edited->update_status->obstacle_at = *obstacle == '\0' ? 0 : (uint32_t)(len + strlen(lead));
+    edited->update_status->awaits_member = awaits_member && *obstacle != '\0';
     if (str_set(&edited->update_status->message, text) < 0)
         p->err = -ENOMEM;
 }

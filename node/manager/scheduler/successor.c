@@ -28,7 +28,7 @@ const char *update_obstacle(const struct service *s)
 
 bool update_awaits_member(const struct service *s)
 {
-    return update_obstacle(s) != NULL && strstr(s->update_status->message, UPDATE_HELD) == NULL;
+    return update_obstacle(s) != NULL && s->update_status->awaits_member;
 }
 
 bool update_is_halted(const struct service *s)

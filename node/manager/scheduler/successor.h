@@ -7,10 +7,6 @@
 
 #include "node/manager/scheduler/schedule.h"
 
-/* In the message of a held update, before the obstacle. The first is for a member that is in the way. */
-#define UPDATE_WAITS "; the old tasks keep running, because "
-#define UPDATE_HELD  UPDATE_WAITS "a new one would have "
-
 /* Returns the obstacle of a held update, borrowed from its message, or NULL. `s` may be NULL. */
 const char *update_obstacle(const struct service *s);
 

@@ -71,7 +71,8 @@ FIELDS_ENUM(update_state, UPDATE_STATE_LIST);
     X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))       \
     X(S, 5, TIME, ANY, progressed_at, NULL, OPTIONAL) /* for the progress deadline */      \
     /* The index in `message` of the obstacle that holds the update. 0: it is not held. */ \
-    X(S, 6, U32, ANY, obstacle_at, NULL, OPTIONAL)
+    X(S, 6, U32, ANY, obstacle_at, NULL, OPTIONAL)                                         \
+    X(S, 7, BOOL, ANY, awaits_member, NULL, OPTIONAL) /* the obstacle is another member */
 FIELDS_STRUCT(update_status, UPDATE_STATUS_FIELDS);
 
 /* --- Endpoint: how others reach the service */

@@ -1,6 +1,7 @@
-/* Addresses and prefixes, byte by byte: no socket headers, so pure code can use them. */
+/* Addresses and prefixes of both families, as bytes and as text. */
 #include "overlaynet/address/ip.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +9,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/parse.h"
-#include "base/text/scan.h"
 
 struct ip_addr ip4_of_u32(uint32_t host_order)
 {
@@ -125,85 +125,16 @@ static size_t parse_decimal(struct slice text, unsigned max, unsigned *out)
     return n;
 }
 
-static bool parse_ip4(struct slice text, uint8_t out[IP4_LEN])
-{
-    for (int i = 0; i < IP4_LEN; i++) {
-        unsigned value = 0;
-        size_t n;
-
-        if (i > 0) {
-            if (text.len == 0 || text.ptr[0] != '.')
-                return false;
-            text = slice_of(text.ptr + 1, text.len - 1);
-        }
-        n = parse_decimal(text, 255, &value);
-        if (n == 0)
-            return false;
-        out[i] = (uint8_t)value;
-        text = slice_of(text.ptr + n, text.len - n);
-    }
-    return text.len == 0;
-}
-
-/* RFC 4291 section 2.2: groups of up to four hex digits, one "::", an IPv4 tail. */
-static bool parse_ip6(struct slice text, uint8_t out[IP6_LEN])
-{
-    uint8_t bytes[IP6_LEN] = { 0 };
-    size_t at = 0, gap = SIZE_MAX, i = 0;
-
-    if (text.len >= 2 && text.ptr[0] == ':' && text.ptr[1] == ':') {
-        gap = 0;
-        i = 2;
-    }
-    while (i < text.len) {
-        unsigned group = 0;
-        size_t start = i;
-
-        while (i < text.len && i - start < 4 && hex_value(text.ptr[i]) >= 0)
-            group = group << 4 | (unsigned)hex_value(text.ptr[i++]);
-        if (i < text.len && text.ptr[i] == '.' && at <= IP6_LEN - IP4_LEN &&
-            parse_ip4(slice_of(text.ptr + start, text.len - start), bytes + at)) {
-            at += IP4_LEN;
-            break;
-        }
-        if (i == start || at + 2 > IP6_LEN)
-            return false;
-        bytes[at++] = (uint8_t)(group >> 8);
-        bytes[at++] = (uint8_t)group;
-        if (i == text.len)
-            break;
-        if (text.ptr[i++] != ':' || i == text.len)
-            return false; /* a strange character, or a single colon at the end */
-        if (text.ptr[i] == ':') {
-            if (gap != SIZE_MAX)
-                return false;
-            gap = at;
-            i++;
-        }
-    }
-    if (gap == SIZE_MAX ? at != IP6_LEN : at > IP6_LEN - 2)
-        return false;
-    if (gap != SIZE_MAX) {
-        size_t tail = at - gap;
-
-        memmove(bytes + IP6_LEN - tail, bytes + gap, tail);
-        memset(bytes + gap, 0, IP6_LEN - at);
-    }
-    memcpy(out, bytes, IP6_LEN);
-    return true;
-}
-
 int ip_parse(struct slice text, struct ip_addr *out)
 {
-    struct ip_addr a = { 0 };
+    struct ip_addr a = {};
+    char copy[IP_TEXT_MAX] = "";
 
-    if (text.len >= IP_TEXT_MAX)
+    if (text.len == 0 || text.len >= sizeof(copy) || memchr(text.ptr, '\0', text.len) != NULL)
         return ERR_MALFORMED;
-    if (parse_ip4(text, a.bytes))
-        a.len = IP4_LEN;
-    else if (memset(a.bytes, 0, sizeof(a.bytes)), parse_ip6(text, a.bytes))
-        a.len = IP6_LEN;
-    else
+    memcpy(copy, text.ptr, text.len);
+    a.len = strchr(copy, ':') == NULL ? IP4_LEN : IP6_LEN;
+    if (inet_pton(a.len == IP4_LEN ? AF_INET : AF_INET6, copy, a.bytes) != 1)
         return ERR_MALFORMED;
     *out = a;
     return 0;
@@ -231,44 +162,13 @@ int ip_prefix_parse(struct slice text, struct ip_prefix *out)
     return 0;
 }
 
-static void format_ip6(const uint8_t *bytes, char out[IP_TEXT_MAX])
-{
-    unsigned group[8];
-    int best = -1, best_len = 1; /* RFC 5952: the longest run of two or more, the first of equals */
-    size_t at = 0;
-
-    for (int i = 0; i < 8; i++)
-        group[i] = (unsigned)bytes[2 * i] << 8 | bytes[2 * i + 1];
-    for (int i = 0; i < 8; i++) {
-        int len = 0;
-
-        while (i + len < 8 && group[i + len] == 0)
-            len++;
-        if (len > best_len) {
-            best = i;
-            best_len = len;
-        }
-    }
-    for (int i = 0; i < 8; i++) {
-        if (i == best) {
-            at += (size_t)snprintf(out + at, IP_TEXT_MAX - at, "::");
-            i += best_len - 1;
-            continue;
-        }
-        at += (size_t)snprintf(out + at, IP_TEXT_MAX - at, "%s%x",
-                               i == 0 || i == best + best_len ? "" : ":", group[i]);
-    }
-}
-
 const char *ip_format(const struct ip_addr *a, char out[IP_TEXT_MAX])
 {
-    if (a->len == IP4_LEN)
-        (void)snprintf(out, IP_TEXT_MAX, "%u.%u.%u.%u", a->bytes[0], a->bytes[1], a->bytes[2],
-                       a->bytes[3]);
-    else if (a->len == IP6_LEN)
-        format_ip6(a->bytes, out);
-    else
-        (void)snprintf(out, IP_TEXT_MAX, "-");
+    static_assert(IP_TEXT_MAX >= INET6_ADDRSTRLEN);
+    if (a->len == 0)
+        return memcpy(out, "-", sizeof("-"));
+    (void)inet_ntop(a->len == IP4_LEN ? AF_INET : AF_INET6, a->bytes, out,
+                    IP_TEXT_MAX); /* it fits */
     return out;
 }
 

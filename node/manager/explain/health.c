@@ -26,6 +26,7 @@
 #include "node/manager/plan/nodes.h"
 #include "node/manager/policy/data_versions.h"
 #include "node/manager/scope/scope.h"
+#include "node/manager/stacks/stacks.h"
 #include "node/manager/storage/hooks.h"
 #include "node/manager/versions/cluster_version.h"
 #include "node/shared/object/kernel_modules.h"

@@ -1,6 +1,6 @@
 /* How claims follow what nodes list and what tasks report. */
 #include "base/log.h"
-#include "node/manager/storage/hooks.h"
+#include "node/manager/claims/claims.h"
 #include "tests/unit/node/manager/support_sketch.h"
 
 #define HELD    "h2 v1.made_at=-1h .size=5 h1.is_complete" LISTS(h1, v1)

@@ -214,7 +214,7 @@ int sweep_run(struct lab *lab, struct errmsg *why)
     view = aims_view(lab);
     rc = sweep_find_roles(s, &view, why);
     for (rc = rc < 0 ? rc : 1; rc == 1 && (t = sweep_next(s)) != NULL;) {
-        while (rc == 1 && t->rounds_done < t->rounds)
+        for (const size_t before = lost; rc == 1 && t->rounds_done < t->rounds && lost <= before;)
             rc = try_round(lab, t, &lost, why);
         if (rc == 1)
             tell(lab, t, lost);

@@ -14,6 +14,15 @@ struct spell {
     const char *service; /* whose requests fail; NULL or "": none */
 };
 
+/* A sweep counts a phase as recovered only when every client has had an answer again. */
+static bool is_served_between(const struct record *r, mono_ns from, mono_ns to)
+{
+    for (size_t i = 0; r->sweep != NULL && i < r->phase_count; i++)
+        if (from < r->phases[i].recovered && r->phases[i].recovered < to)
+            return true;
+    return false;
+}
+
 /* The next time in which requests of the probe kept failing. */
 static bool next_failing(const struct record *r, size_t probe, struct spell *s)
 {
@@ -25,7 +34,8 @@ static bool next_failing(const struct record *r, size_t probe, struct spell *s)
             continue;
         if (s->from == 0)
             s->from = op->called;
-        else if (op->called > s->to + SPELL_GAP_S * NS_PER_S)
+        else if (op->called > s->to + SPELL_GAP_S * NS_PER_S ||
+                 is_served_between(r, s->from, op->called))
             break;
         s->to = MAX(s->to, op->returned);
     }

@@ -305,8 +305,8 @@ void sweep_put_scenario(const struct record *r, const struct sweep_trial *t, str
     buf_put(out, text.ptr, text.len);
     if (text.len > 0 && text.ptr[text.len - 1] != '\n')
         buf_put_byte(out, '\n');
-    for (size_t i = 0; i < t->rounds_done; i++) {
-        const struct record_fault *f = &r->faults[t->first_round + i];
+    for (size_t i = 0; i < t->rounds; i++) {
+        const struct record_fault *f = &r->faults[t->first_round + MIN(i, t->rounds_done - 1)];
         /* Half as long again, because the next failover may be slower. */
         const mono_ns length = (MAX(f->ended, f->began) - f->began) * 3 / 2;
 

@@ -33,7 +33,7 @@ struct sweep_trial {
     enum sweep_fault fault;
     char line[SWEEP_LINE_MAX];  /* as in a scenario, without a length */
     char again[SWEEP_LINE_MAX]; /* the same for a new lab, where another slot may be the primary */
-    unsigned rounds;            /* how often the fault is done */
+    unsigned rounds;            /* how often the fault is done, unless it loses values */
     mono_ns patience;           /* how long to wait for the service to answer despite the fault */
 
     /* What the lab has seen. Each round is one fault and one phase of the record, with the same number. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
+#include "chaos/scenario/judge.h"
 #include "chaos/scenario/report.h"
 #include "tests/support/unit.h"
 
@@ -217,6 +218,23 @@ TEST(test_a_failed_cell_has_its_figures_and_its_scenario)
     free(again);
 }
 
+TEST(test_failures_of_different_trials_are_not_one_long_outage)
+{
+    for (size_t i = 0; i < 3; i++)
+        (void)try_next(1);
+    for (size_t second = 0; second < 30; second += 2) {
+        record_op(&r, &(struct record_op){ .called = at(second),
+                                           .returned = at(second + 1),
+                                           .outcome = ANSWER_UNKNOWN });
+        record_opinion(&r, &(struct record_opinion){ at(second), true, true });
+    }
+    judge_health(&r);
+    assert_int_equal(r.finding_count, 0);
+    r.phases[0].recovered = r.phases[1].recovered = 0;
+    judge_health(&r);
+    assert_int_equal(r.finding_count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -228,6 +246,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_failed_cell_has_its_figures_and_its_scenario, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(test_failures_of_different_trials_are_not_one_long_outage,
+                                        set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

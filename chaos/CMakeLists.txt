@@ -8,7 +8,7 @@ shoal_library(sim_mirror DIR sim/mirror USES base node_object mirror_points mirr
 shoal_library(sim_cluster DIR sim/cluster USES base base_sys base_threads raft gossip overlaynet runtime runtime_spec runtime_volume
   chaos_scenario node_object node_store node_identity node_driver node_link manager_role node_agent node_host node_peer
   node_member node_storage node_backup sim node_task_tokens node_floating overlaynet_wire overlaynet_kernel
-  mirror_protocol node node_notify manager_history manager_plan manager_claims manager_scheduler manager_orchestrator
+  mirror_protocol node node_notify manager_history manager_plan manager_claims manager_storage manager_scheduler manager_orchestrator
   manager_stacks manager_survival manager_explain manager_operations manager_dispatcher manager_maintenance)
 
 # Loaded into the daemons of a lab; a part of the program itself, so it is not installed.

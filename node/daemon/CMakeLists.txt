@@ -17,7 +17,7 @@ shoal_library(node_api_cluster DIR api/cluster USES base base_sys overlaynet_add
   node_api_containers node_https node_peer node_report node_package_cache manager_plan manager_claims manager_allocator
   manager_scheduler manager_orchestrator manager_policy manager_storage manager_admission manager_stacks manager_follow
   manager_maintenance manager_survival manager_explain)
-shoal_library(node_api_system DIR api/system USES base node_object base_sys overlaynet_address runtime runtime_image
+shoal_library(node_api_system DIR api/system USES base node_object manager_storage base_sys overlaynet_address runtime runtime_image
   node_api_json node_api_http node_api_containers node_api_cluster manager_history node_notify node_report node_https
   manager_findings manager_claims manager_orchestrator manager_stacks manager_survival manager_explain
   manager_operations)

@@ -15,7 +15,7 @@ shoal_library(manager_policy DIR policy PURE USES base node_object manager_plan 
   manager_scheduler manager_orchestrator)
 shoal_library(manager_images DIR images PURE USES base node_object node_store node_https manager_plan manager_claims)
 shoal_library(manager_storage DIR storage PURE FOLDERS volumes replication transfer rewind backup
-  protection USES base runtime_spec node_object node_store node_report manager_plan manager_claims manager_scheduler
+  protection USES base runtime_spec node_object manager_findings node_store node_report manager_plan manager_claims manager_scheduler
   manager_orchestrator manager_images)
 shoal_library(manager_keys DIR keys PURE USES manager_plan)
 shoal_library(manager_scope DIR scope PURE USES base runtime_spec node_object node_store node_https manager_plan
@@ -32,16 +32,16 @@ shoal_library(manager_follow DIR images/follow PURE USES base node_object manage
   manager_stacks)
 shoal_library(manager_maintenance DIR maintenance PURE USES base node_object node_release manager_plan manager_claims
   manager_orchestrator manager_admission)
-shoal_library(manager_survival DIR storage/survival PURE USES base overlaynet_address node_object node_store node_https
+shoal_library(manager_survival DIR storage/survival PURE USES base overlaynet_address node_object manager_claims node_store node_https
   manager_plan manager_findings manager_scheduler manager_orchestrator manager_policy manager_images manager_storage
   manager_stacks)
 shoal_library(manager_explain DIR explain PURE USES base overlaynet_address node_object node_store node_oidc node_https
   node_report node_release manager_plan manager_findings manager_claims manager_allocator manager_scheduler
   manager_orchestrator manager_policy manager_storage manager_scope manager_admission manager_stacks manager_maintenance
   manager_survival manager_versions)
-shoal_library(manager_storage_operations DIR storage/operations PURE USES base node_object manager_storage
+shoal_library(manager_storage_operations DIR storage/operations PURE USES base node_object manager_claims manager_storage
   manager_admission manager_stacks)
-shoal_library(manager_operations DIR operations PURE USES base node_object node_store manager_plan manager_claims
+shoal_library(manager_operations DIR operations PURE USES base node_object manager_storage node_store manager_plan manager_claims
   manager_orchestrator manager_policy manager_keys manager_admission manager_stacks manager_maintenance manager_explain
   manager_storage_operations)
 shoal_library(manager_dispatcher DIR dispatcher PURE USES base node_object node_store node_https manager_claims

@@ -39,7 +39,7 @@ struct lab_options {
 /* Runs the scenario and fills `record`, whose name and command are the caller's.
  *   ERR_UNSUPPORTED  this machine cannot run a lab; `why` says what is missing
  *   ERR_UNAVAILABLE  the cluster did not come up
- *   ERR_NOT_FOUND    the scenario names a service or port that the cluster lacks
+ *   ERR_INVALID      a name, a command or the compose file does not work, before any fault
  *   -EINTR           interrupted; the record has what happened until then */
 NODISCARD int lab_run(const struct lab_options *options, struct record *record, struct errmsg *why);
 

@@ -141,7 +141,7 @@ NODISCARD int cluster_post(struct lab *lab, const char *url, const json_t *body,
 
 /* --- names.c: services by the names that the scenario uses */
 NODISCARD int names_learn(struct lab *lab, struct errmsg *why); /* once the stack is deployed */
-/* Checks what scenario_check_names() could not know, and finds the probes' ports.  ERR_NOT_FOUND */
+/* Checks what scenario_check_names() could not know, and finds the probes' ports.  ERR_INVALID */
 NODISCARD int names_check(struct lab *lab, struct errmsg *why);
 const char *service_prefix(const struct lab *lab, const char *name); /* "" = none */
 json_t *lab_service_get(struct lab *lab, const char *name);          /* owned; NULL = none */

@@ -110,7 +110,7 @@ static int find_port(struct lab *lab, size_t probe, struct errmsg *why)
     json_decref(service);
     lab->ports[probe] = p->port != 0 ? p->port : published;
     return lab->ports[probe] != 0 ? 0
-                                  : errmsg_set(why, ERR_NOT_FOUND,
+                                  : errmsg_set(why, ERR_INVALID,
                                                "line %u: there is no service '%s' with a published "
                                                "port: publish one, or give port=",
                                                p->line, p->target);
@@ -125,7 +125,7 @@ static int check_services(struct lab *lab, const struct scenario_fault *f, struc
             aims[i]->kind == AIM_HOLDER ? json_null() : lab_service_get(lab, aims[i]->name);
 
         if (service == NULL)
-            return errmsg_set(why, ERR_NOT_FOUND, "line %u: %s: there is no service '%s'", f->line,
+            return errmsg_set(why, ERR_INVALID, "line %u: %s: there is no service '%s'", f->line,
                               f->text, aims[i]->name);
     }
     return 0;

@@ -5,9 +5,11 @@
 #include "chaos/scenario/sweep/sweep.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/steer.h"
 #include "chaos/scenario/judge.h"
@@ -115,6 +117,47 @@ static int hold(struct lab *lab, struct sweep_trial *t, size_t round, struct err
     return rc;
 }
 
+/* Each replica may take as long as a recovery, and the update's own waits. */
+static mono_ns update_limit(const struct lab *lab, const json_t *service)
+{
+    const mono_ns waits = (mono_ns)api_number(service, "Spec.UpdateConfig.Delay") +
+                          (mono_ns)api_number(service, "Spec.UpdateConfig.Monitor");
+    const json_int_t replicas = api_number(service, "Spec.Mode.Replicated.Replicas");
+
+    return (lab->scenario->recovery + MIN(waits, 3600 * NS_PER_S)) *
+           (replicas > 0 ? (mono_ns)replicas : lab->node_count);
+}
+
+static int await_update(struct lab *lab, const struct sweep_trial *t, size_t round,
+                        struct errmsg *why)
+{
+    const char *name = t->line + strlen("update ");
+    const mono_ns began = clock_mono();
+    int rc = 0;
+
+    while (rc == 0 && !lab_is_interrupted()) {
+        json_auto_t *service = lab_service_get(lab, name);
+        const char *state = api_text(service, "UpdateStatus.State");
+
+        if (strcmp(state, "completed") == 0)
+            return 0;
+        if (strcmp(state, "paused") == 0 || strncmp(state, "rollback_", strlen("rollback_")) == 0) {
+            (void)pthread_mutex_lock(&lab->lock);
+            record_finding(lab->record, RULE_RECOVERY, clock_mono(),
+                           "%s: its update has failed: %s", name,
+                           api_text(service, "UpdateStatus.Message"));
+            (void)pthread_mutex_unlock(&lab->lock);
+            return 0;
+        }
+        if (clock_mono() - began > update_limit(lab, service)) {
+            fault_end(lab, round, ERR_TIMEOUT, &(struct errmsg){ "the update has not ended" });
+            return 0;
+        }
+        rc = events_take(lab, LAB_LOOK_MS, why);
+    }
+    return rc;
+}
+
 /* Returns whether all values were listed after that time. `lost` gets how many the lists lack. */
 static bool is_listed(struct lab *lab, mono_ns since, size_t *lost)
 {
@@ -170,16 +213,19 @@ static void strike(struct lab *lab, struct sweep_trial *t)
 static void tell(struct lab *lab, const struct sweep_trial *t, size_t lost)
 {
     struct sweep_cell cell;
-    char outage[24];
+    char outage[24], values[64] = "";
 
     (void)pthread_mutex_lock(&lab->lock);
     sweep_judge_trial(lab->record, t, &cell);
     (void)pthread_mutex_unlock(&lab->lock);
+    if (cell.counts_lost)
+        (void)snprintf(values, sizeof(values), "; values lost so far: %zu", lost);
     if (cell.verdict == CELL_UNCHECKED)
         lab_progress(lab, "    not checked: %s", cell.note);
     else
-        lab_progress(lab, "    recovered; outage %s; values lost so far: %zu",
-                     cell.outage == 0 ? "none" : time_text(cell.outage, outage), lost);
+        lab_progress(lab, "    %s; outage %s%s",
+                     cell.verdict == CELL_FAILED ? "FAILED" : "recovered",
+                     cell.outage == 0 ? "none" : time_text(cell.outage, outage), values);
 }
 
 /* Returns 1 if the sweep can continue. */
@@ -195,10 +241,26 @@ static int try_round(struct lab *lab, struct sweep_trial *t, size_t *lost, struc
         return errmsg_set(why, ERR_INVALID, "cannot do this: %s", t->line);
     if (t->fault >= SWEEP_DRAIN && r->faults[round].failure[0] == '\0')
         rc = hold(lab, t, round, why);
+    if (t->fault == SWEEP_UPDATE && r->faults[round].failure[0] == '\0')
+        rc = await_update(lab, t, round, why);
     if (rc == 0)
         rc = lab_heal(lab, why);
     t->is_checked = rc == 0 && phase_recover(lab) && wait_for_list(lab, lost);
     return rc < 0 ? rc : t->is_checked;
+}
+
+/* The first fault needs values to lose. */
+static void warm_up(struct lab *lab)
+{
+    const mono_ns since = clock_mono(), until = mono_after(since, lab->scenario->recovery);
+
+    for (size_t i = 0; i < lab->scenario->probe_count; i++) {
+        const struct scenario_probe *p = &lab->scenario->probes[i];
+
+        while (p->kind >= PROBE_VALUES && clock_mono() < until && !lab_is_interrupted() &&
+               (nodes_of_clients(lab, p) & ~served_nodes(lab, i, since + NS_PER_S)) != 0)
+            lab_sleep(lab, LAB_LOOK_MS * NS_PER_MS);
+    }
 }
 
 int sweep_run(struct lab *lab, struct errmsg *why)
@@ -209,6 +271,7 @@ int sweep_run(struct lab *lab, struct errmsg *why)
     size_t lost = 0;
     int rc;
 
+    warm_up(lab);
     aims_look(lab);
     aims_ask_for_primaries(lab);
     view = aims_view(lab);

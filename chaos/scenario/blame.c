@@ -66,11 +66,24 @@ static bool ran_until(const struct record_run *run, mono_ns at)
     return run->began <= at && run->seen + 2 * NS_PER_S >= at; /* runs are sampled */
 }
 
+static bool is_hit_with_volume(const struct record_run *run, const struct record_fault *f)
+{
+    return f->nodes >> run->node & 1 && run->volume_count > 0 && ran_until(run, f->began);
+}
+
+static bool hits_a_volume(const struct record *r, const struct record_fault *f)
+{
+    for (size_t i = 0; i < r->run_count; i++)
+        if (is_hit_with_volume(&r->runs[i], f))
+            return true;
+    return false;
+}
+
 /* Whether the fault has hit a replica with a volume, and spared another one of that service. */
 static bool spares_a_replica(const struct record *r, const struct record_fault *f)
 {
     for (const struct record_run *hit = r->runs; hit < r->runs + r->run_count; hit++) {
-        if ((f->nodes >> hit->node & 1) == 0 || hit->volume_count == 0 || !ran_until(hit, f->began))
+        if (!is_hit_with_volume(hit, f))
             continue;
         for (const struct record_run *run = r->runs; run < r->runs + r->run_count; run++)
             if ((f->nodes >> run->node & 1) == 0 && ran_until(run, f->began) &&
@@ -96,10 +109,11 @@ static const char *advise_on_power(const struct record *r, const struct harm *h,
 const char *harm_advice(const struct record *r, const struct harm *h, const struct record_fault *f)
 {
     const bool is_after = f != NULL && f->began <= h->acknowledged;
+    const bool is_recent = f != NULL && !f->is_command && f->began <= h->acknowledged + WRITE_BACK;
 
     if (f != NULL && takes_unflushed(f, h))
         return advise_on_power(r, h, f);
-    if (!h->keeps_older)
+    if (!h->keeps_older && !(is_recent && hits_a_volume(r, f)))
         return "the service began again without its data; keep the data in a volume";
     if (is_after && f->hurts && (f->ended == 0 || h->called <= f->ended))
         return "a replica that was out of reach went on acknowledging; wait for the other replicas "
@@ -107,7 +121,7 @@ const char *harm_advice(const struct record *r, const struct harm *h, const stru
     if (is_after && rank(r, f, h) > 1)
         return "a former primary still acknowledged while another replica took over; wait for the "
                "other replicas before acknowledging";
-    if (f != NULL && !f->is_command && f->began <= h->acknowledged + WRITE_BACK)
+    if (is_recent)
         return "the last writes before the fault were only in the memory of one replica; write to "
                "the volume, and wait for any other replicas, before acknowledging";
     return "the service went back to an older state; write to the volume before acknowledging, and "

@@ -388,31 +388,49 @@ static struct limits limits_of(const struct scenario *s, enum probe_kind kind)
     return limits;
 }
 
+/* Judges the requests from `from` until `to`. `f` is the fault of a sweep's trial, or empty. Returns how many. */
+static size_t judge_period(struct record *r, size_t probe, mono_ns from, mono_ns to,
+                           const struct record_fault *f)
+{
+    const struct limits limits = limits_of(r->scenario, r->scenario->probes[probe].kind);
+    char title[2 * SCENARIO_NAME_MAX], lost_ones[240];
+    struct probe_summary sum;
+    size_t lost;
+
+    summarize_beside(r, probe, from, to, f, &sum);
+    (void)probe_title(r->scenario, probe, title, sizeof(title));
+    judge_outage(r, title, &sum, limits.outage);
+    lost = sum.failed + sum.unknown;
+    if (limits.lost >= 0 && lost * 1000000 > (uint64_t)limits.lost * sum.sent) {
+        record_finding(r, RULE_REQUESTS, to,
+                       "%s: %zu of %zu requests were lost (%s), allowed are %.2f%%", title, lost,
+                       sum.sent, list_lost(r, probe, from, lost_ones, sizeof(lost_ones)),
+                       (double)limits.lost / 10000);
+        record_blame(r, from);
+    }
+    return sum.sent;
+}
+
 void judge_requests(struct record *r)
 {
-    mono_ns from = r->phase_count == 0 ? r->began : r->phases[0].began;
-    char lost_ones[240];
     const struct scenario *s = r->scenario;
     char title[2 * SCENARIO_NAME_MAX];
 
     for (size_t i = 0; i < s->probe_count; i++) {
         const struct limits limits = limits_of(s, s->probes[i].kind);
-        struct probe_summary sum;
-        size_t lost;
+        size_t sent = 0;
 
         if (limits.lost < 0 && limits.outage == 0)
             continue;
-        summarize(r, i, from, r->ended, &sum);
-        (void)probe_title(s, i, title, sizeof(title));
-        judge_outage(r, title, &sum, limits.outage);
-        lost = sum.failed + sum.unknown;
-        if (limits.lost >= 0 && lost * 1000000 > (uint64_t)limits.lost * sum.sent)
-            record_finding(r, RULE_REQUESTS, r->ended,
-                           "%s: %zu of %zu requests were lost (%s), allowed are %.2f%%", title,
-                           lost, sum.sent, list_lost(r, i, from, lost_ones, sizeof(lost_ones)),
-                           (double)limits.lost / 10000);
-        if (sum.sent > 0)
-            record_checked(r, RULE_REQUESTS, "%zu of %s", sum.sent, title);
+        if (r->sweep == NULL)
+            sent = judge_period(r, i, record_load_began(r), r->ended, &(struct record_fault){});
+        for (size_t k = 0; r->sweep != NULL && k < r->fault_count; k++)
+            sent += judge_period(r, i, r->phases[k].began,
+                                 r->phases[k].recovered == 0 ? r->ended : r->phases[k].recovered,
+                                 &r->faults[k]);
+        if (sent > 0)
+            record_checked(r, RULE_REQUESTS, "%zu of %s", sent,
+                           probe_title(s, i, title, sizeof(title)));
         else
             r->incomplete = true;
     }

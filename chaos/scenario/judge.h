@@ -27,7 +27,7 @@ void judge_health(struct record *r);
 enum { TOLD_WITHIN_S = 60 };
 void judge_owner(struct record *r);
 
-/* Lost requests and outages against what the scenario allows. */
+/* Lost requests and outages against what the scenario allows; in a sweep, for each fault. */
 void judge_requests(struct record *r);
 
 /* How long services had fewer running tasks than they should, against what the scenario allows. The

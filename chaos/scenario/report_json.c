@@ -221,15 +221,20 @@ static void put_case(const struct record *r, enum rule rule, struct buf *out)
         return;
     }
     buf_putf(out, "\" name=\"%s\"%s", rule_text(rule), found == 0 ? "/>\n" : ">\n");
-    for (size_t i = 0; i < r->finding_count && found > 0; i++) {
+    if (found == 0)
+        return;
+    for (size_t i = 0, shown = 0; i < r->finding_count; i++) {
         if (r->findings[i].rule != rule)
             continue;
-        buf_put_str(out, "    <failure message=\"");
+        if (shown++ == 0) { /* a case has one failure */
+            buf_put_str(out, "    <failure message=\"");
+            put_escaped(out, r->findings[i].text);
+            buf_put_str(out, "\">");
+        }
         put_escaped(out, r->findings[i].text);
-        buf_put_str(out, "\"/>\n");
+        buf_put_byte(out, '\n');
     }
-    if (found > 0)
-        buf_put_str(out, "  </testcase>\n");
+    buf_put_str(out, "</failure>\n  </testcase>\n");
 }
 
 int report_junit(const struct record *r, struct buf *out)

@@ -71,6 +71,14 @@ static int check_names(const struct scenario *s, const json_t *stack, struct err
     return rc;
 }
 
+static void add_probe(struct buf *text, const struct scenario *s, const char *service)
+{
+    for (size_t i = 0; i < s->probe_count; i++)
+        if (strcmp(without_stack(s->probes[i].target), service) == 0)
+            return;
+    buf_putf(text, "probe tcp %s\n", service);
+}
+
 static int prepare_sweep(struct buf *text, const json_t *stack, struct scenario *s,
                          struct errmsg *why)
 {
@@ -79,22 +87,19 @@ static int prepare_sweep(struct buf *text, const json_t *stack, struct scenario 
             why, ERR_INVALID,
             "line %u: a sweep chooses its own faults; remove this one, or leave out --sweep",
             s->faults[0].line);
-    for (size_t i = 0; i < s->probe_count; i++)
-        if (s->probes[i].target[0] != '\0')
-            return 0;
     if (text->len > 0 && text->ptr[text->len - 1] != '\n')
         buf_put_byte(text, '\n');
     for (size_t i = 0; i < s->service_count; i++)
         if (s->services[i].port != 0)
-            buf_putf(text, "probe tcp %s\n", s->services[i].name);
+            add_probe(text, s, s->services[i].name);
     EACH_FIELD (v, at(stack, "services")) {
         if (first_port(v.value) != NULL && !text_is(first_port(v.value), "Protocol", "udp") &&
             !text_is(first_port(v.value), "PublishMode", "host"))
-            buf_putf(text, "probe tcp %s\n", without_stack(v.key));
+            add_probe(text, s, without_stack(v.key));
     }
     if (scenario_parse(buf_slice(text), s, why) < 0)
         return ERR_INVALID;
-    return scenario_has_client(s, PROBE_TCP, PROBE_TCP)
+    return s->data_count > 0 || scenario_has_client(s, PROBE_HTTP, PROBE_DNS)
                ? 0
                : errmsg_set(
                      why, ERR_INVALID,
@@ -115,7 +120,7 @@ int chaos_input_read(const char *path, const struct lab_options *options, bool s
             rc = errmsg_system(&why, err_errno(), "cannot read %s", options->images.items[i]);
     if (rc < 0) {
         printable_printf(stderr, "shoal: %s\n", why.text);
-        return rc == ERR_MALFORMED ? EXIT_USAGE : EXIT_ERROR;
+        return EXIT_USAGE;
     }
     rc = scenario_parse(buf_slice(text), out, &why);
     if (rc == 0 && options->stack != NULL && (stack = read_stack(options->stack)) == NULL)

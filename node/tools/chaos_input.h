@@ -6,8 +6,8 @@
 #include "base/buf.h"
 #include "chaos/lab/lab.h"
 
-/* `text` gets the decoded file; `path` may be NULL for a sweep. A sweep without clients gets a probe for
- * each published port. Returns an exit status, after printing any error. */
+/* `text` gets the decoded file; `path` may be NULL for a sweep. A sweep gets a probe for each
+ * service that publishes a port and has no client. Returns an exit status, after printing any error. */
 int chaos_input_read(const char *path, const struct lab_options *options, bool sweeps,
                      struct buf *text, struct scenario *out);
 

@@ -4,7 +4,6 @@
 
 #include "base/attr.h"
 #include "base/sys/text_file.h"
-#include "chaos/scenario/check.h"
 #include "chaos/scenario/scenario.h"
 #include "chaos/sim/cluster/sim.h"
 #include "chaos/sim/program.h"
@@ -37,7 +36,6 @@ static bool read_scenario(const char *path)
 {
     [[gnu::cleanup(buf_deinit)]] struct buf text = {};
     struct errmsg why = { "" };
-    const char *unsupported;
 
     buf_init(&text, TEXT_FILE_LEN_MAX);
     if (text_file_read(path, &text, &why) < 0) {
@@ -45,18 +43,8 @@ static bool read_scenario(const char *path)
         return false;
     }
     if (scenario_parse(buf_slice(&text), &scenario, &why) < 0 ||
-        scenario_check(&scenario, &why) < 0) {
+        scenario_check_simulated(&scenario, &why) < 0) {
         (void)fprintf(stderr, "sim_cluster: %s: %s\n", path, why.text);
-        return false;
-    }
-    unsupported = scenario_unsupported(&scenario);
-    if (unsupported != NULL) {
-        (void)fprintf(stderr, "sim_cluster: %s: %s: only a lab can do this\n", path, unsupported);
-        return false;
-    }
-    if (scenario.managers + scenario.workers > FAULTY_COMPUTERS_MAX) {
-        (void)fprintf(stderr, "sim_cluster: %s: more than %d nodes: only a lab can do this\n", path,
-                      FAULTY_COMPUTERS_MAX);
         return false;
     }
     has_scenario = true;

@@ -4,6 +4,8 @@
  * own services all the time. A phase begins when the faults before have ended, and some time after. */
 
 #include "base/check.h"
+#include "base/err.h"
+#include "chaos/scenario/check.h"
 #include "chaos/scenario/plan.h"
 #include "chaos/sim/cluster/sim.h"
 
@@ -162,7 +164,7 @@ void scenario_begin(struct world *w)
     }
 }
 
-const char *scenario_unsupported(const struct scenario *s)
+int scenario_check_simulated(const struct scenario *s, struct errmsg *why)
 {
     for (const struct scenario_fault *f = s->faults; f < s->faults + s->fault_count; f++) {
         const struct aim *aims[FAULT_AIMS_MAX];
@@ -170,7 +172,14 @@ const char *scenario_unsupported(const struct scenario *s)
         if ((fault_flags(f->kind) & FAULT_SIMULATED) == 0 || fault_has(f, OPTION_FLAP) ||
             fault_has(f, OPTION_TCP) || fault_has(f, OPTION_UDP) ||
             (f->aim.kind != AIM_ANY && fault_aims(f, aims) > 0))
-            return f->text;
+            return errmsg_set(why, ERR_INVALID, "line %u: %s: only a lab can do this", f->line,
+                              f->text);
     }
-    return scenario_needs_lab(s);
+    if (scenario_needs_lab(s) != NULL)
+        return errmsg_set(why, ERR_INVALID, "%s: only a lab can do this", scenario_needs_lab(s));
+    if (s->managers + s->workers > FAULTY_COMPUTERS_MAX)
+        return errmsg_set(why, ERR_INVALID, "more than %d nodes: only a lab can do this",
+                          FAULTY_COMPUTERS_MAX);
+    return scenario_check(s, why) < 0 ? ERR_INVALID
+                                      : scenario_check_names(s, &(struct stack_names){}, why);
 }

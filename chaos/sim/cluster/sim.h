@@ -480,6 +480,7 @@ void adversary_heal(struct world *w); /* ends the faults of networks and power a
 /* --- scenario.c: faults from a file */
 void scenario_begin(struct world *w);
 mono_ns scenario_length(const struct scenario *s, uint64_t seed);
-const char *scenario_unsupported(const struct scenario *s); /* the first such fault; NULL = none */
+NODISCARD int scenario_check_simulated(const struct scenario *s,
+                                       struct errmsg *why); /* ERR_INVALID */
 
 #endif /* SIM_CLUSTER_SIM_H */

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A sweep finds that a server never syncs, fails only its power cuts, and gives a scenario that shows the loss again.
+# It fails an update that is rolled back, and passes no cell that it has not tried.
 set -eu
 : "${SHOAL_BUILD:?build directory}" "${SHOAL_SOURCE:?source directory}"
 . "$SHOAL_SOURCE/tests/e2e/chaos/lib_lab.sh"
@@ -44,4 +45,26 @@ EOT
 sed -i '/^then/d; s/ for [0-9]*s$/ for 1s/' again.txt # one short cut is enough for this server
 lab 1 --stack compose.yml again.txt
 is '[.findings[].rule] | unique' '["data-lost"]'
-echo "the sweep finds the flaw"
+
+# Each update of this service is rolled back. The sweep has no file, so it probes the published port.
+cat >compose.yml <<'EOT'
+services:
+  once:
+    image: lab:1
+    command: sh -c 'echo >>/data/starts; [ "$$(wc -l </data/starts)" != 3 ] && exec httpd -f -h /www'
+    healthcheck: {test: "wget -qO- http://127.0.0.1/", interval: 200ms}
+    stop_signal: SIGKILL
+    ports: ["8080:80"]
+    volumes: ["data:/data"]
+    deploy: {restart_policy: {delay: 100ms}, update_config: {monitor: 1s, failure_action: rollback}}
+volumes: {data: {}}
+EOT
+"$shoal" chaos lab --sweep --stack compose.yml --report report.json >said 2>&1 &
+sweep=$!
+until grep -q '\] drain' said || ! kill -0 $sweep 2>/dev/null; do sleep 0.1; done
+kill $sweep || true # it may have ended by itself
+! wait $sweep || fail "an interrupted sweep has passed"
+cat said
+is '[.sweep[] | select(.role == "once.1") | .verdict] | .[:2] + .[3:]' '["passed","failed","not checked","not checked","not checked"]'
+is '.findings[0].text | startswith("once: its update has failed")' true
+echo "the sweep finds the flaws"

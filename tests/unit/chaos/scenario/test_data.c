@@ -245,6 +245,12 @@ TEST(test_advice_fits_the_blamed_step)
     assert_true(record_run(&r, &run));
     judge_ledger(&r, VALUES, &ledger);
     assert_non_null(strstr(r.faults[1].advice, "had not reached the other replicas"));
+    r.faults[1].powerless = 0;
+    ledger_deinit(&ledger);
+    write_at(20, ANSWER_OK); /* it is the only one, but a volume exists */
+    list_at(25, "");
+    judge_ledger(&r, VALUES, &ledger);
+    assert_non_null(strstr(r.faults[1].advice, "only in the memory of one replica"));
 }
 
 TEST(test_values_that_return_or_were_refused_are_resurrected)

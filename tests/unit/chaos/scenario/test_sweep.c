@@ -235,6 +235,31 @@ TEST(test_failures_of_different_trials_are_not_one_long_outage)
     assert_int_equal(r.finding_count, 1);
 }
 
+TEST(test_each_cell_is_held_to_the_limits)
+{
+    static const unsigned unanswered[] = { 3, 0, 5, 1 }; /* seconds, in each trial */
+
+    scenario.outage = 2 * NS_PER_S;
+    for (size_t round = 0; round < ARRAY_LEN(unanswered); round++) {
+        (void)try_next(1);
+        for (size_t second = 0; second < 10; second++)
+            record_op(&r, &(struct record_op){ .called = at(10 * round + second),
+                                               .returned = at(10 * round + second),
+                                               .outcome = second < unanswered[round] ? ANSWER_FAILED
+                                                                                     : ANSWER_OK });
+    }
+    for (size_t pass = 0; pass < 2; pass++, scenario.lost = 0) {
+        judge_requests(&r);
+        for (size_t i = 0; i < ARRAY_LEN(unanswered); i++) {
+            struct sweep_cell c;
+
+            sweep_judge_trial(&r, &r.sweep->trials[i], &c);
+            assert_int_equal(c.verdict,
+                             unanswered[i] > (pass == 0 ? 2 : 0) ? CELL_FAILED : CELL_PASSED);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -248,6 +273,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_failures_of_different_trials_are_not_one_long_outage,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_each_cell_is_held_to_the_limits, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -367,7 +367,7 @@ static int run(struct lab *lab, struct errmsg *why)
     if (rc == 0 && own)
         rc = wire_start(lab);
     if (rc == 0 && own)
-        usage_measure(lab, &before);
+        usage_begin(lab, &before);
     elections = count_elections(lab);
     if (rc == 0 && elections == 0 && lab->scenario->elections >= 0)
         rc = errmsg_set(why, ERR_INVALID,

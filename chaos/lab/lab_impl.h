@@ -256,8 +256,9 @@ enum usage_item {
 struct usage {
     size_t items[USAGE_COUNT];
     size_t tasks, members, managers; /* without as many of them, sums cannot be compared */
+    size_t routing;                  /* nodes that have the routing mesh */
 };
-void usage_measure(struct lab *lab, struct usage *out);
+void usage_begin(struct lab *lab, struct usage *out);
 /* Measures again, and records a finding for each item that has grown and stays so. */
 void usage_check(struct lab *lab, const struct usage *before);
 

@@ -78,7 +78,7 @@ static size_t memory_mib(pid_t pid)
     return resident * (size_t)sysconf(_SC_PAGESIZE) >> 20;
 }
 
-static size_t count_rules(pid_t pid)
+static size_t count_rules(pid_t pid, size_t *routing)
 {
     char path[64];
     size_t count = 0;
@@ -94,6 +94,8 @@ static size_t count_rules(pid_t pid)
             status == 0)
             for (size_t i = 0; i < rules.len; i++)
                 count += rules.ptr[i] == '\n';
+        *routing += count > 0 &&
+                    memmem(rules.ptr, rules.len, "shoal_ingress", strlen("shoal_ingress")) != NULL;
         buf_deinit(&rules);
         netns_leave(home);
     }
@@ -131,7 +133,7 @@ static size_t count_tasks(struct lab *lab)
     return count;
 }
 
-void usage_measure(struct lab *lab, struct usage *out)
+static void usage_measure(struct lab *lab, struct usage *out)
 {
     *out = (struct usage){ .tasks = count_tasks(lab),
                            .members = lab->node_count - (size_t)__builtin_popcountll(lab->spares),
@@ -145,11 +147,21 @@ void usage_measure(struct lab *lab, struct usage *out)
         out->items[USAGE_MEMORY] += memory_mib(m->daemon);
         out->items[USAGE_MOUNTS] += count_lines_of(m->process_one, "mounts");
         out->items[USAGE_INTERFACES] += count_lines_of(m->process_one, "net/dev");
-        out->items[USAGE_RULES] += count_rules(m->process_one);
+        out->items[USAGE_RULES] += count_rules(m->process_one, &out->routing);
     }
     groups = 0;
     lab_each_group(lab->dir.group, count_groups, NULL);
     out->items[USAGE_GROUPS] = groups;
+}
+
+/* A node is ready a moment before it has the rules of the routing mesh. */
+void usage_begin(struct lab *lab, struct usage *out)
+{
+    usage_measure(lab, out);
+    for (int i = 0; i < RECOUNTS_MAX && out->routing < out->members; i++) {
+        (void)usleep(RECOUNT_PAUSE_US);
+        usage_measure(lab, out);
+    }
 }
 
 /* Tasks may be on other nodes than before, so the sums over all nodes are compared, with a margin. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the guide to the lab with the page's files, on three managers and with shorter pauses. The database is a web server that appends
+# Runs the guide to the lab with the page's files, on two nodes and with shorter pauses. The database is a web server that appends
 # to a file, and host 1 stands in for Docker.
 set -eu
 cd "$(dirname "$0")"
@@ -28,7 +28,7 @@ volumes: {data: {}}
 YAML
 
 guide chaos
-{ echo 'cluster managers=3 workers=0' && sed -nE 's/^    (data )/\1/p' "$GUIDE"; } >data.txt
+{ echo 'cluster managers=1 workers=1' && sed -nE 's/^    (data )/\1/p' "$GUIDE"; } >data.txt
 { cat data.txt && sed -nE 's/\b[0-9]+s\b/2s/g; s/^    ((at|then) )/\1/p' "$GUIDE"; } >night.txt
 run 1
 as_user() { PATH=$SHOAL_BUILD:$PATH bash -ec "${1#sudo }" </dev/null; } # the lab makes its own hosts

@@ -141,7 +141,7 @@ static void usage_measure(struct lab *lab, struct usage *out)
     for (size_t i = 0; i < lab->node_count; i++) {
         const struct machine *m = keeper_machine(lab->keeper, i);
 
-        if (m->daemon <= 0)
+        if (m->daemon <= 0 || lab->spares >> i & 1)
             continue;
         count_descriptors(m->daemon, &out->items[USAGE_SOCKETS], &out->items[USAGE_FILES]);
         out->items[USAGE_MEMORY] += memory_mib(m->daemon);

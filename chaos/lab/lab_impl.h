@@ -238,6 +238,9 @@ bool cluster_is_unsettled(struct lab *lab, char *why, size_t len);
 
 /* --- probe.c, load.c: clients */
 NODISCARD int probes_start(struct lab *lab);
+/* Waits briefly until a new node accepts connections, as a load balancer would before it sends clients there.
+ * Moves the thread into the clients' network. */
+void probes_check_node(struct lab *lab, size_t node);
 void loads_verify(struct lab *lab); /* after they have ended */
 void load_write(struct lab *lab, size_t probe, unsigned client, uint32_t number);
 void load_register(struct lab *lab, size_t probe, unsigned client, struct prng *p);

@@ -132,6 +132,7 @@ static void *change(void *ctx)
     if (rc == 0 && joins)
         rc = insist(c, join, &why);
     if (rc == 0 && joins) {
+        probes_check_node(lab, c->node);
         lab->spares &= ~(UINT64_C(1) << c->node);
         lab->askable |= (uint64_t)c->is_manager << c->node;
     }

@@ -65,6 +65,20 @@ static bool ask_tcp(struct client *c, size_t node)
     return err == 0;
 }
 
+void probes_check_node(struct lab *lab, size_t node)
+{
+    const mono_ns until = mono_after(clock_mono(), REQUEST_MS * NS_PER_MS);
+
+    if (machine_enter_network(keeper_machine(lab->keeper, lab->node_count)->process_one) < 0)
+        return;
+    for (size_t i = 0; i < lab->scenario->probe_count; i++) {
+        struct client c = { .lab = lab, .probe = i, .port = lab->ports[i] };
+
+        while (c.port != 0 && !ask_tcp(&c, node) && clock_mono() < until && !lab->stopping)
+            lab_sleep(lab, LAB_LOOK_MS * NS_PER_MS);
+    }
+}
+
 static void *run_client(void *ctx)
 {
     struct client *c = ctx;

@@ -27,7 +27,7 @@ if(SHOAL_SANITIZE)
     "unit/node/manager/(dispatcher/continuing|claims/owners)"
     "scenario/sim/(mirror|cluster|cluster_(overload|seeds_.*|year.*))")
 endif()
-# The basic tests are those of a plain `./dev test` or `ctest`. Their scripts need only PACKAGES_BASIC of ./dev.
+# The basic tests are those of a plain `./dev test` or `ctest`. Their scripts need only PACKAGES_BASIC of packaging/needs.sh.
 string(JOIN "|" basic "(unit|scenario|fuzz)/.*" "e2e/cluster/(demo|roles|leave_stopped|jobs)" "e2e/overlay/two_hosts"
   "e2e/chaos/power_mirror" "e2e/volume/leave")
 if(SHOAL_DCHECK) # only such a daemon says when it has settled

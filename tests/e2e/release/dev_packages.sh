@@ -17,7 +17,10 @@ offer() { # NAME [LINE OF ITS CONTROL FILE]: a package with a program of that na
     machine_put laptop "$dir.deb" "/srv/$1.deb"
 }
 dev_needs() { # PACKAGE..: runs a copy of ./dev whose verb `docs` needs these, and then runs the first one's program
-    machine_put laptop <(sed "s/^PACKAGES_DOCS=.*/PACKAGES_DOCS='$*'/; s/ mkdocs build .*/ $1/" ../../../dev) /srv/dev
+    for file in dev packaging/{needs,release}.sh tests/gate/gate.sh; do
+        machine laptop mkdir -p "/srv/$(dirname $file)"
+        machine_put laptop <(sed "s/^PACKAGES_DOCS=.*/PACKAGES_DOCS='$*'/; s/ mkdocs build .*/ $1/" "../../../$file") "/srv/$file"
+    done
     machine laptop setsid -w sh -c 'echo $$ >/srv/pid; exec /srv/dev docs'
 }
 installed() { machine laptop dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p' | xargs; }

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need git
 export GIT_CONFIG_GLOBAL=/dev/null GIT_{AUTHOR,COMMITTER}_NAME=test GIT_{AUTHOR,COMMITTER}_EMAIL=test@localhost
 mkdir -p "$WORK/clone/packaging" "$WORK/bin"
-cp ../../../dev "$WORK/clone"
+(cd ../../.. && cp --parents dev packaging/{needs,release}.sh tests/gate/gate.sh "$WORK/clone")
 cd "$WORK/clone"
 echo 'project(shoal VERSION 1.2.3 LANGUAGES C)' >CMakeLists.txt
 echo /build >.gitignore
@@ -19,7 +19,7 @@ echo "$SHOAL_COMMIT $*" >"build/distros/$1/build/package/shoal-$1-${2##*/}"
 ${MEANWHILE:-}
 ROOT
 echo 'echo "$*" >"$1/index"' >packaging/index.sh
-sed -i 's|^cmd_client() {|& mkdir -p build/package; : >"build/package/shoal-$1"; return|' dev
+sed -i 's|^cmd_client() {|& mkdir -p build/package; : >"build/package/shoal-$1"; return|' packaging/release.sh
 printf '#!/bin/sh\necho installed debootstrap\n' | install /dev/stdin "$WORK/bin/dpkg-query" # so nothing is installed
 PATH=$WORK/bin:$PATH
 

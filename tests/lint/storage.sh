@@ -11,5 +11,7 @@ sources '*.c' '*.h' | { grep '^node/manager/' || true; } |
     xargs -rd '\n' grep -HnP '^#include "(node/manager/(storage/\w+/|stacks/(data|backup)/|claims/(?!claims\.h))|mirror/|node/shared/object/volume_(mirror|points)\.h)' <"$work/others" || true
     xargs -rd '\n' grep -HnP '(->|\w\.)(mirror|points|backups?)(->|\.(?![ch]\b|md\b)\w| [!=]= NULL)' <"$work/others" || true
 } | sed 's|$|: ask through node/manager/claims/claims.h|' >"$work/bad"
+sources '*.c' | { grep '^node/' || true; } | xargs -rd '\n' grep -HnP '(->|\.)phase = [^;]*\bMIRROR_' |
+    sed 's|$|: call mirror_enter()|' >>"$work/bad" || true
 verdict "$work/bad" "reach into storage"
 echo "$(wc -l <"$work/others") files leave storage to storage/"

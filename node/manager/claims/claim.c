@@ -214,7 +214,7 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
     if (id_is_none(&m->set.holder.id)) {
         m->set = (struct mirror_set){ .size = m->size,
                                       .holder = { .id = fresh_id(p), .node_id = v->node_id } };
-        m->phase = MIRROR_STOPPING;
+        mirror_enter(m, MIRROR_STOPPING);
         m->is_precopying = is_in_use(p, v) || MAX(v->size, v->clone.files) >= PRECOPY_SIZE_MIN;
         m->compared_at = p->now.wall;
         v->state = VOLUME_BOUND;

@@ -1,6 +1,8 @@
 /* Defines the managers' record of a mirrored volume, and how it follows the copies' reports. */
 #include "node/shared/object/volume_mirror.h"
 
+#include "base/check.h"
+
 FIELDS_ENUM_DEFINE(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM_DEFINE(mirror_growth, MIRROR_GROWTH_LIST);
 FIELDS_DEFINE(mirror_view, MIRROR_VIEW_FIELDS);
@@ -9,6 +11,23 @@ FIELDS_DEFINE(spare_record, SPARE_RECORD_FIELDS);
 FIELDS_DEFINE(volume_mirror, VOLUME_MIRROR_FIELDS);
 FIELDS_ENUM_DEFINE(write_mode, WRITE_MODE_LIST);
 FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
+
+void mirror_enter(struct volume_mirror *m, enum mirror_phase phase)
+{
+    /* A bit for each phase from which one is entered. A failover, a report or a doubt can come in any phase,
+     * and so can the end of the mirror. */
+    [[maybe_unused]] static const unsigned before[] = {
+        [MIRROR_ON] = ~0U,
+        [MIRROR_STOPPING] = 1U << MIRROR_OFF | 1U << MIRROR_ON | 1U << MIRROR_STOPPING,
+        [MIRROR_FILLING] = 1U << MIRROR_ON | 1U << MIRROR_STOPPING,
+        [MIRROR_UNMOUNTING] = ~0U,
+        [MIRROR_EXTRACTING] = 1U << MIRROR_UNMOUNTING,
+        [MIRROR_OFF] = ~0U,
+    };
+
+    DCHECK((before[phase] >> m->phase & 1) != 0);
+    m->phase = phase;
+}
 
 void mirror_doubt(struct volume_mirror *m)
 {
@@ -19,12 +38,12 @@ void mirror_doubt(struct volume_mirror *m)
     /* Raise the requested size to at least the size that the disk images have reached. This also
      * cancels a pending conversion to an unmirrored volume, which is requested as size 0. */
     m->size = MAX(m->size, m->set.size);
-    m->phase = MIRROR_ON;
+    mirror_enter(m, MIRROR_ON);
     /* A pending rewind is cancelled too, because the user requested it for the data as it was
      * before the managers' state was lost. But a rewind that has begun to write must finish, and
      * only the holder knows whether it has finished. */
     if (m->points.rewind.step == REWIND_WRITING) {
-        m->phase = MIRROR_UNMOUNTING;
+        mirror_enter(m, MIRROR_UNMOUNTING);
     } else if (m->points.rewind.step != REWIND_NONE) {
         m->points.rewind.step = REWIND_NONE;
         m->points.rewind.id = (struct id){ 0 }; /* or the rewind would be reported as done */

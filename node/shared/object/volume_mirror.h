@@ -215,6 +215,9 @@ static inline const char *mirror_unrepaired_copy(const struct volume_mirror *m)
  * file system repair. A rewind is cancelled unless it has begun to write. */
 void mirror_doubt(struct volume_mirror *m);
 
+/* The only writer of `phase`. Builds for tests check that the phase may follow the present one. */
+void mirror_enter(struct volume_mirror *m, enum mirror_phase phase);
+
 static inline bool mirror_is_in_doubt(const struct volume_mirror *m)
 {
     return m->of_holder.is_in_doubt || m->of_mirror.is_in_doubt;

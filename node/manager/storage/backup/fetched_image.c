@@ -45,7 +45,7 @@ void fetched_image_take_over(struct plan *p, struct volume *v, const struct back
     v->mirror->set.holder.node_id = job->node_id;
     v->mirror->set.version++;
     mirror_set_begin_epoch(&v->mirror->set);
-    v->mirror->phase = MIRROR_ON;
+    mirror_enter(v->mirror, MIRROR_ON);
     v->mirror->is_precopying = false;
     if (image->is_by_service)
         v->protection.mirror = ORIGIN_LABELS;

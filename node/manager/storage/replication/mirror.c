@@ -379,7 +379,8 @@ void mirror_give_up(struct plan *p, struct volume *v, const char *failure)
         /* With `made_at` set, the holder does not create an empty volume in place of the image. */
         v->made_at = MAX(v->made_at, 1);
     fields_deinit(&volume_mirror_type, v->mirror);
-    *v->mirror = (struct volume_mirror){ .phase = MIRROR_OFF, .size = size };
+    *v->mirror = (struct volume_mirror){ .size = size };
+    mirror_enter(v->mirror, MIRROR_OFF);
     copy_set_error(p, &v->mirror->failure, failure);
 }
 
@@ -457,14 +458,14 @@ static bool must_unmount(const struct plan *p, const struct volume *v, const str
 static void after_unmounting(struct volume_mirror *m)
 {
     if (m->size == 0 && m->points.pins.count == 0) {
-        m->phase = MIRROR_EXTRACTING;
+        mirror_enter(m, MIRROR_EXTRACTING);
         /* Extracting may change the image without replication, so the mirror must leave the in-sync
          * list. */
         mirror_set_begin_epoch(&m->set);
     } else if (can_grow(m)) {
         /* A process that cannot grow a mounted volume learns the new size only from a
          * new epoch. */
-        m->phase = MIRROR_ON;
+        mirror_enter(m, MIRROR_ON);
         m->set.size = m->size;
         mirror_set_begin_epoch(&m->set);
     } else if (m->growth == GROWTH_REMOUNTING) {
@@ -486,11 +487,11 @@ static void step_phase(struct plan *p, struct volume *v)
      * begins. A running task would write to files that are being copied, or keep the mount busy. If
      * the reason for unmounting goes away, the volume returns to service. */
     if (is_made && !must_unmount(p, v, holder))
-        m->phase = MIRROR_ON;
+        mirror_enter(m, MIRROR_ON);
     else if (m->phase != MIRROR_UNMOUNTING)
-        m->phase = volume_has_tasks(p, v) ? MIRROR_STOPPING
-                   : is_made              ? MIRROR_UNMOUNTING
-                                          : MIRROR_FILLING;
+        mirror_enter(m, volume_has_tasks(p, v) ? MIRROR_STOPPING
+                        : is_made              ? MIRROR_UNMOUNTING
+                                               : MIRROR_FILLING);
     else if (!m->is_mounted && !mirror_is_rewound(m))
         after_unmounting(m);
 }

@@ -106,6 +106,8 @@ void mirror_follow_view(const struct volume_mirror *m, struct mirror_view *view,
                         const struct mirror_status *s);
 /* Stores the bytes that are left to compare, unless they have fallen only a little. */
 void mirror_follow_progress(const struct volume_mirror *m, uint64_t *stored, uint64_t remaining);
+void mirror_drop_change(struct volume_mirror *m); /* of its size; the phase stays */
+/* The same after an error; the volume may be mounted again. */
 void mirror_refuse_change(struct plan *p, struct volume_mirror *m, const char *error);
 
 /* For a move: 1 if the mirror is in sync on its target, 0 if it catches up there, or an error. */

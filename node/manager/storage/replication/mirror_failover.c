@@ -66,7 +66,7 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     }
     /* If a rewind is in progress, the new holder repeats the rewind's present step, and the volume
      * stays unmounted meanwhile. */
-    m->phase = m->points.rewind.step >= REWIND_MARKING ? MIRROR_UNMOUNTING : MIRROR_ON;
+    mirror_enter(m, m->points.rewind.step >= REWIND_MARKING ? MIRROR_UNMOUNTING : MIRROR_ON);
     m->points.rewind.is_done = m->points.rewind.mirror_has_undo_point = false;
     m->points.rewind.leaves_holder = false;
     m->is_mounted = m->resigns = m->is_hindered = false;
@@ -762,7 +762,7 @@ static void note_made(struct plan *p, struct volume *v, struct mirror_copy *copy
     if (copy != &m->set.holder)
         return;
     mirror_set_begin_epoch(&m->set);
-    m->phase = MIRROR_ON;
+    mirror_enter(m, MIRROR_ON);
     /* With `made_at` set, tasks require the volume to exist, so no node creates it empty. */
     v->made_at = MAX(v->made_at, 1);
     /* The conversion has set the plain files aside. Recording the image's ID as an ancestor lets
@@ -774,7 +774,7 @@ static void note_made(struct plan *p, struct volume *v, struct mirror_copy *copy
 
 /* Abandons a resize or a conversion to plain files; the volume stays mirrored at its present size.
  * The refused size is remembered, or a label would request it again at once. */
-void mirror_refuse_change(struct plan *p, struct volume_mirror *m, const char *error)
+void mirror_drop_change(struct volume_mirror *m)
 {
     m->refused_size = m->size;
     m->size = m->set.size;
@@ -782,7 +782,12 @@ void mirror_refuse_change(struct plan *p, struct volume_mirror *m, const char *e
      * a repeated request waits until the nodes report the space again. */
     m->of_holder.room = MIN(m->of_holder.room, m->set.size);
     m->of_mirror.room = MIN(m->of_mirror.room, m->set.size);
-    m->phase = MIRROR_ON;
+}
+
+void mirror_refuse_change(struct plan *p, struct volume_mirror *m, const char *error)
+{
+    mirror_drop_change(m);
+    mirror_enter(m, MIRROR_ON);
     copy_set_error(p, &m->failure, error);
 }
 
@@ -796,7 +801,7 @@ static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *
     if (m->fsck_due != 0)
         m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };
     m->fsck_due = 0;
-    m->phase = MIRROR_ON;
+    mirror_enter(m, MIRROR_ON);
     copy_set_error(p, &m->failure, error);
 }
 

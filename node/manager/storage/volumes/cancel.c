@@ -95,15 +95,10 @@ static int cancel_change_of_mirror(struct plan *p, struct volume *v, enum activi
         m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };
         m->fsck_due = 0;
     } else {
-        const enum mirror_phase phase = m->phase;
-
         /* If the volume's disk image has already grown, it keeps its new size. The file system
          * inside is enlarged at the next mount. */
         m->growth = a == ACTIVITY_GROWTH ? GROWTH_NONE : m->growth;
-        mirror_refuse_change(p, m, WAS_CANCELLED);
-        /* mirror_refuse_change() has set the phase to MIRROR_ON, which lets the volume be mounted.
-         * Restore the phase, because another activity may need the volume to stay unmounted. */
-        m->phase = phase;
+        mirror_drop_change(m); /* another activity may need the volume to stay unmounted */
     }
     copy_set_error(p, &m->failure, WAS_CANCELLED);
     return 0;

@@ -248,7 +248,8 @@ static const char *why_unchecked(const struct record *r, const struct sweep_tria
             return r->faults[i].failure;
     if (!t->is_checked)
         return "the sweep has ended before the values were listed";
-    if (scenario_has_client(r->scenario, PROBE_DATA_REGISTER, PROBE_DATA_REGISTER) &&
+    if (r->ended != 0 && /* registers are judged at the end */
+        scenario_has_client(r->scenario, PROBE_DATA_REGISTER, PROBE_DATA_REGISTER) &&
         (r->checked >> RULE_DATA_REGISTER & 1) == 0)
         return "the registers could not be checked";
     return NULL;

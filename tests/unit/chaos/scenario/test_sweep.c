@@ -260,6 +260,15 @@ TEST(test_each_cell_is_held_to_the_limits)
     }
 }
 
+TEST(test_registers_that_were_not_judged_at_the_end_pass_no_cell)
+{
+    (void)try_next(1);
+    scenario.probes[0].kind = PROBE_DATA_REGISTER;
+    assert_int_equal(cell("node of agent", SWEEP_KILL_TASK).verdict, CELL_UNCHECKED);
+    r.ended = 0; /* the sweep still runs, and tells of its progress */
+    assert_int_equal(cell("node of agent", SWEEP_KILL_TASK).verdict, CELL_PASSED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +283,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_failures_of_different_trials_are_not_one_long_outage,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_each_cell_is_held_to_the_limits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_registers_that_were_not_judged_at_the_end_pass_no_cell,
+                                        set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -41,6 +41,15 @@ static const struct member *choose_member(struct plan *p, const struct members *
     return best;
 }
 
+/* Members that also share a volume would all stop, and would be together again afterwards. */
+static bool moves_alone(const struct group *g, const struct members *all, const struct member *m)
+{
+    for (const struct member *other = all->items; other < all->items + all->count; other++)
+        if (other != m && group_has(g, other->volume))
+            return false;
+    return true;
+}
+
 static void spread(struct plan *p, const struct service *s, int64_t delay)
 {
     const struct members all = members_of(p, s);
@@ -52,7 +61,7 @@ static void spread(struct plan *p, const struct service *s, int64_t delay)
         !plan_is_due(p, retry_time(m->volume)))
         return;
     g = group_to_move(p, m->volume);
-    target = group_is_idle(p, &g)
+    target = group_is_idle(p, &g) && moves_alone(&g, &all, m)
                  ? drain_choose_target(p, &g, m->volume, nullptr, &(struct errmsg){})
                  : nullptr;
     if (target != nullptr && members_on(&all, &target->id) + 1 < members_on(&all, &m->node->id) &&

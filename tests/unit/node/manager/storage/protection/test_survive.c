@@ -74,6 +74,22 @@ TEST(test_new_replicas_join_a_volume_that_a_command_has_mirrored)
     assert_int_equal(running_on(&web, holder_of("a")), 3);
 }
 
+TEST(test_members_that_share_a_volume_are_not_moved_to_spread_them)
+{
+    struct id web;
+    size_t holder;
+
+    stack_begin();
+    web = stack_add(
+        (struct part){ .name = "web", SURVIVES, MOUNTS(MOUNT("a") "," MOUNT("b{{.Task.Slot}}")) });
+    holder = holder_of("a");
+    scale(&web, 2);
+    for (int i = 0; i < 400; i++) {
+        stack_run(1);
+        assert_int_equal(running_on(&web, holder), 2);
+    }
+}
+
 TEST(test_start_first_keeps_all_replicas_serving_on_the_holder)
 {
     struct id web;
@@ -611,6 +627,8 @@ int main(void)
         cmocka_unit_test_teardown(test_replicas_run_on_the_holder_and_fail_over_together, end),
         cmocka_unit_test_teardown(test_replicas_without_a_mirror_are_spread_as_before, end),
         cmocka_unit_test_teardown(test_new_replicas_join_a_volume_that_a_command_has_mirrored, end),
+        cmocka_unit_test_teardown(test_members_that_share_a_volume_are_not_moved_to_spread_them,
+                                  end),
         cmocka_unit_test_teardown(test_start_first_keeps_all_replicas_serving_on_the_holder, end),
         cmocka_unit_test_teardown(test_the_label_brings_running_replicas_to_the_largest_directory,
                                   end),

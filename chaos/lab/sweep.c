@@ -81,13 +81,24 @@ static bool is_emptied(struct lab *lab, uint64_t nodes)
     return true;
 }
 
+/* A task that no other node can take stays, as it would in the user's cluster. */
+static bool has_drain_given_up(struct lab *lab, uint64_t nodes)
+{
+    char url[32 + SCENARIO_NAME_MAX];
+    json_auto_t *drain = NULL;
+
+    (void)snprintf(url, sizeof(url), "/operations/drain:%s", lab->nodes[__builtin_ctzll(nodes)].id);
+    drain = cluster_get(lab, url);
+    return strcmp(api_text(drain, "State"), "failed") == 0;
+}
+
 /* Without a majority, the managers cannot notice anything. */
 static bool is_noticed(struct lab *lab, const struct sweep_trial *t, uint64_t nodes)
 {
     bool is_down = false;
 
     if (t->fault == SWEEP_DRAIN)
-        return is_emptied(lab, nodes);
+        return is_emptied(lab, nodes) || has_drain_given_up(lab, nodes);
     (void)pthread_mutex_lock(&lab->lock);
     for (size_t i = 0; i < lab->node_count; i++)
         is_down |= nodes >> i & 1 && lab->nodes[i].is_down;

@@ -19,7 +19,7 @@ services:
     configs: [{source: add, target: /www/cgi-bin/add, mode: 0755}]
     ports: ["8080:80"]
     volumes: ["data:/www/data"]
-    deploy: {restart_policy: {delay: 100ms}, update_config: {monitor: 1s}}
+    deploy: {restart_policy: {delay: 100ms}, update_config: {monitor: 1s}, placement: {constraints: [node.hostname==h2]}}
 configs: {add: {file: add}}
 volumes: {data: {}}
 EOT

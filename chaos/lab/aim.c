@@ -41,8 +41,16 @@ static void add(struct lab *lab, struct placed p, const char *node_id, const cha
     (void)pthread_mutex_lock(&lab->lock);
     p.node = node_by_id(lab, node_id);
     (void)pthread_mutex_unlock(&lab->lock);
-    if (p.node == lab->node_count || lab->aims.placed_count == PLACED_MAX)
+    if (p.node == lab->node_count)
         return;
+    /* The managers need a moment to notice that a container or its node is gone. */
+    if (p.kind == PLACED_REPLICA && lab->options->attach == NULL &&
+        container_process(lab, p.node, p.container) == 0)
+        return;
+    if (lab->aims.placed_count == PLACED_MAX) {
+        lab->record->incomplete = true;
+        return;
+    }
     (void)snprintf(p.name, sizeof(p.name), "%s", name);
     (void)snprintf(p.full_name, sizeof(p.full_name), "%s", full_name);
     lab->aims.placed[lab->aims.placed_count++] = p;

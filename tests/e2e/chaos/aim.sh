@@ -37,6 +37,20 @@ printf 'cluster managers=1 workers=0\nat 0s kill worker\n' >none.txt
 lab 1 none.txt
 is '[.incomplete, .faults[0].failure]' '[true,"no node fits at the moment"]'
 
+# The managers still list the replicas of a node without power, but only one that runs can be killed.
+cat >off.txt <<'EOT'
+cluster managers=1 workers=1
+daemon --down-after 1m
+service web replicas=2 command=trap exit TERM; sleep 10000 & wait
+at 0s power h2 for 2s
+at 1s kill-task web
+then  remove leader
+EOT
+for seed in 1 2 3; do
+    lab 1 --seed $seed off.txt
+    is '[.faults[1:][] | [.nodes, .failure]]' '[[["h1"],""],[[],"too few managers would be left for a majority"]]'
+done
+
 refused() { # TEXT MESSAGE [OPTION..]
     printf '%b' "$1" >wrong.txt
     lab 2 --stack compose.yml "${@:3}" wrong.txt

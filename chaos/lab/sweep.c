@@ -92,9 +92,10 @@ static bool has_drain_given_up(struct lab *lab, uint64_t nodes)
     return strcmp(api_text(drain, "State"), "failed") == 0;
 }
 
-/* Without a majority, the managers cannot notice anything. */
-static bool is_noticed(struct lab *lab, const struct sweep_trial *t, uint64_t nodes)
+/* Without a majority, the managers cannot notice anything. The fault then lasts about as long as they would need. */
+static bool is_noticed(struct lab *lab, const struct sweep_trial *t, const struct record_fault *f)
 {
+    const uint64_t nodes = f->nodes;
     bool is_down = false;
 
     if (t->fault == SWEEP_DRAIN)
@@ -103,7 +104,9 @@ static bool is_noticed(struct lab *lab, const struct sweep_trial *t, uint64_t no
     for (size_t i = 0; i < lab->node_count; i++)
         is_down |= nodes >> i & 1 && lab->nodes[i].is_down;
     (void)pthread_mutex_unlock(&lab->lock);
-    return is_down || 2 * (size_t)__builtin_popcountll(lab->askable & nodes) >= manager_count(lab);
+    return is_down ||
+           (2 * (size_t)__builtin_popcountll(lab->askable & nodes) >= manager_count(lab) &&
+            clock_mono() >= f->began + 2 * NS_PER_S);
 }
 
 static int hold(struct lab *lab, struct sweep_trial *t, size_t round, struct errmsg *why)
@@ -113,7 +116,7 @@ static int hold(struct lab *lab, struct sweep_trial *t, size_t round, struct err
     int rc = 0;
 
     while (rc == 0 && !lab_is_interrupted() && clock_mono() < until) {
-        if (noticed == 0 && is_noticed(lab, t, nodes)) {
+        if (noticed == 0 && is_noticed(lab, t, &lab->record->faults[round])) {
             noticed = clock_mono();
             until = mono_after(noticed, MAX(t->patience, NS_PER_S));
         }

@@ -34,6 +34,7 @@ is '[.sweep[].role] | unique' '["holder of data","leader","store.1"]'
 is '[.sweep[] | select(.role == "store.1") | [.fault, .verdict, .lost > 0]]' \
     '[["killed task","passed",false],["update","passed",false],["drain","passed",false],["pause","passed",false],["partition","passed",false],["power cut","failed",true]]'
 is '.sweep[] | select(.role == "store.1" and .fault == "power cut") | [.outage_ms > 1000, (.note | contains("call fsync"))]' '[true,true]'
+is '[.faults[] | select(.fault | test("^(cut|freeze) leader")) | .ended - .began >= 2000]' '[true,true]'
 is '([.faults[].lost] | add) == .values[0].lost' true
 jq -r '.sweep[] | select(.role == "store.1" and .fault == "power cut") | .scenario' report.json >again.txt
 python3 - <<'EOT'

@@ -299,7 +299,9 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     conclude(&verdict, rc);
     options->ctx = NULL;
     options->sweep = NULL;
-    result = verdict.has_passed ? EXIT_OK : rc == ERR_INVALID ? EXIT_USAGE : EXIT_ERROR;
+    result = verdict.has_passed                         ? EXIT_OK
+             : rc == ERR_INVALID || rc == ERR_TOO_LARGE ? EXIT_USAGE
+                                                        : EXIT_ERROR;
     if (rc == 0 && !record_passed(&record) && options->attach == NULL &&
         args_flag(&in->args, "shrink"))
         rc = chaos_shrink(options, buf_slice(&text), &record);

@@ -40,7 +40,7 @@ is '[.incomplete, .faults[0].failure]' '[true,"no node fits at the moment"]'
 # The managers still list the replicas of a node without power, but only one that runs can be killed.
 cat >off.txt <<'EOT'
 cluster managers=1 workers=1
-daemon --down-after 1m
+setup shoal update --down-after 1m
 service web replicas=2 command=trap exit TERM; sleep 10000 & wait
 at 0s power h2 for 2s
 at 1s kill-task web

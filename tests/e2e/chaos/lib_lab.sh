@@ -14,6 +14,7 @@ cd "$work" || exit 1
 
 lab() { # STATUS ARGUMENT..: what it prints is in the file `said`
     local status=0
+    rm -f report.json
     "$shoal" chaos lab --report report.json "${@:2}" >said 2>&1 || status=$?
     cat said
     [ $status = "$1" ] || fail "chaos lab ${*:2}: exit status $status, not $1"
